@@ -30,6 +30,12 @@ struct journal_piece {      /* of a checkpoint */
     struct decree_value *value;
 };
 
+struct journal_members { /* what the node knows of its cluster, kept beside the journal */
+    struct decree_value *contents;
+    bool binding;  /* programs that do not read it must refuse the directory from now on */
+    bool repaired; /* what was set aside after damage can be deleted */
+};
+
 struct journal_ops {
     /* Queues records for the next batch, in order; takes its own references on the values and drops
      * them when they are durable. The journal numbers what it gets, on from its last record: the
@@ -71,6 +77,10 @@ struct journal_ops {
      * now, the answer is its first piece. */
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
+
+    /* Stores it soon, at the latest in close(); a later call replaces an earlier one. Takes its own
+     * reference on the contents. */
+    void (*keep_members)(struct journal *journal, const struct journal_members *members);
 };
 
 struct journal_sink {
