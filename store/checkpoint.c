@@ -160,6 +160,15 @@ static int checkpoint_damaged(const struct checkpoint_reader *reader, uint64_t o
                            reader->path, offset, why);
 }
 
+/* True if the checksum is that of the same header with this program's version. */
+static bool version_has_rotted(const struct checkpoint_header *header, const uint8_t *data)
+{
+    uint8_t again[CHECKPOINT_HEADER_BYTES];
+
+    checkpoint_header_write(header, again);
+    return memcmp(again + SUMMED_BYTES, data + SUMMED_BYTES, CHECKPOINT_SUM_BYTES) == 0;
+}
+
 static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_t *data,
                                   const struct checkpoint_place *place, uint64_t number,
                                   struct store_error *error)
@@ -180,7 +189,7 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
     header.digest = read_u64(&fields);
     if (magic != MAGIC)
         return checkpoint_damaged(reader, 0, "it does not begin like a checkpoint", error);
-    if (version != CHECKPOINT_VERSION)
+    if (version != CHECKPOINT_VERSION && !version_has_rotted(&header, data))
         return store_error_set(error, DECREE_VERSION, 0,
                                "%s has version %" PRIu32 "; this program supports version %u",
                                reader->path, version, CHECKPOINT_VERSION);
@@ -211,7 +220,7 @@ int checkpoint_reader_open_name(struct checkpoint_reader *reader,
     if ((result = place->fs->ops->open(place->fs, reader->path, FS_OPEN_READ, &reader->file)) != 0)
         return checkpoint_fail(reader->path, result, "open", ret_error);
     reader->is_open = true;
-    size = fs_read_all(place->fs, reader->file, data, sizeof(data), 0);
+    size = fs_read_around(place->fs, reader->file, data, sizeof(data), 0);
     if (size < 0)
         result = checkpoint_fail(reader->path, (int)size, "read", ret_error);
     else if (size < (ssize_t)sizeof(data))
@@ -264,7 +273,7 @@ int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
     *ret_data = data;
     if (size == 0)
         return 0;
-    got = fs_read_all(reader->fs, reader->file, reader->piece, wanted, at);
+    got = fs_read_around(reader->fs, reader->file, reader->piece, wanted, at);
     if (got < 0)
         return checkpoint_fail(reader->path, (int)got, "read", ret_error);
     if ((size_t)got < wanted)

@@ -67,6 +67,7 @@ int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_erro
         return result;
     journal->synced = disk_journal_position(journal);
     journal->synced_lsn = journal->written_lsn;
+    end_mark_write(&journal->end_mark, disk_journal_end_mark(journal));
     return 0;
 }
 
@@ -81,7 +82,8 @@ static uint64_t frame_bytes_max(const struct disk_journal *journal)
 static bool journal_fits(const struct disk_journal *journal, uint64_t bytes)
 {
     assert(journal->offset >= SEGMENT_FRAMES_AT);
-    return journal->offset + bytes <= journal->segment_size;
+    return journal->offset + bytes <= journal->segment_size &&
+           journal->segment != journal->damaged_segment;
 }
 
 static uint64_t whole_units(uint64_t bytes)
@@ -214,6 +216,16 @@ static int journal_repair(struct disk_journal *journal, struct store_error *erro
     return 0;
 }
 
+void disk_journal_note_record(struct disk_journal *journal, const struct decree_record *record,
+                              uint64_t position)
+{
+    if (record->type != DECREE_RECORD_ACCEPT || record->pvalue.slot == 0)
+        return;
+    slot_index_set(&journal->index, record->pvalue.slot, position);
+    if (record->pvalue.slot > journal->last_slot)
+        journal->last_slot = record->pvalue.slot;
+}
+
 /* The frame is on its way to the disk: notes where its accepts are, and moves on. */
 static void journal_advance(struct disk_journal *journal, const struct decree_record *records,
                             uint64_t chain)
@@ -222,8 +234,7 @@ static void journal_advance(struct disk_journal *journal, const struct decree_re
     uint64_t position = disk_journal_position(journal);
 
     for (uint32_t i = 0; i < frame->record_count; i++)
-        if (records[i].type == DECREE_RECORD_ACCEPT && records[i].pvalue.slot > 0)
-            slot_index_set(&journal->index, records[i].pvalue.slot, position + frame->offsets[i]);
+        disk_journal_note_record(journal, &records[i], position + frame->offsets[i]);
     journal->chain = chain;
     journal->written_lsn += frame->record_count;
     journal->offset = frame_align(journal->offset + frame->bytes);
@@ -333,9 +344,12 @@ void disk_journal_close(struct disk_journal *journal)
 
     if (journal == NULL)
         return;
-    if (journal->recovered && !journal->dead && disk_journal_sync(journal, &ignored) == 0 &&
-        disk_journal_write_seal(journal) == 0)
-        disk_journal_sync_file(journal, &ignored);
+    if (journal->recovered && !journal->dead && disk_journal_sync(journal, &ignored) == 0) {
+        if (disk_journal_write_seal(journal) == 0)
+            disk_journal_sync_file(journal, &ignored);
+        end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
+    }
+    end_mark_close(&journal->end_mark);
     if (journal->file != FILE_NONE)
         journal->fs->ops->close(journal->fs, journal->file);
     fetch_window_release(&journal->window, journal->fs);

@@ -45,6 +45,17 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
 int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journal_options *options,
                       struct store_error *ret_error);
 
+/* The random number that the directory got with its identity; never 0. */
+uint64_t disk_journal_folder_id(const struct disk_journal *journal);
+
+/* Returns true if this open has made the directory's identity. */
+bool disk_journal_is_new(const struct disk_journal *journal);
+
+/* Deletes the identity, the segments, the members and the end mark of a closed directory that has never
+ * voted. After a crash the next open finds the directory unchanged, or makes it new. fs may be NULL.
+ * Errors: IO; INVALID if the directory has a checkpoint. */
+int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error);
+
 /* Takes in the next bytes of a checkpoint of bytes bytes. Not 0 ends the loading with that code. */
 typedef int disk_journal_load(void *context, const uint8_t *data, size_t size, uint64_t bytes);
 
@@ -100,6 +111,13 @@ uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_slot last,
                        struct decree_pvalue *pvalues, uint32_t pvalues_max, uint32_t *ret_count,
                        struct store_error *ret_error);
+
+/* The newest segment in which a fetch has found damage; 0: none. Nothing more is written to it, and a cut
+ * deletes it as soon as a checkpoint replaces it. */
+uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
+
+/* Returns true if a restart would read that segment, so that a checkpoint is due. */
+bool disk_journal_replays_damage(const struct disk_journal *journal);
 
 /* The next segment, made ahead of its need: order_segment() says whether one is wanted by now and
  * fills in the order; segment_prepare() (segment.h) carries it out, on any thread; order_done()

@@ -49,6 +49,7 @@ int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load
     assert(!journal->recovered);
     *ret_bytes = 0;
     journal->checkpoint_loaded = true;
+    journal->checkpoint_is_damaged = false;
     result = checkpoint_find(journal->fs, journal->directory, &journal->checkpoint, ret_error);
     if (result != 0 || journal->checkpoint == 0)
         return result;
@@ -56,6 +57,7 @@ int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load
     result = checkpoint_reader_open(&reader, &place, journal->checkpoint, ret_error);
     if (result == 0)
         result = load_pieces(&reader, load, context, ret_error);
+    journal->checkpoint_is_damaged = result == DECREE_CORRUPT;
     journal->needed_lsn = reader.header.first_lsn;
     *ret_bytes = journal->checkpoint_bytes = reader.header.bytes;
     checkpoint_reader_close(&reader);
@@ -141,21 +143,13 @@ void disk_journal_remove_old(const struct disk_journal *journal, uint64_t first_
 
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal)
 {
-    return journal->identity.version >= IDENTITY_VERSION_CHECKPOINTS;
+    return identity_has(&journal->identity, IDENTITY_CHECKPOINTS);
 }
 
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error)
 {
-    struct identity identity = journal->identity;
-    int result;
-
-    if (disk_journal_permits_checkpoints(journal))
-        return 0;
-    identity.version = IDENTITY_VERSION_CHECKPOINTS;
-    result = identity_write(journal->fs, journal->directory, &identity, ret_error);
-    if (result == 0)
-        journal->identity = identity;
-    return result;
+    return identity_add(journal->fs, journal->directory, &journal->identity, IDENTITY_CHECKPOINTS,
+                        ret_error);
 }
 
 /* ---- cutting ---- */
@@ -179,7 +173,8 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
     }
     for (uint32_t i = 0; i < CUT_SEGMENTS_MAX; i++) {
         old = segment_table_before(segments, journal->needed_lsn);
-        if (old == 0 || segment_table_bytes(segments, old) <= tail_bytes)
+        if (old == 0 || (segment_table_bytes(segments, old) <= tail_bytes &&
+                         segments->first > journal->damaged_segment))
             break;
         disk_journal_path(journal, segments->first, path);
         if (journal->fs->ops->unlink(journal->fs, path) != 0)
@@ -192,6 +187,19 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
     if (anew)
         journal->outlived_bytes = journal->again_bytes + journal->segment_bytes;
     return before - segment_table_bytes(segments, segments->count);
+}
+
+uint64_t disk_journal_damaged_segment(const struct disk_journal *journal)
+{
+    return journal->damaged_segment;
+}
+
+bool disk_journal_replays_damage(const struct disk_journal *journal)
+{
+    const struct segment_table *segments = &journal->segments;
+
+    return journal->damaged_segment >=
+           segments->first + segment_table_before(segments, journal->needed_lsn);
 }
 
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_journal_inside.h -- what disk_journal.c, recovery.c and fetch.c share; nobody else includes
- * it. */
+/* disk_journal_inside.h -- the state of a journal on disk; only files of store/ include it. */
 #ifndef DECREE_STORE_DISK_JOURNAL_INSIDE_H
 #define DECREE_STORE_DISK_JOURNAL_INSIDE_H
 
+#include "directory.h"
 #include "disk_journal.h"
+#include "end_mark.h"
 #include "format.h"
 #include "frame.h"
 #include "fs_util.h"
@@ -28,7 +29,8 @@ struct disk_journal {
     struct fs *fs;
     char *directory;
     struct identity identity;
-    uint64_t segment_bytes;
+    bool is_new;
+    uint64_t segment_bytes, first_segment_bytes;
     uint32_t value_bytes_max;
     int lock_file;
     bool recovered;
@@ -48,12 +50,16 @@ struct disk_journal {
     struct segment_table segments; /* up to the one that is written to */
     uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
     uint64_t checkpoint_bytes;     /* of the one that was loaded */
-    bool checkpoint_loaded;
+    bool checkpoint_loaded, checkpoint_is_damaged;
     decree_lsn needed_lsn;   /* records before it are replaced by the checkpoint; 1 without one */
     uint64_t again_bytes;    /* see disk_journal_appended_again() */
     uint64_t outlived_bytes; /* of the last cut: these, and the rest of the first segment */
     bool ordered;            /* somebody makes segment_last + 1 just now */
 
+    decree_slot last_slot;    /* the highest one of an accept record that was written */
+    uint64_t damaged_segment; /* see disk_journal_damaged_segment() */
+
+    struct end_mark_file end_mark;
     struct frame frame;
     struct slot_index index;
     struct fetch_window window;
@@ -72,6 +78,25 @@ static inline void disk_journal_path(const struct disk_journal *journal, uint64_
     segment_name(name, segment);
     fs_path(path, journal->directory, name);
 }
+
+static inline struct directory disk_journal_directory(const struct disk_journal *journal,
+                                                      struct store_error *error)
+{
+    return (struct directory){journal->fs, journal->directory, error};
+}
+
+/* Valid while all that was written is synced. */
+static inline struct end_mark disk_journal_end_mark(const struct disk_journal *journal)
+{
+    return (struct end_mark){journal->synced, journal->last_slot};
+}
+
+/* Notes the slot and the position of a record, if it is an accept. */
+void disk_journal_note_record(struct disk_journal *journal, const struct decree_record *record,
+                              uint64_t position);
+
+/* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
+int disk_journal_finish_erasing(const struct directory *directory);
 
 /* Syncs the current file; a failure is fatal. recovery.c uses it too. */
 int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);

@@ -17,7 +17,6 @@
 #define SEGMENT_BYTES_DEFAULT (UINT64_C(64) << 20)
 #define FIRST_SEGMENT_BYTES_DEFAULT (UINT64_C(8) << 20)
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
-#define LOCK_NAME "lock"
 
 static int open_fail(struct store_error *error, int result, const char *what, const char *path)
 {
@@ -100,41 +99,45 @@ static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
 }
 
 /* There is no identity: makes the directory whole, if it is a new one. */
-static int make_new(struct disk_journal *journal, uint64_t first_segment_bytes,
-                    struct store_error *error)
+static int make_new(struct disk_journal *journal, struct store_error *error)
 {
     struct fs *fs = journal->fs;
-    struct segment_order order = {
-        .fs = fs, .directory = journal->directory, .number = 1, .bytes = first_segment_bytes};
+    struct segment_order order = {.fs = fs,
+                                  .directory = journal->directory,
+                                  .number = 1,
+                                  .bytes = journal->first_segment_bytes};
+    struct directory directory = disk_journal_directory(journal, error);
     uint64_t highest = 0;
-    bool unused = true;
-    int result = fs->ops->list(fs, journal->directory, note_segment, &highest);
+    bool unused = true, has_members;
+    int result;
 
-    if (result != 0)
-        return open_fail(error, result, "list", journal->directory);
+    if ((result = disk_journal_finish_erasing(&directory)) != 0 ||
+        (result = directory_has(&directory, MEMBERS_NAME, &has_members)) != 0 ||
+        (result = directory_list(&directory, note_segment, &highest)) != 0)
+        return result;
     if (highest == 1 && (result = first_segment_unused(journal, &unused, error)) != 0)
         return result;
-    if (highest > 1 || !unused)
+    if (highest > 1 || !unused || has_members)
         return store_error_set(error, DECREE_CORRUPT, 0,
                                "%s holds a journal but its file identity is missing",
                                journal->directory);
     do
         journal->identity.incarnation = fs->ops->random(fs);
     while (journal->identity.incarnation == 0);
+    journal->is_new = true;
     order.incarnation = journal->identity.incarnation;
     if ((result = segment_prepare(&order, error)) != 0)
         return result;
     return identity_write(fs, journal->directory, &journal->identity, error);
 }
 
-static int check_identity(struct disk_journal *journal, uint64_t first_segment_bytes,
-                          struct store_error *error)
+static int check_identity(struct disk_journal *journal, struct store_error *error)
 {
     struct identity found;
     int result = identity_read(journal->fs, journal->directory, &found, error);
 
     if (result == DECREE_NOT_FOUND)
-        return make_new(journal, first_segment_bytes, error);
+        return make_new(journal, error);
     if (result != 0)
         return result;
     if ((result = identity_compare(&journal->identity, &found, journal->directory, error)) != 0)
@@ -146,7 +149,7 @@ static int check_identity(struct disk_journal *journal, uint64_t first_segment_b
 
 /* Takes in sizes and checks them. */
 static int check_sizes(struct disk_journal *journal, const struct disk_journal_options *options,
-                       uint64_t *ret_first_bytes, struct store_error *error)
+                       struct store_error *error)
 {
     uint64_t first = options->first_segment_bytes ? options->first_segment_bytes
                                                   : FIRST_SEGMENT_BYTES_DEFAULT;
@@ -166,7 +169,7 @@ static int check_sizes(struct disk_journal *journal, const struct disk_journal_o
         return store_error_set(
             error, DECREE_INVALID, 0,
             "the journal's segments must be large enough for one value and at most 1 GiB");
-    *ret_first_bytes = first;
+    journal->first_segment_bytes = first;
     return 0;
 }
 
@@ -174,15 +177,13 @@ static int open_steps(struct disk_journal *journal, const struct disk_journal_op
                       struct store_error *error)
 {
     const char *token = options->cluster_token ? options->cluster_token : "decree";
-    uint64_t first_bytes = 0;
+    struct directory directory = {journal->fs, options->directory, error};
     int result;
 
-    if ((result = check_sizes(journal, options, &first_bytes, error)) != 0)
+    if ((result = check_sizes(journal, options, error)) != 0)
         return result;
-    if (options->directory == NULL || options->directory[0] == '\0' ||
-        strlen(options->directory) + FS_NAME_MAX >= FS_PATH_MAX)
-        return store_error_set(error, DECREE_INVALID, 0,
-                               "the data directory's name is missing or too long");
+    if ((result = directory_check_path(&directory)) != 0)
+        return result;
     if (options->member_name == NULL)
         return store_error_set(error, DECREE_INVALID, 0, "the member's name is missing");
     if ((result = identity_init(&journal->identity, token, options->member_name, options->member_id,
@@ -193,7 +194,7 @@ static int open_steps(struct disk_journal *journal, const struct disk_journal_op
         return store_error_set(error, DECREE_NOMEM, 0, "out of memory");
     if ((result = lock_directory(journal, error)) != 0)
         return result;
-    return check_identity(journal, first_bytes, error);
+    return check_identity(journal, error);
 }
 
 int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journal_options *options,
@@ -215,4 +216,14 @@ int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journ
     }
     *ret_journal = journal;
     return 0;
+}
+
+uint64_t disk_journal_folder_id(const struct disk_journal *journal)
+{
+    return journal->identity.incarnation;
+}
+
+bool disk_journal_is_new(const struct disk_journal *journal)
+{
+    return journal->is_new;
 }

@@ -46,6 +46,8 @@ static int fetch_corrupt(struct disk_journal *journal, uint64_t position, struct
 {
     char path[FS_PATH_MAX];
 
+    if (position_segment(position) > journal->damaged_segment)
+        journal->damaged_segment = position_segment(position);
     disk_journal_path(journal, position_segment(position), path);
     return store_error_set(error, DECREE_CORRUPT, 0,
                            "%s is damaged at byte %" PRIu64 ": the checksum of the record is wrong",
@@ -90,7 +92,7 @@ static int window_ensure(struct disk_journal *journal, uint64_t offset, size_t s
                                    "out of memory for reading records back");
         window->capacity = wanted;
     }
-    got = fs_read_all(journal->fs, window->file, window->data, wanted, offset);
+    got = fs_read_around(journal->fs, window->file, window->data, wanted, offset);
     if (got < 0)
         return fetch_io(journal, window->segment, (int)got, "read", error);
     window->offset = offset;

@@ -8,7 +8,11 @@
  *     0000000001.journal      the segments: numbered from 1, without holes; the first ones may be gone,
  *     0000000002.journal      if a checkpoint replaces them
  *     0000000001.checkpoint   see checkpoint.h
- *     identity.new, segment.new, checkpoint.new   being made; worthless after a crash
+ *     members                 see members_file.h
+ *     synced                  see end_mark.h
+ *     NAME.1.aside            set aside after damage; see salvage.h and aside.h
+ *     salvaging, erasing      work that was interrupted; see salvage.c and disk_journal_erase.c
+ *     NAME.new                being made; worthless after a crash
  *
  * All numbers are little-endian. A varint has 7 bits a byte, lowest first, high bit set if more
  * follow. A checksum is XXH3, 64 bits, with a seed. A position is segment number << 32 | byte in
@@ -70,7 +74,8 @@
  *     synced, then what stood at P was synced: rot. Every frame thereby vouches for all frames
  *     before it, a seal (written when the journal has been idle for a moment, at open and at close)
  *     for the last one too, and a new segment for the whole of the one before, which is synced
- *     first.
+ *     first. The end mark, in a file of its own, vouches for each sync before that is reported. So
+ *     an end that is all zeros now, or whose segment is gone, is known to be lost.
  *  2. The zeros. All that is behind P was zero before the write. A write that was cut off leaves
  *     each sector as it was, as written, or as written up to some byte (fs.h); so does putting back
  *     the zeros. So if every sector of the frame at P, or of its header if that is unreadable,
@@ -78,10 +83,10 @@
  *  3. A header that checks but contradicts the chain is rot; so are holes in the numbers and wrong
  *     lengths.
  *
- * What cannot be told: damage to a last frame that no mark vouches for and where a sector happens
- * to begin or end in a zero byte. That is at most the batch in flight, or the last one acknowledged
- * within the moment before the process was killed. Nor can the loss of the last used segment
- * together with all files after it.
+ * What cannot be told: the loss of an end that no remaining mark vouches for. After the end of a
+ * process the end mark is exact, so this needs a second fault. Either the end mark is lost too, or
+ * is put back together with the segments, as from a backup; or the power has failed before the kernel
+ * wrote it. In the last case it still vouches for the first sync in the newest segment.
  *
  * Dropping a torn tail writes zeros over everything behind P and syncs that before anything else is
  * written, so bytes of a dropped frame are never there to follow a new one. What no mark vouches
@@ -118,6 +123,7 @@
 #define RECORD_FIELD_COMMAND 4u
 #define RECORD_FIELD_VALUE 8u
 #define RECORD_CHECKSUM_BYTES 8u
+#define RECORD_BYTES_MIN (2u + RECORD_CHECKSUM_BYTES) /* without any field */
 #define RECORD_HEADER_BYTES_MAX 57u /* type, fields, and varints: 4 of 64 bits and 3 of 32 */
 #define RECORD_BYTES_MAX (RECORD_HEADER_BYTES_MAX + RECORD_CHECKSUM_BYTES) /* without the value */
 

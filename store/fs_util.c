@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #define ZEROS_BYTES ((size_t)64 << 10)
 #define ZEROS_PIECES 16u
@@ -22,6 +23,40 @@ ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t o
         if (got == 0)
             break;
         assert((size_t)got <= size - done);
+        done += (size_t)got;
+    }
+    return (ssize_t)done;
+}
+
+bool fs_is_bad_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
+                      uint64_t offset)
+{
+    uint64_t bytes;
+
+    return result == -EIO && fs_read_all(fs, file, data, size, offset) == -EIO &&
+           fs->ops->size(fs, file, &bytes) == 0;
+}
+
+ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset)
+{
+    ssize_t got = fs_read_all(fs, file, data, size, offset);
+    size_t done = 0;
+
+    if (!fs_is_bad_sector(fs, file, got, data, size, offset))
+        return got;
+    while (done < size && got != 0) {
+        size_t part = FS_SECTOR_BYTES - (offset + done) % FS_SECTOR_BYTES;
+        uint8_t *at = (uint8_t *)data + done;
+
+        if (part > size - done)
+            part = size - done;
+        got = fs_read_all(fs, file, at, part, offset + done);
+        if (fs_is_bad_sector(fs, file, got, at, part, offset + done)) {
+            memset(at, 0, part);
+            got = (ssize_t)part;
+        }
+        if (got < 0)
+            return got;
         done += (size_t)got;
     }
     return (ssize_t)done;

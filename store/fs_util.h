@@ -3,6 +3,8 @@
 #ifndef DECREE_STORE_FS_UTIL_H
 #define DECREE_STORE_FS_UTIL_H
 
+#include <stdbool.h>
+
 #include "fs.h"
 
 #define FS_PATH_MAX 4096u
@@ -10,6 +12,14 @@
 
 /* Reads up to size bytes, fewer only at the end of the file. Bytes read or a negative errno. */
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
+
+/* Returns true if a read that returned result has met a bad sector: it fails with EIO again, while the
+ * file system still answers. data is overwritten. */
+bool fs_is_bad_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
+                      uint64_t offset);
+
+/* Like fs_read_all(), but bad sectors are read as zeros. For bytes that a checksum covers. */
+ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
 /* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC. 0 or
  * a negative errno. The pieces are used up. */

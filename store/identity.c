@@ -28,11 +28,10 @@
 #include <string.h>
 
 #include "checksum.h"
+#include "directory.h"
 #include "format.h"
 #include "fs_util.h"
 
-#define IDENTITY_NAME "identity"
-#define IDENTITY_NEW_NAME "identity.new"
 #define IDENTITY_FILE_MAX 1024u
 
 static bool text_usable(const char *text)
@@ -162,10 +161,10 @@ int identity_read(struct fs *fs, const char *directory, struct identity *ret_ide
         return store_error_set(ret_error, DECREE_IO, (int)-size, "cannot read %s: %s", path,
                                strerror((int)-size));
     sound = strlen(text) == (size_t)size && identity_parse(text, &identity, &version);
-    if (version > IDENTITY_VERSION_CHECKPOINTS && identity_intact(text))
+    if (version > IDENTITY_VERSION_MAX && identity_intact(text))
         return store_error_set(ret_error, DECREE_VERSION, 0,
                                "%s has version %lu; this program supports versions up to %u", path,
-                               version, IDENTITY_VERSION_CHECKPOINTS);
+                               version, IDENTITY_VERSION_MAX);
     if (!sound)
         return store_error_set(ret_error, DECREE_CORRUPT, 0,
                                "%s is damaged: its checksum does not match at byte 0 to %zd", path,
@@ -174,38 +173,38 @@ int identity_read(struct fs *fs, const char *directory, struct identity *ret_ide
     return 0;
 }
 
-static int identity_fail(struct store_error *error, int result, const char *what, const char *path)
-{
-    assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
-}
-
 int identity_write(struct fs *fs, const char *directory, const struct identity *identity,
                    struct store_error *ret_error)
 {
-    char path[FS_PATH_MAX], new_path[FS_PATH_MAX], text[IDENTITY_FILE_MAX];
+    struct directory files = {fs, directory, ret_error};
+    char text[IDENTITY_FILE_MAX];
     size_t length = identity_format(identity, text);
-    int file, result;
 
     length += (size_t)snprintf(text + length, sizeof(text) - length, "checksum %016" PRIx64 "\n",
                                checksum(text, length, 0));
     assert(length < sizeof(text));
-    fs_path(path, directory, IDENTITY_NAME);
-    fs_path(new_path, directory, IDENTITY_NEW_NAME);
-    if ((result = fs->ops->open(fs, new_path, FS_OPEN_CREATE, &file)) != 0)
-        return identity_fail(ret_error, result, "make", new_path);
-    result = fs_write_all(fs, file, text, length, 0);
+    return directory_replace(&files, IDENTITY_NAME, text, length);
+}
+
+bool identity_has(const struct identity *identity, enum identity_feature feature)
+{
+    return identity->version > IDENTITY_VERSION &&
+           ((identity->version - IDENTITY_VERSION) & feature) != 0;
+}
+
+int identity_add(struct fs *fs, const char *directory, struct identity *identity,
+                 enum identity_feature feature, struct store_error *ret_error)
+{
+    struct identity changed = *identity;
+    int result;
+
+    if (identity_has(identity, feature))
+        return 0;
+    changed.version += feature;
+    result = identity_write(fs, directory, &changed, ret_error);
     if (result == 0)
-        result = fs->ops->sync(fs, file);
-    fs->ops->close(fs, file);
-    if (result != 0)
-        return identity_fail(ret_error, result, "write", new_path);
-    if ((result = fs->ops->rename(fs, new_path, path)) != 0)
-        return identity_fail(ret_error, result, "rename to", path);
-    if ((result = fs->ops->sync_directory(fs, directory)) != 0)
-        return identity_fail(ret_error, result, "sync directory", directory);
-    return 0;
+        identity->version = changed.version;
+    return result;
 }
 
 int identity_compare(const struct identity *wanted, const struct identity *found,

@@ -10,10 +10,15 @@
 
 #define IDENTITY_TEXT_MAX 255u /* bytes of a token or a name */
 
-/* In a directory of version 2 the journal may begin later than its first segment, after a checkpoint;
- * see checkpoint.h. Commit 19582cf is the first that writes it. */
+/* The version of a directory is 1 plus the sum of its features, so a program refuses a directory with a
+ * feature that it does not know. Commit 19582cf is the first that writes version 2. */
 #define IDENTITY_VERSION 1u
-#define IDENTITY_VERSION_CHECKPOINTS 2u
+#define IDENTITY_VERSION_MAX 4u
+
+enum identity_feature {
+    IDENTITY_CHECKPOINTS = 1, /* the journal may begin after a checkpoint; see checkpoint.h */
+    IDENTITY_MEMBERS = 2      /* the file "members" is binding; see members_file.h */
+};
 
 struct identity {
     uint32_t version;
@@ -34,6 +39,12 @@ int identity_read(struct fs *fs, const char *directory, struct identity *ret_ide
 /* Makes it durable, under its name. Error: IO. */
 int identity_write(struct fs *fs, const char *directory, const struct identity *identity,
                    struct store_error *ret_error);
+
+bool identity_has(const struct identity *identity, enum identity_feature feature);
+
+/* Adds a feature durably, unless the identity has it. Only the version changes. Error: IO. */
+int identity_add(struct fs *fs, const char *directory, struct identity *identity,
+                 enum identity_feature feature, struct store_error *ret_error);
 
 /* 0, or IDENTITY if found is somebody else's directory; incarnations are not compared. */
 int identity_compare(const struct identity *wanted, const struct identity *found,

@@ -20,6 +20,7 @@
 #define DUE_BYTES_MAX (UINT64_C(192) << 20)
 #define DUE_PART 8u /* of the last checkpoint's size */
 #define AFTER_FAILURE_BYTES (UINT64_C(16) << 20)
+#define AFTER_FAILURE_NS (UINT64_C(30) * 1000000000)
 #define PERMISSION_NS (UINT64_C(60) * 1000000000) /* members take a while to start */
 
 static struct journal_thread *thread_of(struct journal *journal)
@@ -42,12 +43,14 @@ void journal_permit_checkpoints(struct journal *journal)
 static bool is_due(const struct journal_thread *thread, bool is_smaller)
 {
     uint64_t due = thread->checkpoint_bytes / DUE_PART;
+    bool is_urgent;
 
-    if (atomic_load_explicit(&thread->cutting, memory_order_relaxed) ||
-        atomic_load_explicit(&thread->replay_bytes, memory_order_relaxed) <=
-            thread->checkpoint_after)
+    if (atomic_load(&thread->cutting))
         return false;
-    if (is_smaller || atomic_load_explicit(&thread->damaged, memory_order_relaxed))
+    is_urgent = is_smaller || atomic_load(&thread->damaged) || atomic_load(&thread->replays_damage);
+    if (atomic_load(&thread->replay_bytes) <= thread->checkpoint_after)
+        return is_urgent && thread_now_ns() >= thread->checkpoint_after_ns;
+    if (is_urgent)
         return true;
     due = due < DUE_BYTES_MIN ? DUE_BYTES_MIN : due > DUE_BYTES_MAX ? DUE_BYTES_MAX : due;
     if (thread->options.checkpoint_bytes != 0)
@@ -164,6 +167,7 @@ void journal_poll_checkpoint(struct journal_thread *thread)
     thread->piece = NULL;
     if (report.result != 0) {
         thread->checkpoint_after = atomic_load(&thread->replay_bytes) + AFTER_FAILURE_BYTES;
+        thread->checkpoint_after_ns = thread_now_ns() + AFTER_FAILURE_NS;
         log_warn(thread->options.logger, "checkpoint_failed", "errno=%d reason=\"%s\"",
                  report.error.system_errno, report.error.text);
     } else if (report.order.data == NULL) {

@@ -141,6 +141,8 @@ static void thread_free(struct journal_thread *thread)
         free(answer);
     }
     checkpoint_reader_close(&thread->sending);
+    decree_value_unref(thread->members_queued.contents);
+    decree_value_unref(thread->members.contents);
     held_release(thread, UINT64_MAX);
     free(thread->held);
     free(thread->queued.records);
@@ -176,6 +178,7 @@ static const struct journal_ops journal_thread_ops = {
     .write_checkpoint = journal_write_checkpoint,
     .finish_checkpoint = journal_finish_checkpoint,
     .read_checkpoint = journal_read_checkpoint,
+    .keep_members = journal_keep_members,
 };
 
 struct journal *journal_thread_port(struct journal_thread *thread)

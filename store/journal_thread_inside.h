@@ -73,6 +73,7 @@ struct journal_thread {
     uint64_t again_bytes;       /* of the last order to finish one */
     uint64_t checkpoint_bytes;  /* of the last checkpoint */
     uint64_t checkpoint_after;  /* after a failure: wait until the journal has grown to this size */
+    uint64_t checkpoint_after_ns; /* or, with an urgent one, until this time */
 
     /* Shared. */
     pthread_mutex_t mutex;
@@ -89,6 +90,7 @@ struct journal_thread {
     struct piece_order pieces[PIECES_MAX];
     uint32_t piece_count;
     struct piece_answer *piece_answers, **piece_answers_end;
+    struct journal_members members_queued; /* contents NULL: none */
     bool trouble_changed;
     struct store_error trouble; /* code 0: none */
     struct journal_metrics metrics;
@@ -102,7 +104,8 @@ struct journal_thread {
 
     /* Written by the writer, read by the owner. */
     atomic_bool permitted;
-    atomic_bool cutting; /* set by the owner: the sizes below are about to change */
+    atomic_bool replays_damage; /* see disk_journal_replays_damage() */
+    atomic_bool cutting;        /* set by the owner: the sizes below are about to change */
     atomic_bool
         damaged; /* the latest checkpoint could not be read; set until there is another one */
     _Atomic uint64_t replay_bytes; /* what a restart would read */
@@ -129,6 +132,8 @@ struct journal_thread {
     struct checkpoint_reader sending; /* what peers get, also when there is a later checkpoint */
     decree_node_id sending_to; /* the last peer that has asked for more of it, at this time */
     uint64_t sent_at_ns;
+    struct journal_members members; /* taken from members_queued, and not yet written */
+    uint64_t members_again_ns;      /* after a failure: the time of the next attempt */
 };
 
 void *journal_writer_run(void *argument);
@@ -142,6 +147,13 @@ void journal_read_checkpoint(struct journal *journal, decree_node_id to, uint64_
                              uint64_t offset);
 void journal_poll_checkpoint(struct journal_thread *thread);
 void journal_poll_pieces(struct journal_thread *thread);
+
+/* journal_members.c: the function of the port. For the writer, under the mutex: when the file is to be
+ * written, or UINT64_MAX; and taking the queued contents. Then, without the mutex, writing them. */
+void journal_keep_members(struct journal *journal, const struct journal_members *members);
+uint64_t journal_members_due_ns(const struct journal_thread *thread);
+void journal_take_members(struct journal_thread *thread);
+int journal_write_members(struct journal_thread *thread, struct store_error *ret_error);
 
 /* journal_sender.c, on the writer's thread: reads a piece; closes the file when no peer has asked for a
  * while, and when that will be, or UINT64_MAX; the size of the checkpoint that a peer is getting, or 0. */

@@ -5,6 +5,7 @@
  *
  *     write    all queued records         if the owner waits for them, or a fetch needs them
  *     sync     all written records        if the owner waits for them
+ *     members  the file "members"         if the owner has new contents
  *     fetch    one range of slots         if the owner has asked for one
  *     send     a piece of a checkpoint    if a peer needs one
  *     cut      the oldest segments        if a checkpoint replaces them
@@ -41,7 +42,7 @@
 
 /* What is due now. */
 struct turn {
-    bool write, sync, fetch, seal, stop, permit, send, end_sending;
+    bool write, sync, fetch, seal, stop, permit, send, end_sending, members;
     struct fetch_order order;
     struct piece_order piece;
     bool cut;
@@ -237,6 +238,7 @@ static void count_batch(struct journal_thread *thread, uint64_t sync_began_ns,
 
 static void note_size(struct journal_thread *thread)
 {
+    atomic_store(&thread->replays_damage, disk_journal_replays_damage(thread->disk));
     atomic_store_explicit(&thread->replay_bytes, disk_journal_replay_bytes(thread->disk),
                           memory_order_relaxed);
     atomic_store_explicit(&thread->journal_bytes, disk_journal_bytes(thread->disk),
@@ -270,21 +272,48 @@ static void sync_all(struct journal_thread *thread)
     wake_owner(thread);
 }
 
+static void store_members(struct journal_thread *thread)
+{
+    struct store_error error;
+
+    while (journal_write_members(thread, &error) != 0 && make_room(thread, &error))
+        continue;
+}
+
 /* ---- fetches ---- */
+
+/* Fills the fetch buffer. Damaged slots count as gone: the peer gets them from another member or with a
+ * checkpoint. Returns false if the peer gets no answer. */
+static bool read_slots(struct journal_thread *thread, const struct decree_fetch *fetch,
+                       uint32_t *ret_count)
+{
+    uint64_t known_damage = disk_journal_damaged_segment(thread->disk);
+    struct store_error error;
+    int result = disk_journal_fetch(thread->disk, fetch->first, fetch->last, thread->fetch_buffer,
+                                    FETCH_SLOTS_MAX, ret_count, &error);
+
+    if (result == 0)
+        return *ret_count > 0 || disk_journal_has_checkpoint(thread->disk);
+    if (result != DECREE_CORRUPT) {
+        log_error(thread->options.logger, "journal_fetch_failed", "slot=%" PRIu64 " reason=\"%s\"",
+                  fetch->first, error.text);
+        return false;
+    }
+    if (disk_journal_damaged_segment(thread->disk) != known_damage)
+        log_error(thread->options.logger, "journal_fetch_failed",
+                  "slot=%" PRIu64 " reason=\"%s; a checkpoint replaces the file\"", fetch->first,
+                  error.text);
+    note_size(thread);
+    *ret_count = 0;
+    return true;
+}
 
 static void answer_fetch(struct journal_thread *thread, const struct decree_fetch *fetch)
 {
-    struct store_error error;
     struct fetch_answer *answer;
     uint32_t count;
 
-    if (disk_journal_fetch(thread->disk, fetch->first, fetch->last, thread->fetch_buffer,
-                           FETCH_SLOTS_MAX, &count, &error) != 0) {
-        log_error(thread->options.logger, "journal_fetch_failed", "slot=%" PRIu64 " reason=\"%s\"",
-                  fetch->first, error.text);
-        return;
-    }
-    if (count == 0 && !disk_journal_has_checkpoint(thread->disk))
+    if (!read_slots(thread, fetch, &count))
         return;
     if (count > 0 && fetch->to == thread->sending_to)
         thread->sent_at_ns =
@@ -391,6 +420,7 @@ static struct turn plan_turn(const struct journal_thread *thread, uint64_t now_n
     turn.write = turn.sync && thread->queued.count > 0;
     turn.seal = now_ns >= seal_at(thread);
     turn.end_sending = now_ns >= journal_sending_ends_ns(thread);
+    turn.members = now_ns >= journal_members_due_ns(thread);
     turn.permit = thread->permit_wanted;
     turn.send = thread->piece_count > 0;
     turn.piece = thread->pieces[0];
@@ -417,6 +447,7 @@ static void sleep_until_due(struct journal_thread *thread)
     uint64_t until_ns = earlier(earlier(lazy_sync_at(thread), seal_at(thread)),
                                 earlier(journal_sending_ends_ns(thread), cut_at(thread)));
 
+    until_ns = earlier(until_ns, journal_members_due_ns(thread));
     thread->asleep_until_ns = thread->dead ? NEVER : until_ns;
     thread_wait(&thread->work, &thread->mutex, thread->asleep_until_ns);
     thread->asleep_until_ns = 0;
@@ -438,12 +469,14 @@ static struct turn next_turn(struct journal_thread *thread)
     struct turn turn = plan_turn(thread, thread_now_ns());
 
     while (!turn.write && !turn.sync && !turn.fetch && !turn.seal && !turn.permit && !turn.send &&
-           !turn.end_sending && !turn.cut && !turn.stop) {
+           !turn.end_sending && !turn.cut && !turn.members && !turn.stop) {
         sleep_until_due(thread);
         turn = plan_turn(thread, thread_now_ns());
     }
     if (turn.write)
         take_queued(thread);
+    if (turn.members)
+        journal_take_members(thread);
     if (turn.fetch)
         memmove(thread->fetches, thread->fetches + 1,
                 --thread->fetch_count * sizeof(thread->fetches[0]));
@@ -463,6 +496,8 @@ static void do_turn(struct journal_thread *thread, const struct turn *turn)
         return;
     if (turn->sync)
         sync_all(thread);
+    if (turn->members && !thread->dead)
+        store_members(thread);
     if (turn->fetch && !thread->dead)
         answer_fetch(thread, &turn->order.fetch);
     if (turn->send)

@@ -75,8 +75,8 @@ void record_write_header(struct writer *writer, const struct decree_record *reco
         write_varint(writer, pvalue->command.value->size);
 }
 
-static uint64_t sum_of_two(const uint8_t *header, size_t header_size, const uint8_t *value,
-                           size_t value_size, uint64_t chain)
+uint64_t record_checksum_bytes(const uint8_t *header, size_t header_size, const uint8_t *value,
+                               size_t value_size, uint64_t chain)
 {
     uint64_t sum = checksum(header, header_size, chain);
 
@@ -91,9 +91,9 @@ uint64_t record_checksum(const uint8_t *header, size_t header_size,
     assert(header_size >= 2);
     assert(header_size <= RECORD_HEADER_BYTES_MAX);
     if (value == NULL)
-        return sum_of_two(header, header_size, NULL, 0, chain);
-    return sum_of_two(header, header_size, value->size > 0 ? value->data : &empty, value->size,
-                      chain);
+        return record_checksum_bytes(header, header_size, NULL, 0, chain);
+    return record_checksum_bytes(header, header_size, value->size > 0 ? value->data : &empty,
+                                 value->size, chain);
 }
 
 /* A number that must fit into 32 bits. */
@@ -152,7 +152,7 @@ bool record_read(struct reader *reader, uint64_t *chain, struct record_image *re
         image.value = read_bytes(reader, image.value_size);
     if (reader->failed)
         return false;
-    sum = sum_of_two(header, header_size, image.value, image.value_size, *chain);
+    sum = record_checksum_bytes(header, header_size, image.value, image.value_size, *chain);
     if (read_u64(reader) != sum || reader->failed)
         return false;
     *chain = sum;

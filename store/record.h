@@ -27,6 +27,10 @@ void record_write_header(struct writer *writer, const struct decree_record *reco
 uint64_t record_checksum(const uint8_t *header, size_t header_size,
                          const struct decree_value *value, uint64_t chain);
 
+/* The same for a value in a buffer; value is NULL if the record has none. */
+uint64_t record_checksum_bytes(const uint8_t *header, size_t header_size, const uint8_t *value,
+                               size_t value_size, uint64_t chain);
+
 /* Reads only what stands before the value; the value's bytes are not set and nothing is checked.
  * False: the bytes do not even look like a record, or end too early. */
 bool record_read_header(struct reader *reader, struct record_image *ret_image);

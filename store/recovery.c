@@ -109,6 +109,9 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
         recovery->capacity = bytes;
     }
     got = fs_read_all(fs, file, recovery->data, bytes, 0);
+    if (fs_is_bad_sector(fs, file, got, recovery->data, bytes, 0))
+        return store_error_set(recovery->error, DECREE_CORRUPT, EIO,
+                               "%s is damaged: the disk cannot read a part of it", path);
     if (got < 0)
         return recovery_io(recovery, (int)got, "read", path);
     *ret_bytes = (uint64_t)got;
@@ -161,8 +164,7 @@ static int restore_record(struct recovery *recovery, const struct record_image *
     int result;
 
     record.lsn = recovery->next_lsn;
-    if (record.type == DECREE_RECORD_ACCEPT && record.pvalue.slot > 0)
-        slot_index_set(&recovery->journal->index, record.pvalue.slot, position);
+    disk_journal_note_record(recovery->journal, &record, position);
     if (record.lsn < recovery->journal->needed_lsn) {
         recovery->next_lsn++;
         return 0;
@@ -297,6 +299,39 @@ static int judge_end(struct recovery *recovery)
     return 0;
 }
 
+static int check_end_mark(struct recovery *recovery)
+{
+    struct disk_journal *journal = recovery->journal;
+    struct directory directory = disk_journal_directory(journal, recovery->error);
+    struct end_mark mark;
+    int result = end_mark_read(&directory, END_MARK_NAME, journal->identity.incarnation, &mark);
+
+    if (result != 0)
+        return result;
+    if (position_segment(mark.synced) > journal->segment_last)
+        return recovery_corrupt(recovery, position_make(journal->segment_last + 1, 0),
+                                "the file is missing");
+    if (mark.synced > recovery->end)
+        return recovery_corrupt(recovery, recovery->end,
+                                "the journal ends here, but more was synced");
+    if (mark.last_slot > journal->last_slot)
+        journal->last_slot = mark.last_slot;
+    return 0;
+}
+
+static int check_no_salvage(struct recovery *recovery)
+{
+    struct directory directory = disk_journal_directory(recovery->journal, recovery->error);
+    bool salvaging;
+    int result = directory_has(&directory, SALVAGING_NAME, &salvaging);
+
+    if (result != 0 || !salvaging)
+        return result;
+    return store_error_set(recovery->error, DECREE_CORRUPT, 0,
+                           "%s is damaged, and its journal is only partly set aside",
+                           directory.path);
+}
+
 /* Puts zeros over what is behind offset, in a segment that is loaded and open for writing. */
 static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
 {
@@ -395,12 +430,15 @@ static int mend(struct recovery *recovery)
         return result;
     if ((result = disk_journal_sync_file(journal, recovery->error)) != 0)
         return result;
+    end_mark_open(&journal->end_mark, journal->fs, journal->directory,
+                  journal->identity.incarnation);
     result = journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
         return recovery_io(recovery, result, "sync directory", journal->directory);
     journal->written_lsn = recovery->next_lsn - 1;
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
+    end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
     if ((result = disk_journal_write_seal(journal)) != 0)
         return recovery_io(recovery, result, "write the seal in", journal->directory);
     return disk_journal_sync_file(journal, recovery->error);
@@ -439,6 +477,8 @@ static int recovery_run(struct recovery *recovery)
 
     if (result != 0)
         return recovery_io(recovery, result, "list", journal->directory);
+    if ((result = check_no_salvage(recovery)) != 0)
+        return result;
     if (highest == 0)
         return recovery_corrupt(recovery, position_make(1, 0), "the file is missing");
     if ((result = find_first(recovery, highest)) != 0)
@@ -447,7 +487,7 @@ static int recovery_run(struct recovery *recovery)
         if ((result = look_at_segment(recovery, number)) != 0)
             return result;
     journal->segment_last = highest;
-    if ((result = judge_end(recovery)) != 0)
+    if ((result = judge_end(recovery)) != 0 || (result = check_end_mark(recovery)) != 0)
         return result;
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
         return recovery_corrupt(recovery, recovery->end,

@@ -13,8 +13,10 @@
 /* After disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT: sets all segments
  * aside, beside those of earlier calls, and begins an empty journal with the same identity. The latest
  * checkpoint stays in force if it is whole. Close the journal then, and open it again. After a crash or an
- * error in between, the directory is still CORRUPT, and another call completes the work. Errors: IO,
- * NOMEM. */
+ * error in between, the directory is still CORRUPT, and another call completes the work. Only if the
+ * last step is cut off, the work may be complete: so note the repair in the file "members" before this
+ * call. If the checkpoint needs a first lsn above 1, the new journal has a BOOT record with incarnation 0
+ * there, which salvage_read() never hands out. Errors: IO, NOMEM. */
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 struct salvage_summary {

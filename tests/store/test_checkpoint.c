@@ -155,10 +155,7 @@ static void test_each_damaged_byte_is_found(void **state)
         file = fake_disk_file(bed.disk, FIRST);
         for (uint64_t offset = 0; offset < file->seen_size; offset += step) {
             file->seen[offset] ^= 0x10;
-            if (offset >= VERSION_AT && offset < VERSION_AT + 4)
-                assert_int_equal(read_checkpoint(&bed, 1, sizes[i]), DECREE_VERSION);
-            else
-                expect_damage(&bed, sizes[i], offset);
+            expect_damage(&bed, sizes[i], offset);
             file->seen[offset] ^= 0x10;
         }
         assert_int_equal(read_checkpoint(&bed, 1, sizes[i]), 0);
@@ -212,6 +209,7 @@ static void test_another_version_is_reported_as_one(void **state)
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
     fake_disk_file(bed.disk, FIRST)->seen[VERSION_AT] = 2;
+    fake_disk_file(bed.disk, FIRST)->seen[CHECKPOINT_HEADER_BYTES - 1] ^= 1; /* its own checksum */
     assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_VERSION);
     assert_non_null(strstr(bed.error.text, "has version 2; this program supports version 1"));
     bed_release(&bed);

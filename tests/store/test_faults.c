@@ -265,7 +265,7 @@ static void test_a_failed_sync_is_the_end(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_batch_is_one_write_and_one_sync(void **state)
+static void test_a_batch_is_one_write_one_sync_and_the_end_mark(void **state)
 {
     struct fixture fixture;
 
@@ -274,9 +274,9 @@ static void test_a_batch_is_one_write_and_one_sync(void **state)
     assert_int_equal(fixture_open(&fixture), 0);
     fake_disk_heal(fixture.disk);
     assert_int_equal(fixture_append(&fixture, 30), 0);
-    assert_int_equal(fixture.disk->counts[FAKE_WRITE], 1);
+    assert_int_equal(fixture.disk->counts[FAKE_WRITE], 2);
     assert_int_equal(fixture.disk->counts[FAKE_SYNC], 1);
-    assert_int_equal(fixture.disk->count, 2);
+    assert_int_equal(fixture.disk->count, 3);
     fixture_release(&fixture);
 }
 
@@ -302,7 +302,7 @@ static void test_a_segment_made_ahead_costs_the_writer_no_making(void **state)
         batches++;
     }
     assert_int_equal(fixture.disk->counts[FAKE_RENAME], 0);
-    assert_int_equal(fixture.disk->counts[FAKE_WRITE], batches);
+    assert_int_equal(fixture.disk->counts[FAKE_WRITE], 2 * batches);
     assert_int_equal(fixture_append(&fixture, 6), 0);
     assert_true(disk_journal_order_segment(fixture.journal, &order));
     assert_int_equal(order.number, 3);
@@ -320,7 +320,7 @@ int main(void)
         cmocka_unit_test(test_a_nearly_full_disk_gets_a_smaller_segment),
         cmocka_unit_test(test_a_failed_write_leaves_no_trace),
         cmocka_unit_test(test_a_failed_sync_is_the_end),
-        cmocka_unit_test(test_a_batch_is_one_write_and_one_sync),
+        cmocka_unit_test(test_a_batch_is_one_write_one_sync_and_the_end_mark),
         cmocka_unit_test(test_a_segment_made_ahead_costs_the_writer_no_making),
     };
 

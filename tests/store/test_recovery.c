@@ -227,7 +227,7 @@ static void test_a_last_write_cut_off_anywhere_is_dropped_and_written_over(void 
     assert_int_equal(fixture_open(&fixture), 0);
     assert_int_equal(fixture_append(&fixture, 6), 0);
     start = frame_align(used_end(fake_disk_file(fixture.disk, SEGMENT_1)));
-    assert_int_equal(fixture_append(&fixture, 20), 0);
+    assert_int_equal(fixture_write(&fixture, 20), 0);
     end = used_end(fake_disk_file(fixture.disk, SEGMENT_1));
     fixture_kill(&fixture);
     for (uint64_t cut = start; cut < end; cut++) {

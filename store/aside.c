@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* aside.c -- the names of files that were set aside after damage. */
+#include "aside.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fs_util.h"
+
+#define NAME_END ".aside"
+
+void aside_name(const struct aside *aside, char *name)
+{
+    snprintf(name, FS_NAME_MAX, "%s.%" PRIu64 NAME_END, aside->original, aside->sequence);
+}
+
+static bool aside_parse(const char *name, struct aside *ret_aside)
+{
+    const char *end = strrchr(name, '.');
+    const char *dot = end == NULL ? NULL : memrchr(name, '.', (size_t)(end - name));
+    struct aside aside = {.sequence = 0};
+    char again[FS_NAME_MAX];
+
+    if (dot == NULL || (size_t)(dot - name) >= sizeof(aside.original))
+        return false;
+    memcpy(aside.original, name, (size_t)(dot - name));
+    aside.sequence = strtoull(dot + 1, NULL, 10);
+    aside_name(&aside, again);
+    if (strcmp(name, again) != 0)
+        return false;
+    *ret_aside = aside;
+    return true;
+}
+
+static int aside_note(void *context, const char *name)
+{
+    struct aside_list *list = context;
+    struct aside aside;
+
+    if (!aside_parse(name, &aside))
+        return 0;
+    if (list->count == list->capacity) {
+        size_t capacity = 2 * list->capacity + 4;
+        struct aside *files = realloc(list->files, capacity * sizeof(*files));
+
+        if (files == NULL)
+            return -ENOMEM;
+        list->files = files;
+        list->capacity = capacity;
+    }
+    list->files[list->count++] = aside;
+    return 0;
+}
+
+static int aside_compare(const void *left, const void *right)
+{
+    const struct aside *a = left, *b = right;
+
+    return (a->sequence > b->sequence) - (a->sequence < b->sequence);
+}
+
+int aside_find(const struct directory *directory, struct aside_list *ret_list)
+{
+    struct aside_list list = {.count = 0};
+    int result = directory_list(directory, aside_note, &list);
+
+    if (result != 0) {
+        free(list.files);
+        return result;
+    }
+    if (list.count > 1)
+        qsort(list.files, list.count, sizeof(*list.files), aside_compare);
+    *ret_list = list;
+    return 0;
+}
+
+int aside_add(const struct directory *directory, const char *original)
+{
+    struct aside aside = {.sequence = 1};
+    struct aside_list list;
+    char name[FS_NAME_MAX];
+    int result = aside_find(directory, &list);
+
+    assert(strlen(original) < sizeof(aside.original));
+    if (result != 0)
+        return result;
+    if (list.count > 0)
+        aside.sequence = list.files[list.count - 1].sequence + 1;
+    free(list.files);
+    memcpy(aside.original, original, strlen(original) + 1);
+    aside_name(&aside, name);
+    return directory_rename(directory, original, name);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* aside.h -- the names of files that were set aside after damage.
+ *
+ * NAME becomes NAME.SEQUENCE.aside. The sequence is decimal, and counts the files from 1 in the order in
+ * which they were set aside. Their bytes do not change.
+ */
+#ifndef DECREE_STORE_ASIDE_H
+#define DECREE_STORE_ASIDE_H
+
+#include "directory.h"
+
+#define ASIDE_ORIGINAL_MAX 32u
+
+struct aside {
+    char original[ASIDE_ORIGINAL_MAX];
+    uint64_t sequence;
+};
+
+struct aside_list { /* oldest first */
+    struct aside *files;
+    size_t count, capacity;
+};
+
+/* Writes the name that the file has now into name[FS_NAME_MAX]. */
+void aside_name(const struct aside *aside, char *name);
+
+/* The caller frees ret_list->files. Errors: IO, NOMEM. */
+int aside_find(const struct directory *directory, struct aside_list *ret_list);
+
+/* Sets a file aside durably, if it exists. Errors: IO, NOMEM. */
+int aside_add(const struct directory *directory, const char *original);
+
+#endif

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: MIT */
+/* directory.c -- whole files of a data directory, by name. */
+#include "directory.h"
+
+#include <assert.h>
+#include <decree/error.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fs_util.h"
+#include "segment.h"
+
+static int directory_fail(const struct directory *directory, int result, const char *what,
+                          const char *path)
+{
+    assert(result < 0);
+    return store_error_set(directory->error, result == -ENOMEM ? DECREE_NOMEM : DECREE_IO, -result,
+                           "cannot %s %s: %s", what, path, strerror(-result));
+}
+
+int directory_check_path(const struct directory *directory)
+{
+    if (directory->path == NULL || directory->path[0] == '\0' ||
+        strlen(directory->path) + FS_NAME_MAX >= FS_PATH_MAX)
+        return store_error_set(directory->error, DECREE_INVALID, 0,
+                               "the data directory's name is missing or too long");
+    return 0;
+}
+
+int directory_has(const struct directory *directory, const char *name, bool *ret_exists)
+{
+    struct fs *fs = directory->fs;
+    char path[FS_PATH_MAX];
+    int file, result;
+
+    fs_path(path, directory->path, name);
+    result = fs->ops->open(fs, path, FS_OPEN_READ, &file);
+    if (result == 0)
+        fs->ops->close(fs, file);
+    else if (result != -ENOENT)
+        return directory_fail(directory, result, "open", path);
+    *ret_exists = result == 0;
+    return 0;
+}
+
+int directory_list(const struct directory *directory, int (*entry)(void *context, const char *name),
+                   void *context)
+{
+    int result = directory->fs->ops->list(directory->fs, directory->path, entry, context);
+
+    return result == 0 ? 0 : directory_fail(directory, result, "list", directory->path);
+}
+
+static int note_lowest_segment(void *context, const char *name)
+{
+    uint64_t *lowest = context, number = segment_number(name);
+
+    if (number != 0 && (*lowest == 0 || number < *lowest))
+        *lowest = number;
+    return 0;
+}
+
+int directory_first_segment(const struct directory *directory, uint64_t *ret_number)
+{
+    uint64_t lowest = 0;
+    int result = directory_list(directory, note_lowest_segment, &lowest);
+
+    if (result == 0)
+        *ret_number = lowest;
+    return result;
+}
+
+static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **ret_data,
+                          size_t *ret_size)
+{
+    uint64_t bytes;
+    uint8_t *data;
+    ssize_t got;
+    int result = fs->ops->size(fs, file, &bytes);
+
+    if (result != 0)
+        return result;
+    if (bytes > bytes_max)
+        bytes = bytes_max;
+    data = malloc(bytes > 0 ? bytes : 1);
+    if (data == NULL)
+        return -ENOMEM;
+    got = fs_read_around(fs, file, data, bytes, 0);
+    if (got < 0) {
+        free(data);
+        return (int)got;
+    }
+    *ret_data = data;
+    *ret_size = (size_t)got;
+    return 0;
+}
+
+int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
+                   uint8_t **ret_data, size_t *ret_size)
+{
+    struct fs *fs = directory->fs;
+    char path[FS_PATH_MAX];
+    int file, result;
+
+    fs_path(path, directory->path, name);
+    result = fs->ops->open(fs, path, FS_OPEN_READ, &file);
+    if (result == -ENOENT)
+        return store_error_set(directory->error, DECREE_NOT_FOUND, 0, "%s does not exist", path);
+    if (result != 0)
+        return directory_fail(directory, result, "open", path);
+    result = read_open_file(fs, file, bytes_max, ret_data, ret_size);
+    fs->ops->close(fs, file);
+    return result == 0 ? 0 : directory_fail(directory, result, "read", path);
+}
+
+static int directory_sync(const struct directory *directory)
+{
+    int result = directory->fs->ops->sync_directory(directory->fs, directory->path);
+
+    return result == 0 ? 0 : directory_fail(directory, result, "sync directory", directory->path);
+}
+
+int directory_replace(const struct directory *directory, const char *name, const void *data,
+                      size_t size)
+{
+    char new_name[FS_NAME_MAX], new_path[FS_PATH_MAX], path[FS_PATH_MAX];
+    struct fs *fs = directory->fs;
+    int file, result;
+
+    snprintf(new_name, sizeof(new_name), "%s.new", name);
+    fs_path(new_path, directory->path, new_name);
+    fs_path(path, directory->path, name);
+    if ((result = fs->ops->open(fs, new_path, FS_OPEN_CREATE, &file)) != 0)
+        return directory_fail(directory, result, "make", new_path);
+    if (size > 0)
+        result = fs_write_all(fs, file, data, size, 0);
+    if (result == 0)
+        result = fs->ops->sync(fs, file);
+    fs->ops->close(fs, file);
+    if (result != 0)
+        return directory_fail(directory, result, "write", new_path);
+    if ((result = fs->ops->rename(fs, new_path, path)) != 0)
+        return directory_fail(directory, result, "rename to", path);
+    return directory_sync(directory);
+}
+
+int directory_rename(const struct directory *directory, const char *from, const char *to)
+{
+    char from_path[FS_PATH_MAX], to_path[FS_PATH_MAX];
+    int result;
+
+    fs_path(from_path, directory->path, from);
+    fs_path(to_path, directory->path, to);
+    result = directory->fs->ops->rename(directory->fs, from_path, to_path);
+    if (result != 0 && result != -ENOENT)
+        return directory_fail(directory, result, "rename to", to_path);
+    return directory_sync(directory);
+}
+
+int directory_remove(const struct directory *directory, const char *name)
+{
+    char path[FS_PATH_MAX];
+    int result;
+
+    fs_path(path, directory->path, name);
+    result = directory->fs->ops->unlink(directory->fs, path);
+    if (result != 0 && result != -ENOENT)
+        return directory_fail(directory, result, "delete", path);
+    return directory_sync(directory);
+}

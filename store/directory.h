@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* directory.h -- whole files of a data directory, by name. Errors: IO and NOMEM, with a text. */
+#ifndef DECREE_STORE_DIRECTORY_H
+#define DECREE_STORE_DIRECTORY_H
+
+#include "fs.h"
+#include "store_error.h"
+
+#define LOCK_NAME "lock"
+#define IDENTITY_NAME "identity"
+#define MEMBERS_NAME "members"
+#define END_MARK_NAME "synced"
+#define ERASING_NAME "erasing"
+#define SALVAGING_NAME "salvaging"
+
+struct directory { /* all borrowed */
+    struct fs *fs;
+    const char *path;
+    struct store_error *error;
+};
+
+/* Returns INVALID if the path is missing, or leaves no room for the names of files. */
+int directory_check_path(const struct directory *directory);
+
+int directory_has(const struct directory *directory, const char *name, bool *ret_exists);
+int directory_list(const struct directory *directory, int (*entry)(void *context, const char *name),
+                   void *context);
+
+/* Finds the lowest number of a segment; 0 if there is no segment. */
+int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
+
+/* Reads at most bytes_max bytes into memory that the caller frees. Unreadable sectors become zeros.
+ * Returns NOT_FOUND if the file does not exist. */
+int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
+                   uint8_t **ret_data, size_t *ret_size);
+
+/* These changes are atomic, and durable on success. A missing file is not an error. */
+int directory_replace(const struct directory *directory, const char *name, const void *data,
+                      size_t size);
+int directory_rename(const struct directory *directory, const char *from, const char *to);
+int directory_remove(const struct directory *directory, const char *name);
+
+#endif

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* end_mark.h -- the file "synced": how far the journal was durable. It is outside of the segments, so it
+ * outlives the loss of the journal's end.
+ *
+ *     byte 0      a mark, overwritten after each sync and before that is reported; not synced itself
+ *                   0  8  "decreeE\n"
+ *                   8  8  everything before this position (format.h) was on stable storage
+ *                  16  8  the highest slot of an accept record before that position
+ *                  24  8  checksum of bytes 0 to 23; seed: the incarnation of the directory
+ *     byte 512    another mark, written and synced at open, at close, and after the first sync in each
+ *                 segment. It counts if a power failure tears the first one.
+ *
+ * Numbers are little-endian, and the bytes between the marks are zero. A mark is written only after it
+ * has become true. So an old, torn or missing one hides a loss at worst, and failed writes are ignored.
+ */
+#ifndef DECREE_STORE_END_MARK_H
+#define DECREE_STORE_END_MARK_H
+
+#include <decree/paxos.h>
+
+#include "directory.h"
+
+struct end_mark {
+    uint64_t synced;
+    decree_slot last_slot;
+};
+
+struct end_mark_file { /* all zero: not open; writes then do nothing */
+    struct fs *fs;
+    int file;
+    uint64_t incarnation;
+    uint64_t durable_segment; /* of the last mark that was synced */
+};
+
+/* Returns the later of the whole marks in a file, or zeros. Errors: IO, NOMEM. */
+int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
+                  struct end_mark *ret_mark);
+
+/* Makes the file if it is missing. The caller syncs the directory. */
+void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
+                   uint64_t incarnation);
+
+/* Syncs the mark if it is the first one since the open or in its segment. */
+void end_mark_write(struct end_mark_file *file, struct end_mark mark);
+void end_mark_write_durably(struct end_mark_file *file, struct end_mark mark);
+
+void end_mark_close(struct end_mark_file *file);
+
+#endif
