@@ -45,7 +45,8 @@ bool cell_is_empty(const struct cell *cell)
 {
     return cell->count == 0 && cell->first == 1 && cell->counter == 0 &&
            ballot_is_bottom(cell->promised) && cell->appends.head == NULL &&
-           cell->others.head == NULL;
+           cell->others.head == NULL && cell->unannounced == 0 && cell->first_wanted == 0 &&
+           cell->cursors == 0;
 }
 
 /* How many entries are below version. In a history without holes the first guess is right. */
@@ -94,6 +95,13 @@ const struct cell_version *cell_from(const struct cell *cell, uint64_t version)
     uint32_t rank = cell_rank(cell, version);
 
     return rank == cell->count ? NULL : cell->versions + cell->start + rank;
+}
+
+const struct cell_version *cell_below(const struct cell *cell, uint64_t version)
+{
+    uint32_t rank = cell_rank(cell, version);
+
+    return rank == 0 ? NULL : cell->versions + cell->start + rank - 1;
 }
 
 /* Room for one more behind the last. The front is given back when half of the room is unused. */

@@ -25,7 +25,8 @@ struct cell_version {
     struct decree_ballot voted;    /* bottom: no vote, and no value */
     struct decree_register_mark mark;
     struct decree_value *value;
-    bool decided; /* value is chosen */
+    bool decided;  /* value is chosen */
+    bool reported; /* a source of a copy has a vote here; see copy.c */
 };
 
 struct operation;
@@ -42,11 +43,13 @@ struct cell {
     struct decree_ballot promised; /* for every version */
     uint64_t first;                /* versions below it are compacted; at least 1 */
     uint64_t forgotten;            /* versions below it stay compacted after a restart */
-    uint64_t latest;               /* the highest version with a vote; 0: none */
-    uint64_t chosen;               /* the highest version known to be chosen; 0: none */
+    uint64_t first_wanted; /* a compaction that waits until chosen has reached it; 0: none */
+    uint64_t latest;       /* the highest version with a vote; 0: none */
+    uint64_t chosen;       /* the highest version known to be chosen; 0: none */
     struct cell_version *versions; /* room, of which [start, start + count) are in use */
     uint32_t start, count, room;
-    uint64_t record; /* the last record that replies about this key must wait for */
+    uint32_t cursors; /* of copies that are at this cell */
+    uint64_t record;  /* the last record that replies about this key must wait for */
 
     /* The proposer's part. */
     uint64_t counter;                      /* of the ballots of this run; 0: none yet */
@@ -80,6 +83,9 @@ struct cell_version *cell_make(struct cell *cell, uint64_t version);
 
 /* Returns the first entry of this version or a later one, or NULL. Borrowed as above. */
 const struct cell_version *cell_from(const struct cell *cell, uint64_t version);
+
+/* Returns the last entry below this version, or NULL. Borrowed as above. */
+const struct cell_version *cell_below(const struct cell *cell, uint64_t version);
 
 /* Returns the lowest version above this one that has a vote, or 0. */
 uint64_t cell_next(const struct cell *cell, uint64_t version);

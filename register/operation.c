@@ -134,10 +134,9 @@ static struct operation *operation_new(struct decree_registers *registers, struc
     operation->limit = request->limit;
     operation->at = request->version == 0 ? 1 : request->version;
     operation->value = decree_value_ref(request->value);
-    operation->mark = (struct decree_register_mark){
-        .node = membership_self(&registers->outbox.members),
-        .incarnation = registers->incarnation,
-        .sequence = ++registers->sequence};
+    operation->mark = (struct decree_register_mark){.node = registers->outbox.self,
+                                                    .incarnation = registers->incarnation,
+                                                    .sequence = ++registers->sequence};
     operation_list_add(operation_is_append(operation) ? &cell->appends : &cell->others, operation);
     return operation;
 }
@@ -188,6 +187,24 @@ int operation_add(struct decree_registers *registers, struct cell *cell,
     return 0;
 }
 
+struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
+                                           uint64_t version, struct copy *copy)
+{
+    struct decree_register_request request = {.operation = DECREE_REGISTER_GET, .version = version};
+    struct operation *operation = operation_make_room(registers)
+                                      ? operation_new(registers, cell, &request)
+                                      : NULL;
+
+    assert(version != 0);
+    if (operation == NULL)
+        return NULL;
+    cell->announce_timer.kind = REGISTER_TIMER_ANNOUNCE;
+    operation->copy = copy;
+    operation->round.repairs = copy->repairs;
+    registers->open++;
+    return operation;
+}
+
 /* --- outcomes --- */
 
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
@@ -206,7 +223,10 @@ void operation_on_outcome(struct decree_registers *registers, struct operation *
         append_on_outcome(registers, operation, outcome);
         return;
     case DECREE_REGISTER_GET:
-        get_on_outcome(registers, operation, outcome);
+        if (operation->copy != NULL)
+            resolve_on_outcome(registers, operation, outcome);
+        else
+            get_on_outcome(registers, operation, outcome);
         return;
     case DECREE_REGISTER_HISTORY:
         history_on_outcome(registers, operation, outcome);

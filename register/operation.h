@@ -30,7 +30,7 @@ enum operation_step {
     STEP_FIRST = 1, /* the first question; of an append: a promise for every version */
     STEP_LOOK,      /* append: was the tried value chosen? history: one version after the other */
     STEP_PROPOSE,   /* append: its own value */
-    STEP_LAST       /* forget: acceptors drop the old versions */
+    STEP_LAST       /* forget: acceptors drop the old versions; resolution: the latest one */
 };
 
 struct operation {
@@ -39,6 +39,7 @@ struct operation {
     struct operation_list *list;
     struct operation *next, *previous;
     struct asker *askers;
+    struct copy *copy; /* of a resolution, which has no askers; otherwise NULL */
     enum decree_register_operation kind;
     enum operation_step step;
     uint64_t version, expected;
@@ -57,6 +58,10 @@ struct operation {
 /* Takes in a request that has been checked. Errors: NOMEM, and then nothing has changed. */
 int operation_add(struct decree_registers *registers, struct cell *cell,
                   const struct decree_register_request *request);
+
+/* Adds a resolution for a copy; it counts as open, and has not begun. NULL if memory runs out. */
+struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
+                                           uint64_t version, struct copy *copy);
 
 /* The operation's round has this outcome. */
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
@@ -93,6 +98,10 @@ void history_on_outcome(struct decree_registers *registers, struct operation *op
 void set_begin(struct decree_registers *registers, struct operation *operation);
 void set_on_outcome(struct decree_registers *registers, struct operation *operation,
                     enum round_outcome outcome);
+/* resolve.c: */
+void resolve_begin(struct decree_registers *registers, struct operation *operation);
+void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
+                        enum round_outcome outcome);
 /* forget.c: */
 void forget_begin(struct decree_registers *registers, struct operation *operation);
 void forget_on_outcome(struct decree_registers *registers, struct operation *operation,

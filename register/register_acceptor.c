@@ -56,9 +56,8 @@ static void register_on_query(const struct register_acceptor *acceptor, const st
 
 /* --- records --- */
 
-static struct register_record register_record_of(const struct cell *cell,
-                                                 enum register_record_kind kind, uint64_t version,
-                                                 struct decree_ballot ballot)
+struct register_record register_record_of(const struct cell *cell, enum register_record_kind kind,
+                                          uint64_t version, struct decree_ballot ballot)
 {
     return (struct register_record){.kind = kind,
                                     .key = {.data = cell->name->data, .size = cell->name->size},
@@ -84,9 +83,8 @@ static bool register_counts_for_all(const struct cell *cell, uint64_t version)
 }
 
 static int register_promise(const struct register_acceptor *acceptor, struct cell *cell,
-                            uint64_t version, struct decree_ballot ballot)
+                            uint64_t version, bool wide, struct decree_ballot ballot)
 {
-    bool wide = register_counts_for_all(cell, version);
     struct cell_version *alone = wide ? NULL : cell_make(cell, version);
     struct register_record record = register_record_of(cell, REGISTER_PROMISE, wide ? 0 : version,
                                                        ballot);
@@ -113,7 +111,9 @@ static int register_on_prepare(const struct register_acceptor *acceptor, struct 
         return 0;
     }
     if (order > 0) {
-        int error = register_promise(acceptor, cell, message->version, message->ballot);
+        int error = register_promise(acceptor, cell, message->version,
+                                     register_counts_for_all(cell, message->version),
+                                     message->ballot);
 
         if (error != 0)
             return error;
@@ -348,6 +348,8 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
     case DECREE_REGISTER_PROMISE:
     case DECREE_REGISTER_ACCEPTED:
     case DECREE_REGISTER_REFUSED:
+    case DECREE_REGISTER_PULL:
+    case DECREE_REGISTER_PAGE:
     case DECREE_REGISTER_MESSAGE_TYPES:
         break;
     }
@@ -355,7 +357,84 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
     return 0;
 }
 
+/* --- copies --- */
+
+int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell, uint64_t first)
+{
+    if (first < cell->first || first > cell->chosen)
+        first = cell->first;
+    if (cell->first_wanted > first && cell->first_wanted <= cell->chosen)
+        first = cell->first_wanted;
+    return first > 1 && first > cell->forgotten ? register_forget(acceptor, cell, first) : 0;
+}
+
+static void register_want_first(struct cell *cell, uint64_t first)
+{
+    if (first > cell->first_wanted)
+        cell->first_wanted = first;
+}
+
+static int register_adopt_value(const struct register_acceptor *acceptor, struct cell *cell,
+                                const struct register_record *record)
+{
+    struct decree_register_message decided = {
+        .type = DECREE_REGISTER_DECIDED,
+        .to = acceptor->outbox->self,
+        .version = record->version,
+        .ballot = record->ballot,
+        .mark = record->mark,
+        .value = decree_value_copy(record->value, record->value_size)};
+    int error = decided.value == NULL ? DECREE_NOMEM
+                                      : register_on_decided(acceptor, cell, &decided);
+
+    decree_value_unref(decided.value);
+    return error;
+}
+
+static int register_note_vote(struct cell *cell, uint64_t version)
+{
+    struct cell_version *noted = cell_make(cell, version);
+
+    if (noted == NULL)
+        return DECREE_NOMEM;
+    noted->reported = true;
+    return 0;
+}
+
+int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
+                            const struct register_record *record)
+{
+    const struct cell_version *known = cell_find(cell, record->version);
+    bool wide = record->version == 0;
+
+    if (record->kind == REGISTER_COMPACT) {
+        register_want_first(cell, record->version);
+        return register_acceptor_compact(acceptor, cell, record->version);
+    }
+    if (ballot_is_bottom(record->ballot) || (wide && record->kind != REGISTER_PROMISE))
+        return DECREE_CORRUPT;
+    if ((!wide && record->version < cell->first) || (known != NULL && known->decided))
+        return 0;
+    if (record->kind == REGISTER_LEARNED)
+        return register_adopt_value(acceptor, cell, record);
+    if (record->kind == REGISTER_LATE_VOTE)
+        return register_note_vote(cell, record->version);
+    if (record->kind != REGISTER_PROMISE)
+        return DECREE_CORRUPT;
+    if (ballot_compare(record->ballot, cell_promised(cell, record->version)) <= 0)
+        return 0;
+    return register_promise(acceptor, cell, record->version, wide, record->ballot);
+}
+
 /* --- restore --- */
+
+/* Salvaged records and those of the new journal overlap, so an older vote may come after a newer one. */
+static bool register_is_outdated(const struct cell_version *version,
+                                 const struct register_record *record)
+{
+    return record->kind != REGISTER_LEARNED &&
+           (version->decided || ballot_compare(record->ballot, version->voted) < 0);
+}
 
 static int register_restore_vote(struct cell *cell, const struct register_record *record)
 {
@@ -368,7 +447,8 @@ static int register_restore_vote(struct cell *cell, const struct register_record
     }
     if (record->kind != REGISTER_LEARNED)
         cell_promise(cell, version, record->kind == REGISTER_VOTE, record->ballot);
-    cell_vote(cell, version, record->ballot, record->mark, value);
+    if (!register_is_outdated(version, record))
+        cell_vote(cell, version, record->ballot, record->mark, value);
     decree_value_unref(value);
     if (record->kind == REGISTER_LEARNED)
         cell_decide(cell, version);
@@ -413,6 +493,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
             cell_promise(cell, NULL, true, record->ballot);
         return 0;
     }
+    if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)
+        register_want_first(cell, record->version); /* the decision before it may be lost */
     if (register_contradicts(cell, record))
         return acceptor->was_cut ? 0 : DECREE_CORRUPT;
     switch (record->kind) {
@@ -431,7 +513,9 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
         cell->forgotten = record->version;
         break;
     case REGISTER_BOOT:
-        assert(false); /* it has no key */
+    case REGISTER_FENCE:
+    case REGISTER_SALVAGE:
+        assert(false); /* these have no key */
     }
     if (error == 0)
         register_keep_few(acceptor, cell);

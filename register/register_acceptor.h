@@ -35,7 +35,12 @@ struct register_acceptor {
     /* The journal was cut, so its first records may refer to deleted ones. They have no effect: what they
      * changed comes again in a later record. */
     bool was_cut;
+    bool in_doubt; /* any records may be lost; see copy.c */
 };
+
+/* Returns a record about a cell's key, without mark and value. */
+struct register_record register_record_of(const struct cell *cell, enum register_record_kind kind,
+                                          uint64_t version, struct decree_ballot ballot);
 
 /* Takes in one of the messages above, from a member, from this node, or from an outsider (node 0).
  * Errors: NOMEM, and then nothing has changed. */
@@ -46,5 +51,15 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
  * records before. */
 int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
                               const struct register_record *record);
+
+/* Takes in a record of another member's state (copy_stream.h), and appends records only for news.
+ * Errors: NOMEM; CORRUPT if a copy has no such record. */
+int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
+                            const struct register_record *record);
+
+/* Drops the versions below first, and below cell->first_wanted, if a later one is known to be chosen.
+ * Versions that were dropped by count get a record too. Errors: NOMEM. */
+int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
+                              uint64_t first);
 
 #endif

@@ -14,8 +14,9 @@
 #include "membership.h"
 
 struct register_members {
-    struct membership now; /* this node may be missing: then it answers nothing, and requests wait */
-    uint64_t era;          /* rises when a move begins; 0 before the first */
+    struct membership
+        now;      /* this node may be missing: then it answers nothing, and requests wait */
+    uint64_t era; /* rises when a move begins; 0 before the first */
     /* While the registers move: the voters before, as a set of now; some may have left. 0: settled. */
     uint32_t voters_before;
     uint32_t prepare_quorum_before, vote_quorum_before;

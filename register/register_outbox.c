@@ -186,7 +186,7 @@ void register_outbox_send(struct register_outbox *outbox, struct decree_value *n
 {
     struct queued_message queued = queued_message_make(name, message);
 
-    queued.message.from = membership_self(&outbox->members);
+    queued.message.from = outbox->self;
     if (queued.message.to == queued.message.from)
         message_queue_put(&outbox->to_acceptor, &queued);
     else
@@ -207,7 +207,7 @@ void register_outbox_reply(struct register_outbox *outbox, struct decree_value *
 {
     struct queued_message queued = queued_message_make(name, message);
 
-    queued.message.from = membership_self(&outbox->members);
+    queued.message.from = outbox->self;
     if (record <= outbox->persisted) {
         register_outbox_pass_on(outbox, &queued);
         return;

@@ -44,6 +44,7 @@ struct register_outbox_answer {
 
 struct register_outbox {
     struct membership members;
+    decree_node_id self;                           /* may be missing from members */
     struct message_queue to_acceptor, to_proposer; /* of this node */
     struct message_queue held;
     struct decree_register_record *records;
@@ -55,7 +56,7 @@ struct register_outbox {
     uint32_t record_room, message_room, name_room, answer_room, answer_value_room;
     uint64_t appended, persisted; /* record numbers */
     uint64_t appended_bytes, durable_bytes;
-    uint64_t wanted; /* the last record that a held reply waits for */
+    uint64_t wanted; /* the last record that a held reply or a copy waits for */
     bool taken;
 };
 

@@ -10,6 +10,11 @@
 /* kind, size of the key, version, ballot, mark */
 #define FIELDS_BYTES_MAX (1u + 8u * VARINT_BYTES_MAX)
 
+bool register_record_has_key(enum register_record_kind kind)
+{
+    return kind != REGISTER_BOOT && kind != REGISTER_FENCE && kind != REGISTER_SALVAGE;
+}
+
 static bool register_record_has_value(enum register_record_kind kind)
 {
     return kind == REGISTER_VOTE || kind == REGISTER_LATE_VOTE || kind == REGISTER_LEARNED;
@@ -17,17 +22,19 @@ static bool register_record_has_value(enum register_record_kind kind)
 
 static bool register_record_has_ballot(enum register_record_kind kind)
 {
-    return kind != REGISTER_BOOT && kind != REGISTER_COMPACT;
+    return register_record_has_key(kind) && kind != REGISTER_COMPACT;
 }
 
 static void register_record_write_fields(struct writer *writer,
                                          const struct register_record *record)
 {
     write_u8(writer, (uint8_t)record->kind);
-    if (record->kind == REGISTER_BOOT) {
+    if (record->kind == REGISTER_BOOT)
         write_varint(writer, record->incarnation);
+    if (record->kind == REGISTER_FENCE)
+        write_varint(writer, record->era);
+    if (!register_record_has_key(record->kind))
         return;
-    }
     write_varint(writer, record->key.size);
     write_bytes(writer, record->key.data, record->key.size);
     write_varint(writer, record->version);
@@ -90,10 +97,12 @@ static void register_record_read_key(struct reader *reader, struct decree_regist
 
 static void register_record_read_fields(struct reader *reader, struct register_record *record)
 {
-    if (record->kind == REGISTER_BOOT) {
+    if (record->kind == REGISTER_BOOT)
         record->incarnation = read_varint(reader);
+    if (record->kind == REGISTER_FENCE)
+        record->era = read_varint(reader);
+    if (!register_record_has_key(record->kind))
         return;
-    }
     register_record_read_key(reader, &record->key);
     record->version = read_varint(reader);
     if (register_record_has_ballot(record->kind)) {
@@ -115,7 +124,7 @@ bool register_record_decode(const struct decree_value *bytes, struct register_re
 
     reader_init(&reader, bytes->data, bytes->size);
     *ret_record = (struct register_record){.kind = (enum register_record_kind)read_u8(&reader)};
-    if (ret_record->kind < REGISTER_BOOT || ret_record->kind > REGISTER_COMPACT)
+    if (ret_record->kind < REGISTER_BOOT || ret_record->kind > REGISTER_SALVAGE)
         return false;
     register_record_read_fields(&reader, ret_record);
     return reader_done(&reader);

@@ -9,6 +9,8 @@
  *              5 decided   key, version, ballot: the value voted for in that ballot is chosen
  *              6 learned   key, version, ballot, mark, value: chosen, without a vote of this node
  *              7 compact   key, version: the versions below it are dropped
+ *              8 fence     era: members' requests of lower eras are ignored
+ *              9 salvage   nothing: later records may refer to those of a damaged journal
  *
  * Numbers are varints: 7 bits a byte, lowest first, with the high bit set if more follow. A key is
  * its size and its bytes. A ballot is a round and a node. A mark is a node, an incarnation and a
@@ -27,12 +29,14 @@ enum register_record_kind {
     REGISTER_LATE_VOTE,
     REGISTER_DECIDED,
     REGISTER_LEARNED,
-    REGISTER_COMPACT
+    REGISTER_COMPACT,
+    REGISTER_FENCE,
+    REGISTER_SALVAGE
 };
 
 struct register_record { /* fields that the kind does not have are zero */
     enum register_record_kind kind;
-    uint64_t incarnation;
+    uint64_t incarnation, era;
     struct decree_register_key key;
     uint64_t version;
     struct decree_ballot ballot;
@@ -40,6 +44,8 @@ struct register_record { /* fields that the kind does not have are zero */
     const uint8_t *value;
     uint32_t value_size;
 };
+
+bool register_record_has_key(enum register_record_kind kind);
 
 /* Returns the record's bytes, or NULL if memory runs out. */
 struct decree_value *register_record_encode(const struct register_record *record);

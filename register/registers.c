@@ -22,10 +22,7 @@
 #define RETRY_AFTER_NS UINT64_C(100000000)
 #define INCARNATION_MAX ((UINT64_C(1) << INCARNATION_BITS) - 1)
 
-/* Larger numbers in a message are never true. Outsiders have a lower bound, so that a node can
- * always take a higher ballot. */
-#define VERSION_MAX (UINT64_MAX / 2)
-#define ROUND_MAX (UINT64_MAX / 2)
+/* Outsiders have a lower bound than members, so that a node can always take a higher ballot. */
 #define OUTSIDER_ROUND_MAX (UINT64_C(1) << 62)
 
 /* --- cells --- */
@@ -42,9 +39,7 @@ static struct cell *registers_find_cell(const struct decree_registers *registers
     return cell;
 }
 
-/* Returns the cell of a key, and adds a missing one; NULL if memory runs out. */
-static struct cell *registers_cell(struct decree_registers *registers,
-                                   struct decree_register_key key)
+struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key)
 {
     uint64_t hash = checksum(key.data, key.size, registers->hash_seed);
     struct cell *cell = registers_find_cell(registers, key, hash);
@@ -64,7 +59,7 @@ static struct cell *registers_cell(struct decree_registers *registers,
     return cell;
 }
 
-static void registers_tidy_cell(struct decree_registers *registers, struct cell *cell)
+void registers_tidy_cell(struct decree_registers *registers, struct cell *cell)
 {
     if (!cell_is_empty(cell))
         return;
@@ -77,6 +72,21 @@ static void registers_tidy_cell(struct decree_registers *registers, struct cell 
     else
         registers->newest_cell = cell->next;
     cell_free(cell);
+}
+
+void registers_move_cursor(struct decree_registers *registers, struct cell **cursor,
+                           struct cell *cell)
+{
+    struct cell *left = *cursor;
+
+    *cursor = cell;
+    if (cell != NULL)
+        cell->cursors++;
+    if (left == NULL)
+        return;
+    assert(left->cursors > 0);
+    left->cursors--;
+    registers_tidy_cell(registers, left);
 }
 
 /* --- messages --- */
@@ -114,9 +124,12 @@ static void registers_to_operation(struct decree_registers *registers, struct op
 static int registers_to_acceptor(struct decree_registers *registers,
                                  const struct decree_register_message *message)
 {
-    struct cell *cell = registers_cell(registers, message->key);
+    struct cell *cell;
     int error;
 
+    if (message->type != DECREE_REGISTER_DECIDED && !registers_may_answer(registers, message))
+        return 0;
+    cell = registers_cell(registers, message->key);
     if (cell == NULL)
         return DECREE_NOMEM;
     error = register_acceptor_on_message(&registers->acceptor, cell, message);
@@ -146,7 +159,8 @@ static bool registers_sender_is_sane(const struct decree_registers *registers,
 {
     const struct membership *members = &registers->outbox.members;
 
-    if (message->to != membership_self(members) || message->to == message->from)
+    if (!registers_is_member(registers) || message->to != registers->outbox.self ||
+        message->to == message->from)
         return false;
     if (message->from != 0)
         return membership_has(members, message->from);
@@ -185,6 +199,9 @@ static bool registers_fields_are_sane(const struct decree_registers *registers,
                (fits || (message->value == NULL && message->number == 0));
     case DECREE_REGISTER_COMPACT:
         return message->version != 0;
+    case DECREE_REGISTER_PULL:
+    case DECREE_REGISTER_PAGE:
+        return message->number != 0;
     case DECREE_REGISTER_NONE:
     case DECREE_REGISTER_MESSAGE_TYPES:
         return false;
@@ -196,8 +213,10 @@ static bool registers_message_is_sane(const struct decree_registers *registers,
                                       const struct decree_register_message *message)
 {
     return message->key.size > 0 && message->key.size <= DECREE_REGISTER_KEY_BYTES_MAX &&
-           message->version <= VERSION_MAX && message->ballot.round <= ROUND_MAX &&
-           message->voted.round <= ROUND_MAX && registers_sender_is_sane(registers, message) &&
+           message->version <= REGISTER_VERSION_SANE_MAX &&
+           message->ballot.round <= REGISTER_ROUND_SANE_MAX &&
+           message->voted.round <= REGISTER_ROUND_SANE_MAX &&
+           registers_sender_is_sane(registers, message) &&
            registers_fields_are_sane(registers, message);
 }
 
@@ -208,6 +227,15 @@ static int registers_on_message(struct decree_registers *registers,
         return 0;
     if (!register_outbox_has_room(&registers->outbox))
         return DECREE_FULL;
+    if (message->type == DECREE_REGISTER_PULL) {
+        copy_source_on_pull(registers, message);
+        return 0;
+    }
+    if (message->type == DECREE_REGISTER_PAGE) {
+        copy_pull_on_page(registers, &registers->move, message);
+        copy_pull_on_page(registers, &registers->repair, message);
+        return 0;
+    }
     return registers_deliver(registers, message);
 }
 
@@ -218,6 +246,7 @@ static int registers_check_request(const struct decree_registers *registers,
 {
     bool writes = request->operation == DECREE_REGISTER_SET ||
                   request->operation == DECREE_REGISTER_CAS;
+    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count;
 
     if (request->operation < DECREE_REGISTER_SET || request->operation > DECREE_REGISTER_FORGET ||
         writes != (request->value != NULL))
@@ -229,7 +258,8 @@ static int registers_check_request(const struct decree_registers *registers,
         return DECREE_INVALID;
     if (writes && request->value->size > registers->value_bytes_max)
         return DECREE_TOO_LARGE;
-    if (registers->open >= registers->requests_max || !register_outbox_has_room(&registers->outbox))
+    if (registers->open - resolutions >= registers->requests_max ||
+        !register_outbox_has_room(&registers->outbox))
         return DECREE_FULL;
     return 0;
 }
@@ -252,30 +282,53 @@ static int registers_on_request(struct decree_registers *registers,
 
 /* --- restore and start --- */
 
+int registers_restore_record(struct decree_registers *registers,
+                             const struct register_record *record)
+{
+    if (register_record_has_key(record->kind)) {
+        struct cell *cell = registers_cell(registers, record->key);
+
+        return cell == NULL ? DECREE_NOMEM
+                            : register_acceptor_restore(&registers->acceptor, cell, record);
+    }
+    if (record->kind == REGISTER_SALVAGE) {
+        registers->acceptor.was_cut = true;
+    } else if (record->kind == REGISTER_FENCE) {
+        if (record->era >= registers->fence)
+            registers->fence = registers->fence_recorded = record->era;
+    } else if (record->incarnation >= registers->incarnation) {
+        registers->incarnation = record->incarnation; /* the same one comes again after a cut */
+    } else if (!registers->acceptor.in_doubt) {
+        return DECREE_CORRUPT;
+    }
+    return 0;
+}
+
 static int registers_restore(struct decree_registers *registers,
                              const struct decree_register_record *restored)
 {
     struct register_outbox *outbox = &registers->outbox;
     struct register_record record;
-    struct cell *cell;
     int error;
 
     if (restored->value == NULL || restored->number != outbox->appended + 1 ||
         !register_record_decode(restored->value, &record))
         return DECREE_CORRUPT;
-    if (record.kind == REGISTER_BOOT) {
-        if (record.incarnation < registers->incarnation)
-            return DECREE_CORRUPT; /* the same one comes again where the journal was cut */
-        registers->incarnation = record.incarnation;
-    } else {
-        cell = registers_cell(registers, record.key);
-        error = cell == NULL ? DECREE_NOMEM
-                             : register_acceptor_restore(&registers->acceptor, cell, &record);
-        if (error != 0)
-            return error;
-    }
+    error = registers_restore_record(registers, &record);
+    if (error != 0)
+        return error;
     outbox->appended = outbox->persisted = restored->number;
     return 0;
+}
+
+bool registers_append(struct decree_registers *registers, const struct register_record *record)
+{
+    struct decree_value *bytes = register_record_encode(record);
+
+    if (bytes == NULL)
+        return false;
+    (void)register_outbox_record(&registers->outbox, bytes);
+    return true;
 }
 
 uint64_t registers_append_boot(struct decree_registers *registers)
@@ -288,13 +341,23 @@ uint64_t registers_append_boot(struct decree_registers *registers)
 
 static int registers_start(struct decree_registers *registers)
 {
-    if (registers->incarnation == INCARNATION_MAX)
+    struct register_record salvage = {.kind = REGISTER_SALVAGE};
+    uint64_t last = registers->incarnation;
+
+    if (last >= INCARNATION_MAX || registers->incarnation_min > INCARNATION_MAX)
         return DECREE_INVALID;
-    registers->incarnation++;
+    if (registers->acceptor.in_doubt && !registers_append(registers, &salvage))
+        return DECREE_NOMEM;
+    registers->incarnation = last < registers->incarnation_min ? registers->incarnation_min
+                                                               : last + 1;
     registers->boot = registers_append_boot(registers);
     if (registers->boot == 0) {
-        registers->incarnation--;
+        registers->incarnation = last;
         return DECREE_NOMEM;
+    }
+    if (registers->acceptor.in_doubt) {
+        registers->rewrite = (struct rewrite){.cell = registers->newest_cell};
+        registers->fence_recorded = 0; /* its record may be in the damaged journal */
     }
     registers->started = true;
     return 0;
@@ -372,6 +435,33 @@ static bool registers_settle_one(struct decree_registers *registers)
     return true;
 }
 
+static void registers_settle(struct decree_registers *registers)
+{
+    while (register_outbox_reserve(&registers->outbox) && registers_settle_one(registers))
+        continue;
+}
+
+void registers_end_step(struct decree_registers *registers)
+{
+    registers_settle(registers);
+    if (!registers->started || !registers_raise_fence(registers, registers->era))
+        return;
+    if (copy_work(registers, &registers->repair))
+        registers_settle(registers);
+    if (copy_work(registers, &registers->move))
+        registers_settle(registers);
+}
+
+static uint64_t registers_wake_at(const struct decree_registers *registers)
+{
+    const struct timer_node *first = timer_first(&registers->timers);
+    uint64_t move_ns = copy_wake_at(registers, &registers->move);
+    uint64_t repair_ns = copy_wake_at(registers, &registers->repair);
+    uint64_t copy_ns = move_ns < repair_ns ? move_ns : repair_ns;
+
+    return first != NULL && first->at_ns < copy_ns ? first->at_ns : copy_ns;
+}
+
 int decree_registers_step(struct decree_registers *registers,
                           const struct decree_register_event *event)
 {
@@ -387,8 +477,7 @@ int decree_registers_step(struct decree_registers *registers,
     error = registers_step_event(registers, event);
     if (error != 0)
         registers->now_ns = before_ns;
-    while (register_outbox_reserve(&registers->outbox) && registers_settle_one(registers))
-        continue;
+    registers_end_step(registers);
     return error;
 }
 
@@ -396,11 +485,12 @@ void decree_registers_take(struct decree_registers *registers,
                            struct decree_register_effects *ret_effects)
 {
     struct register_outbox *outbox = &registers->outbox;
-    const struct timer_node *first = timer_first(&registers->timers);
-    uint64_t wanted = outbox->wanted > registers->boot ? outbox->wanted : registers->boot;
+    uint64_t wanted;
 
     register_outbox_begin(outbox);
     rewrite_some(registers);
+    registers_sync_salvaged(registers);
+    wanted = outbox->wanted > registers->boot ? outbox->wanted : registers->boot;
     register_outbox_show_answers(outbox);
     *ret_effects = (struct decree_register_effects){
         .records = outbox->records,
@@ -410,7 +500,7 @@ void decree_registers_take(struct decree_registers *registers,
         .message_count = outbox->message_count,
         .answer_count = outbox->answer_count,
         .sync_number = wanted > outbox->persisted ? wanted : 0,
-        .wake_at_ns = first == NULL ? UINT64_MAX : first->at_ns};
+        .wake_at_ns = registers_wake_at(registers)};
     outbox->taken = true;
 }
 
@@ -443,6 +533,9 @@ int decree_registers_open(struct decree_registers **ret_registers,
     if (registers == NULL)
         return DECREE_NOMEM;
     registers->outbox.members = members;
+    registers->outbox.self = config->self;
+    copy_init(&registers->move, false);
+    copy_init(&registers->repair, true);
     registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox,
                                                      .keep_versions = config->keep_versions};
     registers->retry_after_ns = config->retry_after_ns == 0 ? RETRY_AFTER_NS
@@ -470,6 +563,9 @@ void decree_registers_close(struct decree_registers *registers)
 {
     if (registers == NULL)
         return;
+    copy_stop(registers, &registers->move);
+    copy_stop(registers, &registers->repair);
+    copy_source_stop_all(registers);
     for (size_t slot = 0; slot < registers->cells.slot_count; slot++)
         if (registers->cells.slots[slot] != NULL)
             registers_free_cell(registers, (struct cell *)(void *)registers->cells.slots[slot]);

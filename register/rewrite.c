@@ -6,7 +6,7 @@
  * the old records they change nothing, so a crash in between does no harm. Without the old ones they
  * are complete:
  *
- *     of the node     its incarnation
+ *     of the node     its incarnation, and its fence
  *     of each key     the promise for every version
  *                     the latest chosen version, as learned
  *                     the first version that is not compacted
@@ -30,31 +30,10 @@
 #define SLICE_BYTES (UINT64_C(256) << 10)
 #define SLICE_RECORDS 512u
 
-/* Returns false if memory runs out; the next slice tries again. */
-static bool rewrite_append(struct decree_registers *registers, const struct register_record *record)
-{
-    struct decree_value *bytes = register_record_encode(record);
-
-    if (bytes == NULL)
-        return false;
-    (void)register_outbox_record(&registers->outbox, bytes);
-    return true;
-}
-
-static struct register_record rewrite_record(const struct cell *cell,
-                                             enum register_record_kind kind, uint64_t version,
-                                             struct decree_ballot ballot)
-{
-    return (struct register_record){.kind = kind,
-                                    .key = {.data = cell->name->data, .size = cell->name->size},
-                                    .version = version,
-                                    .ballot = ballot};
-}
-
 static bool rewrite_vote(struct decree_registers *registers, const struct cell *cell,
                          const struct cell_version *version)
 {
-    struct register_record record = rewrite_record(
+    struct register_record record = register_record_of(
         cell, version->decided ? REGISTER_LEARNED : REGISTER_LATE_VOTE, version->version,
         version->voted);
 
@@ -63,33 +42,38 @@ static bool rewrite_vote(struct decree_registers *registers, const struct cell *
     record.mark = version->mark;
     record.value = version->value->data;
     record.value_size = version->value->size;
-    return rewrite_append(registers, &record);
+    return registers_append(registers, &record);
 }
 
 static bool rewrite_version(struct decree_registers *registers, const struct cell *cell,
                             const struct cell_version *version)
 {
-    struct register_record promise = rewrite_record(cell, REGISTER_PROMISE, version->version,
-                                                    version->promised);
+    struct register_record promise = register_record_of(cell, REGISTER_PROMISE, version->version,
+                                                        version->promised);
 
     if (version->version != registers->rewrite.chosen && !rewrite_vote(registers, cell, version))
         return false;
     return ballot_compare(version->promised, version->voted) <= 0 ||
-           rewrite_append(registers, &promise);
+           registers_append(registers, &promise);
 }
 
 /* All of a key that is no single version, but the latest chosen one: the compaction needs it. */
 static bool rewrite_cell(struct decree_registers *registers, const struct cell *cell)
 {
-    struct register_record promise = rewrite_record(cell, REGISTER_PROMISE, 0, cell->promised);
-    struct register_record compact = rewrite_record(cell, REGISTER_COMPACT, cell->first,
-                                                    (struct decree_ballot){0});
+    struct register_record promise = register_record_of(cell, REGISTER_PROMISE, 0, cell->promised);
+    struct register_record compact = register_record_of(cell, REGISTER_COMPACT, cell->first,
+                                                        (struct decree_ballot){0});
+    struct register_record wanted = register_record_of(cell, REGISTER_COMPACT, cell->first_wanted,
+                                                       (struct decree_ballot){0});
 
-    if (!ballot_is_bottom(cell->promised) && !rewrite_append(registers, &promise))
+    if (registers->acceptor.in_doubt && cell->first_wanted > cell->first &&
+        !registers_append(registers, &wanted))
+        return false;
+    if (!ballot_is_bottom(cell->promised) && !registers_append(registers, &promise))
         return false;
     if (cell->chosen != 0 && !rewrite_vote(registers, cell, cell_find(cell, cell->chosen)))
         return false;
-    return cell->first == 1 || rewrite_append(registers, &compact);
+    return cell->first == 1 || registers_append(registers, &compact);
 }
 
 /* Appends the next part of the present key, or moves on to the next key. Returns false if memory runs
@@ -143,7 +127,8 @@ void rewrite_some(struct decree_registers *registers)
 
 int rewrite_begin(struct decree_registers *registers)
 {
-    if (registers_append_boot(registers) == 0)
+    if (registers_append_boot(registers) == 0 ||
+        (registers->fence != 0 && !registers_append_fence(registers)))
         return DECREE_NOMEM;
     registers->rewrite = (struct rewrite){.cell = registers->newest_cell};
     return 0;

@@ -11,7 +11,6 @@
 #define PAUSE_DOUBLINGS 6u    /* of that bound, by further refusals */
 #define ANNOUNCE_PARTS 16u    /* an announcement waits for retry_after_ns / ANNOUNCE_PARTS */
 #define REFUSED_READS_MAX 2u  /* then a read takes a ballot of its own */
-#define NUMBER_SERIAL_BITS 40u
 
 /* --- votes --- */
 
@@ -39,6 +38,31 @@ static struct round_vote round_vote_in(const struct decree_register_message *mes
                                .mark = message->mark,
                                .value = message->value,
                                .decided = decided || message->decided};
+}
+
+/* --- quorums --- */
+
+static bool round_misses_voter(const struct decree_registers *registers, const struct round *round,
+                               uint32_t set)
+{
+    return round->repairs &&
+           ((registers->outbox.members.voters | registers->before.voters) & ~set) != 0;
+}
+
+static bool round_has_prepare_quorum(const struct decree_registers *registers,
+                                     const struct round *round)
+{
+    return membership_is_prepare_quorum(&registers->outbox.members, round->answered) &&
+           membership_is_prepare_quorum(&registers->before, round->answered) &&
+           !round_misses_voter(registers, round, round->answered);
+}
+
+static bool round_has_vote_quorum(const struct decree_registers *registers,
+                                  const struct round *round)
+{
+    return membership_is_vote_quorum(&registers->outbox.members, round->agreed) &&
+           membership_is_vote_quorum(&registers->before, round->agreed) &&
+           !round_misses_voter(registers, round, round->agreed);
 }
 
 /* --- questions --- */
@@ -77,6 +101,8 @@ static void round_send(struct decree_registers *registers, const struct cell *ce
 {
     const struct membership *all = &registers->outbox.members;
 
+    if (!registers_is_member(registers))
+        return;
     for (uint32_t i = 0; i < all->count; i++) {
         if ((members >> i & 1) == 0)
             continue;
@@ -111,6 +137,8 @@ static void round_ask(struct decree_registers *registers, const struct cell *cel
 
         round_send(registers, cell, left, &chosen);
     }
+    message.first = registers->era;
+    message.next = round->repairs ? REGISTER_FOR_REPAIR : 0;
     round_send(registers, cell, left, &message);
     timer_set(&registers->timers, &round->timer,
               registers->now_ns + (registers->retry_after_ns << doublings));
@@ -129,12 +157,13 @@ static void round_begin(struct decree_registers *registers, struct cell *cell, s
 {
     assert(registers->speaks);
     round_leave_table(registers, round);
-    round->number = registers->incarnation << NUMBER_SERIAL_BITS | ++registers->round_serial;
+    round->number = registers_new_number(registers);
     round->entry.hash = round->number;
     hash_table_insert(&registers->rounds, &round->entry);
     round->phase = phase;
     round->version = version;
     round->answered = round->sendings = 0;
+    round->stale = false;
     round->trips++;
     round_ask(registers, cell, round);
 }
@@ -182,7 +211,7 @@ static struct decree_ballot round_new_ballot(const struct decree_registers *regi
     cell->counter++;
     return (struct decree_ballot){.round = cell->counter << INCARNATION_BITS |
                                            registers->incarnation,
-                                  .node = membership_self(&registers->outbox.members)};
+                                  .node = registers->outbox.self};
 }
 
 void round_prepare(struct decree_registers *registers, struct cell *cell, struct round *round,
@@ -237,6 +266,28 @@ void round_pause(struct decree_registers *registers, struct round *round)
               registers->now_ns + 1 + prng_below(&registers->prng, longest_ns));
 }
 
+void round_restart_all(struct decree_registers *registers)
+{
+    for (size_t slot = 0; slot < registers->rounds.slot_count; slot++) {
+        struct round *round = (struct round *)(void *)registers->rounds.slots[slot];
+
+        if (round == NULL)
+            continue;
+        round->stale = true;
+        timer_set(&registers->timers, &round->timer, registers->now_ns);
+    }
+}
+
+/* Asks the same question under a new number. */
+static void round_restart(struct decree_registers *registers, struct cell *cell,
+                          struct round *round)
+{
+    if (round->phase == ROUND_QUERY || round->phase == ROUND_PREPARE)
+        round_forget_answers(round);
+    round->agreed = 0;
+    round_begin(registers, cell, round, round->phase, round->version);
+}
+
 enum round_outcome round_wake(struct decree_registers *registers, struct cell *cell,
                               struct round *round)
 {
@@ -245,7 +296,10 @@ enum round_outcome round_wake(struct decree_registers *registers, struct cell *c
         round->phase = ROUND_IDLE;
         return ROUND_RESUMED;
     }
-    round_ask(registers, cell, round);
+    if (round->stale)
+        round_restart(registers, cell, round);
+    else
+        round_ask(registers, cell, round);
     return ROUND_GOES_ON;
 }
 
@@ -352,7 +406,7 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
 
     if (best->value == NULL)
         return round_end(registers, round, ROUND_NOTHING);
-    if (best->decided || membership_is_vote_quorum(&registers->outbox.members, round->agreed))
+    if (best->decided || round_has_vote_quorum(registers, round))
         return round_choose(registers, cell, round);
     if (round->phase == ROUND_QUERY) {
         round->ballot = best->ballot; /* the members in agreed have voted in it */
@@ -378,7 +432,7 @@ static enum round_outcome round_gather(struct decree_registers *registers, struc
     if (round->version != 0 && round->first > round->version)
         return round_end(registers, round, ROUND_COMPACTED);
     round_merge_vote(round, bit, message);
-    if (!membership_is_prepare_quorum(&registers->outbox.members, round->answered))
+    if (!round_has_prepare_quorum(registers, round))
         return ROUND_GOES_ON;
     return round_conclude(registers, cell, round);
 }
@@ -390,7 +444,7 @@ static enum round_outcome round_count_vote(struct decree_registers *registers, s
     if (message->version != round->version || !ballot_equal(message->ballot, round->ballot))
         return ROUND_GOES_ON;
     round->agreed |= bit;
-    if (!membership_is_vote_quorum(&registers->outbox.members, round->agreed))
+    if (!round_has_vote_quorum(registers, round))
         return ROUND_GOES_ON;
     return round_choose(registers, cell, round);
 }
@@ -402,7 +456,7 @@ static enum round_outcome round_count_compacted(struct decree_registers *registe
     if (message->first < round->version)
         return ROUND_GOES_ON;
     round->agreed |= bit;
-    if (!membership_is_vote_quorum(&registers->outbox.members, round->agreed))
+    if (!round_has_vote_quorum(registers, round))
         return ROUND_GOES_ON;
     return round_end(registers, round, ROUND_DONE);
 }
@@ -446,6 +500,8 @@ enum round_outcome round_on_answer(struct decree_registers *registers, struct ce
     uint32_t bit = 1u << membership_index(&registers->outbox.members, message->from);
 
     assert(message->number == round->number);
+    if (round->stale)
+        return ROUND_GOES_ON;
     switch (message->type) {
     case DECREE_REGISTER_STATE:
         if (round->phase == ROUND_QUERY)
@@ -470,6 +526,8 @@ enum round_outcome round_on_answer(struct decree_registers *registers, struct ce
     case DECREE_REGISTER_PREPARE:
     case DECREE_REGISTER_ACCEPT:
     case DECREE_REGISTER_COMPACT:
+    case DECREE_REGISTER_PULL:
+    case DECREE_REGISTER_PAGE:
     case DECREE_REGISTER_MESSAGE_TYPES:
         break;
     }

@@ -69,6 +69,8 @@ struct round {
         below; /* accept: the ballot that the version below was chosen in, or bottom */
     uint32_t sendings, refusals;
     uint32_t trips; /* round trips begun, in all rounds of the operation */
+    bool stale;     /* no answer counts: the round begins again when its timer expires */
+    bool repairs;   /* it needs all voters, and those in doubt answer too */
 };
 
 void round_init(struct round *round);
@@ -93,6 +95,9 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
                    uint64_t version);
 /* Waits before the next round, longer after each refusal. */
 void round_pause(struct decree_registers *registers, struct round *round);
+
+/* All rounds under way begin again at the next wake, and no answer given so far counts. */
+void round_restart_all(struct decree_registers *registers);
 
 /* The round's timer has expired. */
 enum round_outcome round_wake(struct decree_registers *registers, struct cell *cell,

@@ -51,7 +51,9 @@ struct decree_register_mark {
 
 /* X(name, text, meaning of the fields). All messages have key. All have number, which the sender
  * chooses and the answer repeats, except DECIDED and COMPACT when they are not answers. A request
- * can also be answered with DECIDED and the value. All other fields are zero. */
+ * can also be answered with DECIDED and the value. In a member's request, first is the era of its
+ * configuration, 0 until the voters change, and next is 1 if the request is part of a repair. All
+ * other fields are zero. */
 #define DECREE_REGISTER_MESSAGE_TABLE(X)                                                          \
     X(QUERY, "query", "version, or 0: the latest with a vote")                                    \
     X(STATE, "state",                                                                             \
@@ -68,7 +70,10 @@ struct decree_register_mark {
       "version; ballot: promised instead; first: if above version, that is compacted")            \
     X(DECIDED, "decided",                                                                         \
       "version, ballot: chosen in it; value and mark, or neither if the receiver voted in it")    \
-    X(COMPACT, "compact", "version: those below it are not wanted; the answer is a state")
+    X(COMPACT, "compact", "version: those below it are not wanted; the answer is a state")        \
+    X(PULL, "pull", "version: the page of a copy of all keys that is wanted; key: not used")      \
+    X(PAGE, "page",                                                                               \
+      "version: as in pull; next: names the copy; value: its bytes, if any; decided: the last")
 
 enum decree_register_message_type {
     DECREE_REGISTER_NONE = 0,

@@ -166,6 +166,8 @@ static void replied(void *argument, int error, const struct decree_register_mess
     case DECREE_REGISTER_PREPARE:
     case DECREE_REGISTER_ACCEPT:
     case DECREE_REGISTER_COMPACT:
+    case DECREE_REGISTER_PULL:
+    case DECREE_REGISTER_PAGE:
     case DECREE_REGISTER_MESSAGE_TYPES:
         grpc_fail(call, GRPC_INTERNAL, "the acceptor's answer has an unexpected type");
         break;

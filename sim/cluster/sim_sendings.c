@@ -115,6 +115,8 @@ static enum sim_svg_kind kind_of_register_message(enum decree_register_message_t
     case DECREE_REGISTER_QUERY:
     case DECREE_REGISTER_STATE:
     case DECREE_REGISTER_COMPACT:
+    case DECREE_REGISTER_PULL:
+    case DECREE_REGISTER_PAGE:
     case DECREE_REGISTER_NONE:
     case DECREE_REGISTER_MESSAGE_TYPES:
         break;

@@ -147,7 +147,7 @@ static void nonsense_is_refused(void **state)
     assert_wrong(*state, "{\"paxos\":{\"type\":99}}", "paxos.type: unknown");
     assert_wrong(*state, "{\"paxos\":{\"type\":-1}}", "paxos.type: unknown");
     assert_wrong(*state, "{\"synod\":{\"type\":9}}", "synod.type: unknown");
-    assert_wrong(*state, "{\"register\":{\"type\":10}}", "register.type: unknown");
+    assert_wrong(*state, "{\"register\":{\"type\":12}}", "register.type: unknown");
     assert_wrong(*state, "{\"register\":{\"type\":\"QUERY\"}}",
                  "register.key: must have 1 to 4096 bytes");
 }

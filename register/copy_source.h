@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* copy_source.h -- serves this node's state to a member that copies it; see copy_stream.h.
+ *
+ * The stream is no snapshot, but covers all state that exists when it begins: promises only rise, and
+ * a vote gives way only to another vote, a decision or a compaction. It leaves out keys that are added
+ * later, and versions that are added after their key has begun, so it ends while clients write.
+ */
+#ifndef DECREE_REGISTER_COPY_SOURCE_H
+#define DECREE_REGISTER_COPY_SOURCE_H
+
+#include "cell.h"
+#include "copy_stream.h"
+
+struct copy_source {              /* all zero: not in use */
+    uint64_t number;              /* of the asker's pulls */
+    uint64_t name;                /* of the stream */
+    uint64_t page;                /* the last one that was made, and ... */
+    struct decree_value *bytes;   /* ... its bytes; NULL: none */
+    struct copy_stream stream;    /* bytes for later pages */
+    struct cell *cell;            /* a cursor */
+    uint64_t version;             /* of that cell: the next one; 0: the cell has not begun */
+    uint64_t first, chosen, last; /* of that cell when it began */
+};
+
+void copy_source_on_pull(struct decree_registers *registers,
+                         const struct decree_register_message *pull);
+
+/* Frees all streams. Their askers begin again. */
+void copy_source_stop_all(struct decree_registers *registers);
+
+#endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* copy_stream.h -- the state of an acceptor as a stream of bytes, which is cut into pages anywhere.
+ *
+ *     4 bytes   size of the record, little-endian
+ *     then      a record as in register_record.h; and so on
+ *
+ *     promise     for every version, or for one that is undecided
+ *     learned     a chosen value
+ *     late vote   with a zero mark and no value: the source has an undecided vote
+ *     compact     follows a learned version that is no lower, unless the source has lost that one
+ *
+ * The asker pulls one page after the other, under one number. Page 0 is empty: the source reads its
+ * state only when it is asked for page 1. A source repeats its last page on request. If it does not
+ * know the number, as after a restart, it sends page 0 of a stream with a new name, and the asker
+ * begins again. The key of both messages is "*".
+ */
+#ifndef DECREE_REGISTER_COPY_STREAM_H
+#define DECREE_REGISTER_COPY_STREAM_H
+
+#include "register_outbox.h"
+#include "register_record.h"
+
+struct copy_stream { /* all zero: empty */
+    uint8_t *data;
+    size_t start, size, room; /* [start, start + size) is not taken yet */
+};
+
+void copy_stream_release(struct copy_stream *stream);
+
+/* These return false if memory runs out; the stream is useless then. */
+bool copy_stream_put_bytes(struct copy_stream *stream, const uint8_t *data, size_t size);
+bool copy_stream_put_record(struct copy_stream *stream, const struct register_record *record);
+
+/* Takes bytes from a stream that has some. Returns NULL if memory runs out. */
+struct decree_value *copy_stream_take_page(struct copy_stream *stream, uint32_t bytes_max);
+
+/* Takes a record, which is borrowed until the next put. Errors: NOT_FOUND if it is not whole yet;
+ * CORRUPT. */
+int copy_stream_take_record(struct copy_stream *stream, uint32_t value_bytes_max,
+                            struct register_record *ret_record);
+
+/* Sends a pull or a page when all records so far are durable. Without room or memory it is lost. */
+void copy_stream_send(struct register_outbox *outbox,
+                      const struct decree_register_message *message);
+
+#endif

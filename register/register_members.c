@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+/* register_members.c -- see register_members.h; copy.c shows why moves and repairs are safe. */
+#include "register_members.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "round.h"
+
+static void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
+{
+    register_outbox_begin(&registers->outbox);
+    if (now_ns > registers->now_ns)
+        registers->now_ns = now_ns;
+}
+
+/* --- the fence --- */
+
+bool registers_append_fence(struct decree_registers *registers)
+{
+    struct register_record record = {.kind = REGISTER_FENCE, .era = registers->fence};
+
+    if (!register_outbox_reserve(&registers->outbox) || !registers_append(registers, &record))
+        return false;
+    registers->fence_recorded = registers->fence;
+    return true;
+}
+
+bool registers_raise_fence(struct decree_registers *registers, uint64_t era)
+{
+    assert(registers->started);
+    if (era > registers->fence)
+        registers->fence = era;
+    return registers->fence == registers->fence_recorded || registers_append_fence(registers);
+}
+
+bool registers_may_answer(const struct decree_registers *registers,
+                          const struct decree_register_message *request)
+{
+    bool repairs = request->from != 0 && request->next == REGISTER_FOR_REPAIR;
+
+    if (!registers_is_member(registers) || (registers->acceptor.in_doubt && !repairs))
+        return false;
+    return request->from == 0 || request->first >= registers->fence;
+}
+
+/* --- configurations --- */
+
+static bool registers_same_members(const struct membership *a, const struct membership *b)
+{
+    return a->count == b->count && a->voters == b->voters &&
+           a->prepare_quorum == b->prepare_quorum && a->vote_quorum == b->vote_quorum &&
+           memcmp(a->ids, b->ids, a->count * sizeof(a->ids[0])) == 0;
+}
+
+/* Rounds and copies know members by their indexes, and count them by one configuration. */
+static void registers_begin_again(struct decree_registers *registers)
+{
+    round_restart_all(registers);
+    copy_source_stop_all(registers);
+    copy_stop(registers, &registers->move);
+    if (registers->before.voters != 0 && membership_votes(&registers->outbox.members))
+        copy_begin(registers, &registers->move);
+    if (copy_is_under_way(&registers->repair))
+        copy_begin(registers, &registers->repair);
+}
+
+void registers_set_members(struct decree_registers *registers,
+                           const struct register_members *members, uint64_t now_ns)
+{
+    struct membership *now = &registers->outbox.members;
+    struct membership before = {.voters = members->voters_before};
+
+    assert(members->now.count <= DECREE_MEMBERS_MAX);
+    if (before.voters != 0) {
+        before.prepare_quorum = members->prepare_quorum_before;
+        before.vote_quorum = members->vote_quorum_before;
+    }
+    if (members->era == registers->era && registers_same_members(&members->now, now) &&
+        registers_same_members(&before, &registers->before))
+        return;
+    registers_begin_step(registers, now_ns);
+    *now = members->now;
+    now->self = membership_index(now, registers->outbox.self);
+    registers->before = before;
+    registers->era = members->era;
+    registers_begin_again(registers);
+    registers_end_step(registers);
+}
+
+/* A copy appends no records for state that the node has, so salvaged state must be durable too. */
+bool registers_have_moved(const struct decree_registers *registers)
+{
+    return copy_is_durable(registers, &registers->move) &&
+           (!registers->acceptor.in_doubt || registers_are_salvaged(registers));
+}
+
+/* --- doubt --- */
+
+void registers_doubt(struct decree_registers *registers, uint64_t incarnation)
+{
+    assert(!registers->started);
+    registers->acceptor.in_doubt = registers->acceptor.was_cut = true;
+    if (incarnation > registers->incarnation_min)
+        registers->incarnation_min = incarnation;
+}
+
+int registers_salvage(struct decree_registers *registers, struct decree_value *record)
+{
+    struct register_record fields;
+
+    assert(registers->acceptor.in_doubt);
+    assert(!registers->started);
+    if (record == NULL || !register_record_decode(record, &fields))
+        return 0; /* one more lost record */
+    return registers_restore_record(registers, &fields);
+}
+
+/* A REWRITE replaces the rewrite that START has begun; either appends the whole state. */
+void registers_sync_salvaged(struct decree_registers *registers)
+{
+    if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)
+        return;
+    registers->outbox.wanted = registers->outbox.appended;
+    if (!decree_registers_is_rewriting(registers) && registers->fence == registers->fence_recorded)
+        registers->salvaged = registers->outbox.appended;
+}
+
+void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns)
+{
+    if (!registers->acceptor.in_doubt || registers->repair.stage != COPY_IDLE)
+        return;
+    registers_begin_step(registers, now_ns);
+    copy_begin(registers, &registers->repair);
+    registers_end_step(registers);
+}
+
+bool registers_are_salvaged(const struct decree_registers *registers)
+{
+    return registers->salvaged != 0 && registers->outbox.persisted >= registers->salvaged;
+}
+
+bool registers_are_repaired(const struct decree_registers *registers)
+{
+    return registers_are_salvaged(registers) && copy_is_durable(registers, &registers->repair);
+}
+
+void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
+{
+    if (!registers->acceptor.in_doubt)
+        return;
+    registers_begin_step(registers, now_ns);
+    registers->acceptor.in_doubt = false;
+    copy_stop(registers, &registers->repair);
+    registers->move.due_ns = 0;   /* this node may be the source that it lacks */
+    round_restart_all(registers); /* so that its acceptor is asked at once */
+    registers_end_step(registers);
+}
+
+uint64_t registers_incarnation(const struct decree_registers *registers)
+{
+    return registers->incarnation;
+}

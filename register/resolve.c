@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+/* resolve.c -- finds the outcome of a version with an undecided vote, for a copy (copy.c).
+ *
+ *     prepare --> chosen      this node's acceptor learns the value, with a record
+ *             --> nothing     no lower ballot can choose a value; a query would not ensure that
+ *             --> compacted   the acceptor learns the latest version, and drops this one too
+ */
+#include <assert.h>
+
+#include "operation.h"
+
+void resolve_begin(struct decree_registers *registers, struct operation *operation)
+{
+    assert(operation->copy != NULL);
+    if (operation->step == STEP_FIRST)
+        round_prepare(registers, operation->cell, &operation->round, operation->version);
+    else
+        round_read(registers, operation->cell, &operation->round, 0);
+}
+
+/* If memory runs out, the version stays undecided, and the resolution goes on. */
+static void resolve_learn(struct decree_registers *registers, struct operation *operation)
+{
+    const struct round_vote *best = &operation->round.best;
+    struct register_record record = register_record_of(operation->cell, REGISTER_LEARNED,
+                                                       best->version, best->ballot);
+
+    assert(best->decided);
+    record.mark = best->mark;
+    record.value = best->value->data;
+    record.value_size = best->value->size;
+    (void)register_acceptor_adopt(&registers->acceptor, operation->cell, &record);
+}
+
+/* Returns true if the version is decided here, or compacted with a record. On a busy key another
+ * proposer often brings that about. */
+static bool resolve_conclude(struct decree_registers *registers, struct operation *operation)
+{
+    uint64_t first = operation->step == STEP_LAST ? operation->version + 1 : 0;
+    const struct cell_version *version;
+
+    if (register_acceptor_compact(&registers->acceptor, operation->cell, first) != 0)
+        return false;
+    version = cell_find(operation->cell, operation->version);
+    return operation->version < operation->cell->first || (version != NULL && version->decided);
+}
+
+void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
+                        enum round_outcome outcome)
+{
+    bool is_empty = outcome == ROUND_NOTHING && operation->step == STEP_FIRST;
+
+    if (outcome == ROUND_CHOSEN)
+        resolve_learn(registers, operation);
+    if (outcome == ROUND_COMPACTED)
+        operation->step = STEP_LAST;
+    if (resolve_conclude(registers, operation) || is_empty)
+        copy_end_resolution(registers, operation);
+    else if (outcome == ROUND_RESUMED)
+        resolve_begin(registers, operation);
+    else
+        round_pause(registers, &operation->round);
+}
