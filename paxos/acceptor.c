@@ -127,6 +127,19 @@ void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalu
     log_decide(log, outbox->epoch);
 }
 
+void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
+                    struct outbox *outbox)
+{
+    const struct log *log = acceptor->log;
+
+    if (ballot_compare(acceptor->promised, pvalue->ballot) < 0)
+        acceptor_promise(acceptor, pvalue->ballot, outbox);
+    if (pvalue->slot > log->decided &&
+        (!log_has(log, pvalue->slot) ||
+         ballot_compare(pvalue->ballot, log_at(log, pvalue->slot)->ballot) > 0))
+        acceptor_accept(acceptor, pvalue, outbox);
+}
+
 static void acceptor_fill_p1b(const struct acceptor *acceptor, const struct outbox *outbox,
                               struct decree_message *message)
 {

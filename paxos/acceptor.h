@@ -59,4 +59,9 @@ int acceptor_restore(struct acceptor *acceptor, const struct decree_record *reco
 /* The same for the ballot alone, of a vote for a slot that a snapshot contains. */
 int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
 
+/* Takes over the promise of another node's vote, and the vote if its ballot is the highest in an undecided
+ * slot. No reply is sent. */
+void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
+                    struct outbox *outbox);
+
 #endif

@@ -28,7 +28,7 @@ struct catchup {
     uint64_t reached_ns;                   /* when that was */
     uint64_t waited_ns; /* since when this node lacks a slot; while the timer runs */
     uint64_t grace_ns;  /* the grace period */
-    bool is_guest;      /* until a snapshot is loaded: the host must get one */
+    bool is_guest;      /* the host gets a snapshot, or the decisions */
     struct log *log;
 };
 

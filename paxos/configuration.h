@@ -17,6 +17,8 @@
 #include "bytes.h"
 #include "membership.h"
 
+#define CONFIGURATION_BYTES_MAX (28u + 4u * DECREE_MEMBERS_MAX + DECREE_NOTES_MAX)
+
 /* The bytes that decree_members_encode() makes a value of. */
 size_t configuration_size(const struct decree_members *members);
 void configuration_write(const struct decree_members *members, struct writer *writer);

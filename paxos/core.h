@@ -16,11 +16,13 @@ struct decree_paxos {
     struct decree_config config;
     bool started;
     bool speaking; /* the BOOT record is durable, so this node may send messages of its own */
-    struct decree_value *configuration; /* the command that has set the members; NULL: config */
-    decree_slot configured;             /* the first slot that they govern, as far as is known */
-    decree_lsn decide_lsn;              /* of a DECIDE record that is not durable yet; 0: none */
-    decree_slot decide_slot;            /* the slot of that record */
-    decree_slot traced;                 /* decisions are traced up to this slot */
+    bool passive;  /* see repair.h */
+    struct decree_ballot configured_ballot; /* that has chosen the members; bottom: config */
+    struct decree_value *configuration;     /* the command that has set the members; NULL: config */
+    decree_slot configured;  /* the first slot that they govern, as far as is known */
+    decree_lsn decide_lsn;   /* of a DECIDE record that is not durable yet; 0: none */
+    decree_slot decide_slot; /* the slot of that record */
+    decree_slot traced;      /* decisions are traced up to this slot */
     struct outbox outbox;
     struct log log;
     struct acceptor acceptor;

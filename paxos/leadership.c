@@ -81,6 +81,8 @@ static bool leadership_can_scout(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
 
+    if (paxos->passive)
+        return false;
     return !paxos->scout.running && !outbox_is_stalled(outbox) && paxos->log.end == 0 &&
            membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox);
 }
@@ -118,6 +120,8 @@ void leadership_scout(struct decree_paxos *paxos)
 
     if (ballot.round < paxos->election.highest_round)
         ballot.round = paxos->election.highest_round;
+    if (ballot.round < paxos->configured_ballot.round) /* a snapshot raises no promise */
+        ballot.round = paxos->configured_ballot.round;
     ballot.round++;
     outbox_timer(&paxos->outbox, TIMER_SCOUT, UINT64_MAX);
     outbox_timer(&paxos->outbox, TIMER_PREPARE,

@@ -3,6 +3,7 @@
 #include "message.h"
 
 #include "ballot.h"
+#include "configuration.h"
 
 static const char *const message_names[] = {"?",
 #define MESSAGE_NAME(name, text, fields) text,
@@ -39,7 +40,9 @@ static bool message_command_is_sane(const struct decree_command *command,
 {
     if (command->origin == 0)
         return command->value == NULL;
-    return command->value != NULL && command->value->size <= outbox->config->value_bytes_max;
+    return command->value != NULL &&
+           command->value->size <= (configuration_is(command) ? CONFIGURATION_BYTES_MAX
+                                                              : outbox->config->value_bytes_max);
 }
 
 /* Returns true if the pvalues are for successive slots and have valid commands, and if with_ballots
@@ -61,6 +64,12 @@ static bool message_run_is_sane(const struct decree_message *message, uint32_t w
             return false;
     }
     return true;
+}
+
+bool message_votes_are_sane(const struct decree_message *message, uint32_t window,
+                            const struct outbox *outbox)
+{
+    return message_run_is_sane(message, window, true, outbox);
 }
 
 static bool message_proposals_are_sane(const struct decree_message *message,
@@ -119,6 +128,8 @@ bool message_is_sane(const struct decree_message *message, uint32_t window,
         return true;
     case DECREE_CHECKPOINT: /* the host's */
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         return false;

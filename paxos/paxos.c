@@ -77,6 +77,7 @@
 #include "leadership.h"
 #include "message.h"
 #include "receive.h"
+#include "repair.h"
 #include "restore.h"
 #include "save.h"
 #include "timers.h"
@@ -235,6 +236,12 @@ static int core_step_event(struct decree_paxos *paxos, const struct decree_event
         return core_load(paxos, event->u.load.data, event->u.load.size);
     case DECREE_EVENT_REWRITE:
         return paxos->started ? core_rewrite(paxos) : DECREE_MISUSE;
+    case DECREE_EVENT_LEARN:
+        return paxos->started ? core_learn(paxos, event->u.fetched.pvalues, event->u.fetched.count)
+                              : DECREE_MISUSE;
+    case DECREE_EVENT_ADOPT:
+        return paxos->started ? core_adopt(paxos, event->u.fetched.pvalues, event->u.fetched.count)
+                              : DECREE_MISUSE;
     }
     return DECREE_MISUSE;
 }

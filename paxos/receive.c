@@ -212,6 +212,8 @@ void receive_message(struct decree_paxos *paxos, const struct decree_message *me
         break;
     case DECREE_CHECKPOINT:
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         assert(false);

@@ -29,6 +29,8 @@ static void reconfigure(struct decree_paxos *paxos, const struct membership *nex
     election_move(&paxos->election, before);
     outbox->members = *next;
     outbox->epoch = epoch;
+    if (next->self != DECREE_MEMBERS_MAX)
+        paxos->catchup.is_guest = false;
     decree_value_ref(value);
     decree_value_unref(paxos->configuration);
     paxos->configuration = value;
@@ -44,7 +46,29 @@ void reconfigure_load(struct decree_paxos *paxos, const struct membership *membe
     reconfigure(paxos, members, epoch, value);
 }
 
-/* The leader's ballot ends with its configuration. It begins the next one with a scout, if it has a vote
+static bool reconfigure_has_same_votes(const struct membership *now, const struct membership *next)
+{
+    for (uint32_t i = 0; i < now->count; i++)
+        if ((now->voters >> i & 1) != 0 &&
+            (next->voters >> membership_index(next, now->ids[i]) & 1) == 0)
+            return false;
+    return membership_size(now->voters) == membership_size(next->voters) &&
+           now->prepare_quorum == next->prepare_quorum && now->vote_quorum == next->vote_quorum;
+}
+
+/* Returns true if the leader's phase 1 holds for the next configuration too: it has asked the same voters,
+ * and found nothing in the slot of the change or above it. */
+static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
+                                     const struct membership *next)
+{
+    const struct leader *leader = &paxos->leader;
+
+    return leader->active && paxos->log.delivered > leader->inherit_last &&
+           leader->commander.next == paxos->log.delivered + 1 &&
+           reconfigure_has_same_votes(&paxos->outbox.members, next);
+}
+
+/* Otherwise the leader's ballot ends with its configuration. It begins the next one with a scout, if it has a vote
  * there. */
 static void reconfigure_live(struct decree_paxos *paxos, const struct membership *next,
                              uint64_t epoch, struct decree_value *value)
@@ -55,6 +79,12 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
 
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         commander_announce_all(&paxos->leader.commander, outbox); /* also to members that leave */
+    if (reconfigure_keeps_ballot(paxos, next)) {
+        reconfigure(paxos, next, epoch, value);
+        paxos->leader.closed = false;
+        commander_start(&paxos->leader.commander, paxos->leader.ballot, paxos->log.delivered + 1);
+        return;
+    }
     leadership_stop(paxos, paxos->acceptor.promised);
     reconfigure(paxos, next, epoch, value);
     if (leads_on) {
@@ -64,6 +94,7 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
                (next->voters & (1u << membership_index(next, leader))) == 0) {
         election_end_leader(&paxos->election, outbox);
     }
+    replica_anew(&paxos->replica, outbox); /* a leader drops proposals while a change is open */
 }
 
 bool reconfigure_if_due(struct decree_paxos *paxos)
@@ -84,6 +115,7 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
         decree_value_unref(value);
         return true;
     }
+    paxos->configured_ballot = log_at(log, log->delivered)->ballot;
     if (paxos->started)
         reconfigure_live(paxos, &next, epoch + 1, value);
     else

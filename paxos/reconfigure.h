@@ -6,8 +6,9 @@
  *
  * The change is the last command of its configuration. Its leader proposes nothing above it, and no node
  * decides a later slot before it has delivered the change (log.end). Then all roles go on with the next
- * members, and a leader needs a new phase 1 among them. So each slot has one configuration, and a ballot
- * too.
+ * members, and a leader needs a new phase 1 among them. So each slot has one configuration, and each ballot
+ * one set of voters. If the voters and quorums stay the same, the leader that has made the change keeps its
+ * ballot.
  *
  * WHY THIS IS SAFE. Let the change be chosen in slot s, in ballot b, by a vote quorum of configuration e.
  *   1. No node decides a slot above s by a quorum of e, because it decides s first.
@@ -15,7 +16,8 @@
  *      a member that has accepted the change. Either that member reports it, and the leader proposes it
  *      again and nothing after it; or the member knows that s is decided. Then its p1b names configuration
  *      e+1, and the scout gives up.
- *   3. All ballots of e+1 are above b, because their nodes have learned the change. So above s, the ballots
+ *   3. All ballots of e+1 are b or higher: their nodes have learned the change with its ballot, from the
+ *      log or from a snapshot. So above s, the ballots
  *      of e are below those of e+1, and what acceptors still have of them is replaced like any pvalue of an
  *      earlier ballot. The invariants of the paper hold in each slot, as if it had one configuration from
  *      the beginning.

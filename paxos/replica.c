@@ -29,7 +29,7 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
     const struct decree_config *config = outbox->config;
     struct decree_pvalue *proposal = replica_proposal_at(replica, replica->next);
 
-    if (value->size > config->value_bytes_max)
+    if (configures == 0 && value->size > config->value_bytes_max)
         return DECREE_TOO_LARGE;
     if (replica->boot_lsn == 0 || replica->boot_lsn > outbox->persisted)
         return DECREE_FULL;
@@ -174,7 +174,8 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
     *decision = *decided;
     if (origin == DECREE_MEMBERS_MAX ||
         requests_seen(&replica->performed, origin, &decided->command)) {
-        decision->command = (struct decree_command){0};
+        if (decided->slot != replica->log->end) /* its epoch shows that it is new */
+            decision->command = (struct decree_command){0};
         return;
     }
     requests_mark(&replica->performed, origin, &decided->command);

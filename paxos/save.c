@@ -12,6 +12,8 @@
 #include "reconfigure.h"
 
 #define SAVE_VERSION 1u
+#define SAVE_VERSION_CONFIGURED 2u
+#define BALLOT_BYTES 12u
 #define HEADER_BYTES 24u
 #define MEMBER_BYTES 8u /* before the window */
 #define TAIL_BYTES 12u  /* the size of the configuration, and the checksum */
@@ -26,7 +28,7 @@ size_t decree_paxos_save_size(const struct decree_paxos *paxos)
     return HEADER_BYTES + configuration_size(&configuration) +
            paxos->outbox.members.count *
                (MEMBER_BYTES + requests_window_bytes(&paxos->replica.performed)) +
-           TAIL_BYTES;
+           (paxos->outbox.epoch == 0 ? 0 : BALLOT_BYTES) + TAIL_BYTES;
 }
 
 void decree_paxos_save(const struct decree_paxos *paxos, uint8_t *data)
@@ -37,7 +39,7 @@ void decree_paxos_save(const struct decree_paxos *paxos, uint8_t *data)
     struct writer writer;
 
     writer_init(&writer, data, size);
-    write_u32(&writer, SAVE_VERSION);
+    write_u32(&writer, paxos->outbox.epoch == 0 ? SAVE_VERSION : SAVE_VERSION_CONFIGURED);
     write_u32(&writer, (uint32_t)size);
     write_u64(&writer, paxos->log.delivered);
     write_u32(&writer, paxos->config.proposals_max);
@@ -46,6 +48,10 @@ void decree_paxos_save(const struct decree_paxos *paxos, uint8_t *data)
         write_u32(&writer, members->ids[i]);
         write_u32(&writer, 0);
         requests_write(&paxos->replica.performed, i, &writer);
+    }
+    if (paxos->outbox.epoch != 0) {
+        write_u64(&writer, paxos->configured_ballot.round);
+        write_u32(&writer, paxos->configured_ballot.node);
     }
     decree_paxos_members(paxos, &configuration);
     write_u32(&writer, (uint32_t)configuration_size(&configuration));
@@ -58,7 +64,8 @@ void decree_paxos_save(const struct decree_paxos *paxos, uint8_t *data)
 
 struct saved {
     decree_slot slot;
-    uint32_t proposals_max, member_count;
+    uint32_t version, proposals_max, member_count;
+    struct decree_ballot configured_ballot;
     struct reader members;               /* at the first member */
     struct decree_members configuration; /* count 0: that of struct decree_config */
 };
@@ -74,8 +81,9 @@ static bool saved_read(const uint8_t *data, size_t size, struct saved *ret_saved
         return false;
     reader_init(&reader, data, sum_at);
     reader_init(&sum, data + sum_at, sizeof(uint64_t));
-    if (read_u32(&reader) != SAVE_VERSION || read_u32(&reader) != size ||
-        read_u64(&sum) != checksum(data, sum_at, 0))
+    saved.version = read_u32(&reader);
+    if ((saved.version != SAVE_VERSION && saved.version != SAVE_VERSION_CONFIGURED) ||
+        read_u32(&reader) != size || read_u64(&sum) != checksum(data, sum_at, 0))
         return false;
     saved.slot = read_u64(&reader);
     saved.proposals_max = read_u32(&reader);
@@ -92,6 +100,10 @@ static int saved_read_configuration(struct saved *saved, size_t members_bytes)
     uint32_t size;
 
     (void)read_bytes(&reader, members_bytes);
+    if (saved->version == SAVE_VERSION_CONFIGURED) {
+        saved->configured_ballot.round = read_u64(&reader);
+        saved->configured_ballot.node = read_u32(&reader);
+    }
     size = read_u32(&reader);
     if (reader.failed || size != reader_left(&reader))
         return DECREE_CORRUPT;
@@ -161,6 +173,7 @@ static int core_load_configuration(struct decree_paxos *paxos, const struct save
     value = decree_members_encode(configuration);
     if (value == NULL)
         return DECREE_NOMEM;
+    paxos->configured_ballot = saved->configured_ballot;
     reconfigure_load(paxos, &members, configuration->epoch, value);
     decree_value_unref(value);
     return 0;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* save.h -- what a snapshot of the state machine holds of the core, and cutting the journal.
  *
- *     bytes   0  4  version of this form: 1
+ *     bytes   0  4  version of this form: 1; 2 after a change of members
  *             4  4  bytes in all
  *             8  8  slot: the snapshot has all commands up to it
  *            16  4  proposals_max
  *            20  4  number of members
  *            24     for each member: 4 bytes id, 4 zeros, 8 incarnation, 8 low, proposals_max / 8 bits;
  *                   see requests.h
+ *                   in version 2: the ballot that has chosen the configuration, 8 bytes round, 4 node
  *                   4 bytes: size of the configuration that follows, see configuration.h; 0: that of
  *                   struct decree_config
  *                   8 bytes: XXH3 of all bytes before, seed 0

@@ -107,6 +107,7 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     case DECREE_CATCH_UP:
     case DECREE_HAND_OVER:
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
         return true;
     case DECREE_P1B:
         return message->u.paxos->pvalue_count == 0;
@@ -114,11 +115,20 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     case DECREE_DECISION:
     case DECREE_PROPOSE:
     case DECREE_CHECKPOINT:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         break;
     }
     return false;
+}
+
+/* See node/roster/greeting.h. It is the only message that a stranger may send. */
+static inline bool peer_message_is_greeting(const struct peer_message *message)
+{
+    return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&
+           message->u.paxos->round == 0 && message->u.paxos->pvalue_count == 1 &&
+           message->u.paxos->pvalues[0].command.value != NULL;
 }
 
 /* To be dropped while more than this is under way to its receiver. */

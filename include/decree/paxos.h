@@ -108,7 +108,7 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
     X(PROPOSE, "propose", "pvalues: commands to be ordered, slot and ballot unset")              \
     X(HEARTBEAT, "heartbeat",                                                                    \
       "round; ballot: of the leader that the sender is or hears, with a quorum,"                 \
-      " or bottom; age_ns: since it was heard; count: for the host, not used by the core")       \
+      " or bottom; age_ns: since it was heard; count, last: for the host alone")                 \
     X(HEARTBEAT_ACK, "heartbeat_ack", "round: the one answered; ballot: promised")               \
     X(READ, "read", "round: the asker's number")                                                 \
     X(READ_OK, "read_ok",                                                                        \
@@ -121,7 +121,13 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
       " pvalues: one, with the piece as its value")                                              \
     X(CHECKPOINT_ASK, "checkpoint_ask",                                                          \
       "for the host; round: the digest; last: the offset of the first piece wanted;"             \
-      " count: of pieces")
+      " count: of pieces")                                                                       \
+    X(SURVEY_ASK, "survey_ask",                                                                  \
+      "for the host of a member that has lost records; round: the asker's number; last: its"     \
+      " epoch; slot: first slot wanted, 0: the bounds; count: 1 if it was asked for before")     \
+    X(SURVEY, "survey",                                                                          \
+      "for the host; round, slot: as asked; the bounds: ballot: promised, last: highest"         \
+      " accepted, count: 1 if records are lost; else pvalues: the votes in count slots")
 
 enum decree_message_type {
     DECREE_MESSAGE_NONE = 0,
@@ -182,8 +188,14 @@ enum decree_event_type {
     DECREE_EVENT_HAND_OVER, /* ask this peer to lead instead; ignored unless this node leads */
     DECREE_EVENT_WAKE,      /* wake_at_ns has passed */
     DECREE_EVENT_LOAD, /* the state machine was loaded from a snapshot, see decree_paxos_save() */
-    DECREE_EVENT_REWRITE,  /* append the records again that the journal needs after a cut */
-    DECREE_EVENT_CONFIGURE /* a command that replaces the members; see decree_paxos_members() */
+    DECREE_EVENT_REWRITE,   /* append the records again that the journal needs after a cut */
+    DECREE_EVENT_CONFIGURE, /* a command that replaces the members; see decree_paxos_members() */
+    /* In u.fetched: decided pvalues from any node, by slot, from the next one or an earlier one on. The
+     * core takes as many as it can. For a node that does not know the present members yet. */
+    DECREE_EVENT_LEARN,
+    /* In u.fetched: one vote of another node becomes this node's; with slot 0, only its promise. For a
+     * node that has lost records. Both events may return FULL and INVALID. */
+    DECREE_EVENT_ADOPT
 };
 
 /* A peer needs decided slots that this node has only in its journal. The host reads them and passes
@@ -335,7 +347,7 @@ void decree_paxos_close(struct decree_paxos *paxos);
  * while another one is in force than the one that it was made from, it has no effect.
  *
  * It is the last command of the present configuration: the new one governs all later slots, and its
- * leader begins with a phase 1 of its own. All nodes change over when they deliver the command. A node
+ * leader needs a phase 1 among its voters. All nodes change over when they deliver the command. A node
  * that has left the members takes no further part; the host should close it.
  *
  * CONFIGURE also returns INVALID and QUORUM, and TOO_LARGE for the notes. The notes in ret_members are valid until the next step or
@@ -346,7 +358,8 @@ void decree_paxos_members(const struct decree_paxos *paxos, struct decree_member
 struct decree_value *decree_members_encode(const struct decree_members *members);
 
 /* Opens a node that is not a member yet: config.members are the present ones, without self. It only
- * listens until a snapshot or a command makes it a member. Errors: those of decree_paxos_open(). */
+ * listens until LOAD or LEARN makes it a member; for LEARN, config.members are the first ones.
+ * Errors: those of decree_paxos_open(). */
 int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree_config *config);
 
 /* SNAPSHOTS. A snapshot of the state machine replaces the log up to a slot. It must also hold what

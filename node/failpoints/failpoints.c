@@ -202,6 +202,8 @@ static enum failpoint point_of(enum decree_message_type type)
     case DECREE_HAND_OVER:
     case DECREE_CHECKPOINT:
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         break;

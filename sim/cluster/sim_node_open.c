@@ -52,7 +52,7 @@ static struct decree_registers_config registers_config(const struct sim_node *no
 
 static void node_open_engine(struct sim_node *node)
 {
-    decree_node_id members[SIM_NODES_MAX];
+    decree_node_id members[SIM_NODES_MAX] = {0};
     struct decree_registers_config registers = registers_config(node, members);
     struct engine_config config = {.core = core_config(node, members),
                                    .registers = &registers,

@@ -71,6 +71,8 @@ static enum sim_svg_kind kind_of_message(enum decree_message_type type)
     case DECREE_HAND_OVER:
     case DECREE_CHECKPOINT:
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         break;

@@ -57,6 +57,8 @@ void sim_describe_message(char *text, size_t size, const struct decree_message *
         return;
     case DECREE_CHECKPOINT:
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
         snprintf(text, size, "%s %" PRIu64, name, message->last);
         return;
     case DECREE_MESSAGE_NONE:

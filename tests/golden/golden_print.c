@@ -148,6 +148,8 @@ static void add_fields(struct golden_text *text, const struct decree_message *me
     case DECREE_READ:
     case DECREE_CHECKPOINT: /* the host's */
     case DECREE_CHECKPOINT_ASK:
+    case DECREE_SURVEY_ASK:
+    case DECREE_SURVEY:
     case DECREE_MESSAGE_NONE:
     case DECREE_MESSAGE_TYPES:
         break;

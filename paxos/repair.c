@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+/* repair.c -- see repair.h. */
+#include "repair.h"
+
+#include <assert.h>
+
+#include "core.h"
+#include "message.h"
+#include "receive.h"
+
+int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count)
+{
+    const struct log *log = &paxos->log;
+    struct decree_message message = {
+        .type = DECREE_DECISION, .pvalues = pvalues, .pvalue_count = count};
+
+    if (count == 0 || !message_votes_are_sane(&message, log->window, &paxos->outbox) ||
+        pvalues[0].slot > log->decided + 1)
+        return DECREE_INVALID;
+    if (!outbox_has_room(&paxos->outbox, count) || log->end != 0 ||
+        !log_fits(log, log->decided + 1))
+        return DECREE_FULL;
+    receive_message(paxos, &message);
+    return 0;
+}
+
+int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count)
+{
+    struct decree_message message = {.pvalues = pvalues, .pvalue_count = count};
+
+    if (count != 1 || pvalues->ballot.round > INT64_MAX ||
+        (pvalues->slot != 0 && !message_votes_are_sane(&message, 1, &paxos->outbox)))
+        return DECREE_INVALID;
+    if (!outbox_has_room(&paxos->outbox, 1) || !log_fits(&paxos->log, pvalues->slot))
+        return DECREE_FULL;
+    acceptor_adopt(&paxos->acceptor, pvalues, &paxos->outbox);
+    return 0;
+}
+
+/* The engine ends the passive time only when all records are durable. */
+void paxos_set_passive(struct decree_paxos *paxos, bool passive)
+{
+    if (paxos->passive && !passive)
+        paxos->acceptor.durable = paxos->acceptor.promised;
+    paxos->passive = passive;
+}
+
+void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation)
+{
+    assert(!paxos->started);
+    if (paxos->replica.incarnation < incarnation)
+        paxos->replica.incarnation = incarnation;
+}
+
+bool paxos_has_booted(const struct decree_paxos *paxos)
+{
+    return paxos->speaking;
+}
+
+bool paxos_has_recorded(const struct decree_paxos *paxos)
+{
+    return paxos->log.recorded >= paxos->log.delivered &&
+           (paxos->outbox.taken || paxos->outbox.record_count == 0);
+}
+
+const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot)
+{
+    return log_has(&paxos->log, slot) ? log_at(&paxos->log, slot) : NULL;
+}
+
+struct decree_ballot paxos_configured_ballot(const struct decree_paxos *paxos)
+{
+    return paxos->configured_ballot;
+}
+
+const struct decree_config *paxos_config(const struct decree_paxos *paxos)
+{
+    return &paxos->config;
+}
