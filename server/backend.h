@@ -15,6 +15,7 @@
 
 #include <decree/node.h>
 
+#include "engine_members.h"
 #include "kv.h"
 
 enum lease_event {
@@ -116,6 +117,15 @@ struct backend_ops {
 
     /* Asks another member to lead, if this one does. The message may be lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
+
+    /* The members; borrowed until the next turn. NULL: there is no node now. */
+    const struct roster *(*roster)(struct backend *backend);
+    struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
+
+    /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
+     * call of done: FULL, NOMEM, CLOSED. */
+    int (*change_members)(struct backend *backend, struct roster_change *change,
+                          uint64_t timeout_ns, engine_changed *done, void *argument);
 };
 
 /* To be called by adapters after each command: counts what it did to leases, and calls

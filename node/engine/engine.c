@@ -20,6 +20,8 @@
 
 #include <assert.h>
 
+#include "repair.h"
+
 #define TAKES_PER_TURN_MAX 64u /* then the loop serves its sockets first */
 
 /* ---- stepping the core ---- */
@@ -98,6 +100,9 @@ void engine_hand_out_decision(struct engine *engine, const struct decree_pvalue 
     void *result = NULL;
 
     assert(decision->slot == engine->applied + 1);
+    if ((decision->command.incarnation & DECREE_CONFIGURES) != 0 && value != NULL &&
+        engine->members != NULL)
+        members_on_configuration(engine, value);
     if (decision->slot <= engine->machine_slot) { /* the loaded state contains it */
         engine->applied = decision->slot;
         if (decision->command.origin != 0)
@@ -154,22 +159,47 @@ static void engine_count_received(struct engine *engine, const struct decree_mes
         return;
     engine->counters.received[message->type]++;
     if (message->type == DECREE_HEARTBEAT_ACK && message->round == engine->round &&
-        message->from - 1 < DECREE_MEMBERS_MAX)
-        histogram_add(&engine->round_trips[message->from - 1],
+        roster_seat(message->from) != 0)
+        histogram_add(&engine->round_trips[roster_seat(message->from) - 1],
                       engine->now_ns - engine->round_sent_ns);
 }
 
 const struct histogram *engine_round_trips(const struct engine *engine, decree_node_id member)
 {
-    assert(member >= 1);
-    assert(member <= DECREE_MEMBERS_MAX);
-    return &engine->round_trips[member - 1];
+    assert(roster_seat(member) != 0);
+    return &engine->round_trips[roster_seat(member) - 1];
 }
 
 /* A journal in memory has no place for a checkpoint. */
-static bool engine_can_load(const struct engine *engine)
+bool engine_can_load(const struct engine *engine)
 {
     return engine->machine.load_begin != NULL && engine->journal->ops->write_checkpoint != NULL;
+}
+
+bool engine_send(struct engine *engine, const struct peer_message *message)
+{
+    if (engine->members != NULL && !members_may_send(engine, message))
+        return false;
+    engine->transport->ops->send(engine->transport, message);
+    return true;
+}
+
+void engine_send_now(struct engine *engine, struct decree_message *message)
+{
+    struct peer_message wrapped = {PEER_PAXOS, {.paxos = message}};
+
+    message->from = engine->self;
+    if (engine_send(engine, &wrapped))
+        engine->transport->ops->flush(engine->transport);
+}
+
+decree_lsn engine_sync_decided(struct engine *engine)
+{
+    if (!paxos_has_recorded(engine->paxos))
+        return 0;
+    if (engine->persisted < engine->lsns.appended)
+        engine->journal->ops->append(engine->journal, NULL, 0, engine->lsns.appended);
+    return engine->lsns.appended;
 }
 
 static void engine_hand_out_messages(struct engine *engine, const struct decree_effects *effects,
@@ -184,13 +214,14 @@ static void engine_hand_out_messages(struct engine *engine, const struct decree_
 
         if (message.u.paxos->type == DECREE_CATCH_UP && engine_transfer_is_moving(engine))
             continue; /* these slots come with the checkpoint */
-        if (message.u.paxos->type == DECREE_HEARTBEAT && engine_can_load(engine)) {
+        if (message.u.paxos->type == DECREE_HEARTBEAT) {
             heartbeat = *message.u.paxos;
-            heartbeat.count = 1; /* this member can load a checkpoint */
+            heartbeat.count = engine_can_load(engine);
+            heartbeat.last = engine->members != NULL ? HEARTBEAT_GREETS : 0;
             message.u.paxos = &heartbeat;
         }
-        engine_count_sent(engine, message.u.paxos);
-        transport->ops->send(transport, &message);
+        if (engine_send(engine, &message))
+            engine_count_sent(engine, message.u.paxos);
     }
     if (flush || effects->message_count > 0)
         transport->ops->flush(transport);
@@ -252,7 +283,8 @@ static bool engine_is_due(const struct engine *engine)
 {
     return engine->stepped || engine->persisted != engine->persisted_seen ||
            engine->now_ns >= engine->wake_at_ns || engine_registers_due(engine) ||
-           engine_checkpoint_due(engine) || engine->now_ns >= engine_transfer_wake_at(engine);
+           engine_checkpoint_due(engine) || engine->now_ns >= engine_transfer_wake_at(engine) ||
+           engine->now_ns >= members_wake_at(engine);
 }
 
 bool engine_turn(struct engine *engine)
@@ -275,6 +307,7 @@ bool engine_turn(struct engine *engine)
         engine_hand_out(engine, &effects, &registers);
         engine_checkpoint_turn(engine);
         engine_transfer_turn(engine);
+        members_turn(engine);
         if (!engine_is_due(engine))
             break;
     }

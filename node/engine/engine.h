@@ -51,6 +51,7 @@
 #include "transport.h"
 
 struct engine;
+struct engine_members_config;
 
 struct engine_hooks { /* each may be NULL */
     void *context;
@@ -73,6 +74,7 @@ struct engine_hooks { /* each may be NULL */
 struct engine_config {
     struct decree_config core;                       /* as for decree_paxos_open() */
     const struct decree_registers_config *registers; /* NULL: no registers */
+    const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct engine_hooks hooks;
 };

@@ -66,9 +66,10 @@ static bool checkpoint_is_wanted(struct engine *engine)
         engine->checkpoint.writing || engine->transfer.from != 0 ||
         engine->applied < engine->machine_slot || engine->now_ns < engine->checkpoint.next_ns)
         return false;
-    if (engine->loading_peers == engine->peers)
+    if (engine->loading_peers == engine->peers || engine->needs_checkpoint)
         journal->ops->permit_checkpoints(journal);
-    return journal->ops->wants_checkpoint(journal, state_is_smaller(engine));
+    return journal->ops->wants_checkpoint(journal,
+                                          state_is_smaller(engine) || engine->needs_checkpoint);
 }
 
 /* Steps both cores, so that the next take returns the records again that outlive the cut. */
@@ -275,6 +276,8 @@ void engine_checkpoint_written(struct engine *engine, uint64_t bytes, int error,
     checkpoint->next_ns = engine->now_ns +
                           (engine->now_ns - checkpoint->began_ns); /* half of the time */
     engine->counters.checkpoints++;
+    engine->has_checkpoint = true;
+    engine->needs_checkpoint = false;
     if (hooks->on_checkpoint != NULL)
         hooks->on_checkpoint(hooks->context, checkpoint->slot, bytes,
                              engine->now_ns - checkpoint->began_ns);

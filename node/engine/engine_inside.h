@@ -6,6 +6,7 @@
 #include "engine.h"
 #include "engine_checkpoint.h"
 #include "engine_loader.h"
+#include "engine_members_inside.h"
 #include "engine_registers.h"
 #include "engine_transfer.h"
 #include "lsn_map.h"
@@ -45,7 +46,9 @@ struct engine {
     struct waiter *reads; /* table of reads_max */
     uint32_t reads_max, reads_open, reads_free;
 
-    struct engine_registers *registers; /* NULL: no registers */
+    struct engine_registers *registers;    /* NULL: no registers */
+    struct engine_members *members;        /* NULL: they cannot change */
+    bool has_checkpoint, needs_checkpoint; /* needs: a newcomer waits for the first one */
     struct engine_checkpoint checkpoint;
     uint64_t saved_bytes;   /* save_size() of the state in the latest checkpoint; 0: not known */
     uint64_t sized_ns;      /* when save_size() was last asked */
@@ -68,7 +71,24 @@ int engine_step(struct engine *engine, struct decree_event *event);
 /* The same for events that cannot fail. */
 void engine_step_surely(struct engine *engine, struct decree_event *event);
 
-/* The member in a set; 0 if its id is too high for one. */
+/* Queues a message, unless its receiver must not get it. Returns true if it did. */
+bool engine_send(struct engine *engine, const struct peer_message *message);
+
+/* Sends a message of the engine itself at once; fills in its sender. */
+void engine_send_now(struct engine *engine, struct decree_message *message);
+
+/* Has the journal sync all that the core knows. Returns the lsn to wait for; 0: ask after the next take. */
+decree_lsn engine_sync_decided(struct engine *engine);
+
+bool engine_can_load(const struct engine *engine);
+
+/* Returns true if this node has never promised or voted: its only records are those of its starts. */
+bool engine_is_blank(const struct engine *engine);
+
+/* Before the start: applies all decisions that were restored. */
+void engine_apply_all_restored(struct engine *engine);
+
+/* The member in a set, by its seat. */
 uint32_t engine_member_bit(decree_node_id id);
 
 /* Completes the proposals with LOST that the core has dropped, because a loaded state contains them. */

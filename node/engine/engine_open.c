@@ -63,6 +63,8 @@ static void engine_on_peer_message(void *context, const struct peer_message *mes
 {
     struct engine *engine = context;
 
+    if (engine->members != NULL && !members_receive(engine, message))
+        return;
     if (message->protocol == PEER_PAXOS && (message->u.paxos->type == DECREE_CHECKPOINT ||
                                             message->u.paxos->type == DECREE_CHECKPOINT_ASK))
         engine_transfer_on_message(engine, message->u.paxos);
@@ -78,6 +80,7 @@ static void engine_on_unreachable(void *context, decree_node_id peer)
 {
     struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE, .u.unreachable = peer};
 
+    peers_on_unreachable(context, peer);
     engine_step_surely(context, &event);
 }
 
@@ -96,16 +99,17 @@ static int engine_allocate_waiters(struct engine *engine)
 
 static void engine_free(struct engine *engine)
 {
+    members_close(engine);
+    engine_registers_close(engine->registers);
     decree_paxos_close(engine->paxos);
     free(engine->proposals);
     free(engine->reads);
     free(engine);
 }
 
-/* Ids above 31 share no bit: they count as unable to load. */
 uint32_t engine_member_bit(decree_node_id id)
 {
-    return id < 32 ? UINT32_C(1) << id : 0;
+    return UINT32_C(1) << roster_seat(id);
 }
 
 static uint32_t engine_member_set(const struct decree_config *core)
@@ -113,19 +117,65 @@ static uint32_t engine_member_set(const struct decree_config *core)
     uint32_t members = 0;
 
     for (uint32_t i = 0; i < core->member_count; i++)
-        members |= core->members[i] < 32 ? engine_member_bit(core->members[i]) : 1;
+        members |= engine_member_bit(core->members[i]);
     return members;
+}
+
+/* The log begins with the founders, whoever is a member now. ids has room for all. */
+static void engine_set_founders(struct decree_config *core, const struct standing *standing,
+                                decree_node_id *ids)
+{
+    for (uint32_t i = 0; i < standing->roster.founders; i++)
+        ids[i] = i + 1;
+    core->self = standing->self;
+    core->members = ids;
+    core->member_count = standing->roster.founders;
+    core->prepare_quorum = standing->roster.first_quorums.prepare;
+    core->vote_quorum = standing->roster.first_quorums.vote;
+}
+
+/* With a roster, the registers get their members at the start. */
+static int engine_open_registers(struct engine *engine, const struct engine_config *config)
+{
+    struct decree_registers_config registers = *config->registers;
+
+    if (config->members != NULL) {
+        registers.self = engine->self;
+        registers.members = &engine->self;
+        registers.member_count = 1;
+        registers.prepare_quorum = registers.vote_quorum = 0;
+    }
+    return engine_registers_open(&engine->registers, &registers);
+}
+
+static int engine_open_parts(struct engine *engine, const struct engine_config *config,
+                             const struct decree_config *core)
+{
+    int error = config->members != NULL && roster_added_in(core->self) != 0
+                    ? decree_paxos_open_guest(&engine->paxos, core)
+                    : decree_paxos_open(&engine->paxos, core);
+
+    if (error == 0)
+        error = engine_allocate_waiters(engine);
+    if (error == 0 && config->registers != NULL)
+        error = engine_open_registers(engine, config);
+    if (error == 0 && config->members != NULL)
+        error = members_open(engine, config->members);
+    return error;
 }
 
 int engine_open(struct engine **ret_engine, const struct engine_config *config)
 {
     struct engine *engine = calloc(1, sizeof(*engine));
     struct decree_config core = config->core;
+    decree_node_id founders[DECREE_MEMBERS_MAX];
     int error;
 
     assert(config->machine.apply != NULL);
     if (engine == NULL)
         return DECREE_NOMEM;
+    if (config->members != NULL)
+        engine_set_founders(&core, config->members->standing, founders);
     if (core.proposals_max == 0)
         core.proposals_max = PROPOSALS_MAX_DEFAULT;
     if (core.reads_max == 0)
@@ -149,11 +199,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
                                                  engine_on_checkpoint_read};
     engine->transport_sink = (struct transport_sink){engine, engine_on_peer_message,
                                                      engine_on_unreachable};
-    error = decree_paxos_open(&engine->paxos, &core);
-    if (error == 0)
-        error = engine_allocate_waiters(engine);
-    if (error == 0 && config->registers != NULL)
-        error = engine_registers_open(&engine->registers, config->registers);
+    error = engine_open_parts(engine, config, &core);
     if (error != 0) {
         engine_free(engine);
         return error;
@@ -229,6 +275,12 @@ static bool engine_apply_restored(struct engine *engine)
     return effects.decision_count > 0;
 }
 
+void engine_apply_all_restored(struct engine *engine)
+{
+    while (engine_apply_restored(engine))
+        continue;
+}
+
 int engine_restore(struct engine *engine, const struct decree_record *record)
 {
     struct decree_event event = {.type = DECREE_EVENT_RESTORE, .u.restore = *record};
@@ -263,14 +315,18 @@ int engine_load_end(struct engine *engine)
     int error;
 
     assert(!engine->started);
-    error = engine_loader_accept(loader, &engine->machine);
+    error = loader->slot != 0 && loader->slot <= engine->machine_slot
+                ? 0
+                : engine_loader_accept(loader, &engine->machine);
     event.u.load.data = loader->saved;
     event.u.load.size = loader->saved_size;
     if (error == 0)
         error = engine_step(engine, &event);
     if (error == 0) {
         engine->applied = loader->slot;
+        engine->has_checkpoint = true;
         engine_registers_cut(engine);
+        members_on_load(engine);
     }
     engine_loader_drop(loader, &engine->machine);
     return error;
@@ -291,6 +347,8 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
     engine->started = true;
     decree_paxos_status(engine->paxos, &status);
     engine->incarnation = status.incarnation;
+    if (engine->members != NULL)
+        members_start(engine);
     engine_turn(engine);
 }
 
@@ -316,13 +374,23 @@ uint64_t engine_wake_at(const struct engine *engine)
     if (engine->stepped || engine->persisted > engine->persisted_seen)
         return engine->now_ns;
     return engine_earliest(
-        engine_earliest(engine->wake_at_ns, engine_registers_wake_at(engine)),
+        engine_earliest(engine_earliest(engine->wake_at_ns, members_wake_at(engine)),
+                        engine_registers_wake_at(engine)),
         engine_earliest(engine_checkpoint_wake_at(engine), engine_transfer_wake_at(engine)));
 }
 
 uint32_t engine_open_count(const struct engine *engine)
 {
     return engine->proposals_open + engine->reads_open + engine_registers_open_count(engine);
+}
+
+bool engine_is_blank(const struct engine *engine)
+{
+    struct decree_status status;
+
+    decree_paxos_status(engine->paxos, &status);
+    return status.accepted == 0 && status.promised.round == 0 && engine->members->standing.fresh &&
+           engine->members->standing.doubt == 0 && engine->lsns.foreign <= status.incarnation;
 }
 
 decree_slot engine_applied(const struct engine *engine)

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "engine_inside.h"
+#include "register_members.h"
 
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
@@ -37,6 +38,7 @@ struct engine_registers {
     uint64_t wake_at_ns;
     bool stepped;       /* since the last take */
     bool full_reported; /* a request was refused, and none was accepted since */
+    bool repairs;
     struct register_waiter *waiters;
     uint32_t waiters_max, waiters_open, waiters_free;
     struct register_call *calls;
@@ -172,16 +174,13 @@ static void engine_registers_reply(struct engine_registers *registers,
 
 bool engine_registers_send(struct engine *engine, const struct decree_register_effects *effects)
 {
-    struct transport *transport = engine->transport;
     uint32_t sent = 0;
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
         struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
 
-        if (effects->messages[i].to == 0)
-            continue;
-        transport->ops->send(transport, &message);
-        sent++;
+        if (effects->messages[i].to != 0 && engine_send(engine, &message))
+            sent++;
     }
     engine->counters.messages_out += sent;
     return sent > 0;
@@ -295,6 +294,72 @@ uint32_t engine_registers_open_count(const struct engine *engine)
     const struct engine_registers *registers = engine->registers;
 
     return registers == NULL ? 0 : registers->waiters_open + registers->calls_open;
+}
+
+/* ---- members and repair ---- */
+
+void engine_registers_set_members(struct engine *engine, const struct roster *roster)
+{
+    struct register_members members = {.era = roster->era};
+
+    if (engine->registers == NULL)
+        return;
+    assert(!engine->busy);
+    roster_membership(roster, engine->self, &members.now);
+    if ((roster->flags & ROSTER_MOVING) != 0) {
+        members.voters_before = roster_set(roster, ROSTER_WAS_VOTER);
+        members.prepare_quorum_before = roster->quorums_before.prepare;
+        members.vote_quorum_before = roster->quorums_before.vote;
+    }
+    registers_set_members(engine->registers->core, &members, engine->now_ns);
+    engine->registers->stepped = true;
+}
+
+bool engine_registers_have_moved(const struct engine *engine)
+{
+    return engine->registers == NULL || registers_have_moved(engine->registers->core);
+}
+
+void engine_registers_doubt(struct engine *engine, uint64_t incarnation)
+{
+    if (engine->registers != NULL)
+        registers_doubt(engine->registers->core, incarnation);
+}
+
+int engine_registers_salvage(struct engine *engine, struct decree_value *value)
+{
+    if (engine->registers == NULL || value == NULL)
+        return 0;
+    return registers_salvage(engine->registers->core, value);
+}
+
+bool engine_registers_are_salvaged(const struct engine *engine)
+{
+    return engine->registers == NULL || registers_are_salvaged(engine->registers->core);
+}
+
+bool engine_registers_repair(struct engine *engine)
+{
+    struct engine_registers *registers = engine->registers;
+
+    if (registers != NULL && !registers->repairs) {
+        registers_begin_repair(registers->core, engine->now_ns);
+        registers->repairs = registers->stepped = true;
+    }
+    return registers == NULL || registers_are_repaired(registers->core);
+}
+
+void engine_registers_end_doubt(struct engine *engine)
+{
+    if (engine->registers == NULL)
+        return;
+    registers_end_doubt(engine->registers->core, engine->now_ns);
+    engine->registers->stepped = true;
+}
+
+uint64_t engine_registers_incarnation(const struct engine *engine)
+{
+    return engine->registers == NULL ? 0 : registers_incarnation(engine->registers->core);
 }
 
 /* ---- open, restore, start, close ---- */

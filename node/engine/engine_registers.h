@@ -9,6 +9,7 @@
 #define DECREE_NODE_ENGINE_REGISTERS_H
 
 #include "engine.h"
+#include "roster.h"
 
 struct engine_registers;
 
@@ -50,6 +51,17 @@ void engine_registers_answer(struct engine *engine, const struct decree_register
 /* A message of a peer. */
 void engine_registers_on_message(struct engine *engine,
                                  const struct decree_register_message *message);
+
+/* See register_members.h. Without registers, all that could be waited for is true. repair begins the repair,
+ * and returns true when it is complete. */
+void engine_registers_set_members(struct engine *engine, const struct roster *roster);
+bool engine_registers_have_moved(const struct engine *engine);
+void engine_registers_doubt(struct engine *engine, uint64_t incarnation);
+int engine_registers_salvage(struct engine *engine, struct decree_value *value);
+bool engine_registers_are_salvaged(const struct engine *engine);
+bool engine_registers_repair(struct engine *engine);
+void engine_registers_end_doubt(struct engine *engine);
+uint64_t engine_registers_incarnation(const struct engine *engine);
 
 /* The number of requests and calls that are not complete. */
 uint32_t engine_registers_open_count(const struct engine *engine);

@@ -29,6 +29,14 @@ void engine_transfer_offer(struct engine *engine, decree_node_id to)
         journal->ops->read_checkpoint(journal, to, 0, 0);
 }
 
+void engine_transfer_offer_base(struct engine *engine, decree_node_id to)
+{
+    if (engine->has_checkpoint)
+        engine_transfer_offer(engine, to);
+    else if (engine->applied > 0)
+        engine->needs_checkpoint = true;
+}
+
 void engine_transfer_send(struct engine *engine, decree_node_id to,
                           const struct journal_piece *piece)
 {
@@ -36,17 +44,14 @@ void engine_transfer_send(struct engine *engine, decree_node_id to,
                                    .ballot = {1, engine->self},
                                    .command = {.origin = engine->self, .value = piece->value}};
     struct decree_message message = {.type = DECREE_CHECKPOINT,
-                                     .from = engine->self,
                                      .to = to,
                                      .slot = piece->bytes,
                                      .last = piece->offset,
                                      .round = piece->digest,
                                      .pvalue_count = 1,
                                      .pvalues = &pvalue};
-    struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
 
-    engine->transport->ops->send(engine->transport, &wrapped);
-    engine->transport->ops->flush(engine->transport);
+    engine_send_now(engine, &message);
 }
 
 static void transfer_on_ask(struct engine *engine, const struct decree_message *message)
@@ -87,11 +92,9 @@ static void transfer_ask(struct engine *engine)
     uint64_t limit = transfer->received +
                      (transfer->window < room ? transfer->window : room) * PIECE_BYTES;
     struct decree_message message = {.type = DECREE_CHECKPOINT_ASK,
-                                     .from = engine->self,
                                      .to = transfer->from,
                                      .round = transfer->digest,
                                      .last = transfer->asked};
-    struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
 
     if (limit > transfer->bytes)
         limit = transfer->bytes;
@@ -100,8 +103,7 @@ static void transfer_ask(struct engine *engine)
     message.count = (uint32_t)((limit - transfer->asked + PIECE_BYTES - 1) / PIECE_BYTES);
     transfer->asked += message.count * PIECE_BYTES;
     transfer->asked_ns = engine->now_ns;
-    engine->transport->ops->send(engine->transport, &wrapped);
-    engine->transport->ops->flush(engine->transport);
+    engine_send_now(engine, &message);
 }
 
 /* All that was asked for has come. */
@@ -219,8 +221,9 @@ static void transfer_accept(struct engine *engine)
         engine_transfer_abandon(engine); /* the missing slots have come otherwise */
         return;
     }
-    error = engine_loader_accept(&engine->loader, &engine->machine);
-
+    error = engine->loader.slot <= engine->machine_slot
+                ? 0
+                : engine_loader_accept(&engine->loader, &engine->machine);
     if (error != 0) {
         if (engine->hooks.on_transfer != NULL)
             engine->hooks.on_transfer(engine->hooks.context, transfer->from, 0, transfer->received,
@@ -229,7 +232,8 @@ static void transfer_accept(struct engine *engine)
         return;
     }
     transfer->accepted = true;
-    engine->machine_slot = engine->loader.slot;
+    if (engine->machine_slot < engine->loader.slot)
+        engine->machine_slot = engine->loader.slot;
     engine->saved_bytes = 0;
     engine->checkpoint.writing = true;
     engine->journal->ops->finish_checkpoint(engine->journal, 0, 0);
@@ -251,6 +255,8 @@ static void transfer_complete(struct engine *engine)
         return;
     if (error == 0) {
         engine->applied = slot;
+        engine->has_checkpoint = true;
+        members_on_load(engine);
         engine_lose_dropped(engine);
     }
     if (engine->hooks.on_transfer != NULL)

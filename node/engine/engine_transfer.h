@@ -44,6 +44,9 @@ void engine_transfer_on_message(struct engine *engine, const struct decree_messa
 /* This node's journal no longer has the slots that a peer wants. */
 void engine_transfer_offer(struct engine *engine, decree_node_id to);
 
+/* The same for a peer that lacks the state before the first slot: writes a checkpoint if there is none. */
+void engine_transfer_offer_base(struct engine *engine, decree_node_id to);
+
 /* The journal has read a piece for a peer. */
 void engine_transfer_send(struct engine *engine, decree_node_id to,
                           const struct journal_piece *piece);

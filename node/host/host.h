@@ -22,6 +22,7 @@
 #include "cluster_spec.h"
 #include "engine.h"
 #include "failpoints.h"
+#include "host_members.h"
 #include "logger.h"
 #include "peer_network.h"
 #include "request_queue.h"
@@ -31,6 +32,7 @@ struct host;
 struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct cluster_spec cluster;
     decree_node_id self;
+    struct host_member_options members;
     const char *cluster_token; /* default "decree" */
     const char *data_dir;      /* NULL: nothing is kept */
     enum peer_network network; /* between members that have an address; default tcp */

@@ -29,7 +29,7 @@ LAYERS = {
     "loop": {"include", "base", "loop"},
     "rpc": {"include", "base", "loop", "rpc"},
     "net": {"include", "base", "port", "proto", "loop", "rpc", "net"},
-    "node": {"include", "base", "port", "broadcast", "log", "store", "loop", "net", "node"},
+    "node": {"include", "base", "port", "paxos", "register", "broadcast", "log", "store", "loop", "net", "node"},
     "proto": {"proto"},
     "server": {"include", "base", "proto", "loop", "rpc", "kv", "log", "node", "server"},
     "client": {"include", "base", "proto", "loop", "rpc", "client"},

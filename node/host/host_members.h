@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+/* host_members.h -- a host whose members can change; see engine_members.h. Changes are asked of its engine:
+ * engine_change(host_engine(host), ...). All on the loop's thread. */
+#ifndef DECREE_NODE_HOST_MEMBERS_H
+#define DECREE_NODE_HOST_MEMBERS_H
+
+#include "engine_members.h"
+#include "logger.h"
+
+struct host;
+
+struct host_member_options { /* copied; all zero: the members of host_options.cluster for ever */
+    bool can_change;
+    /* A new folder must join a running cluster, and founds none. The node asks the other members of
+     * host_options.cluster for the roster, and finds itself there by its address. */
+    bool join;
+    bool join_exactly; /* host_options.cluster must list all present members, as etcd demands */
+    /* On a hub or the user's own transport nobody can be asked. host_options.cluster has the founders, and a
+     * member that was added later has this id and name instead of host_options.self. */
+    decree_node_id id;
+    const char *name;
+    bool force_new_cluster; /* makes a new cluster of this node alone, at the start */
+    bool has_base; /* of a founder: its machine begins with a state that is not in the log */
+    uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
+
+    /* Both are called between turns, after host_open() has returned, and may be NULL. */
+    void (*on_roster)(void *context);
+    /* The node takes no further part, and should be closed. text says why, and what to do; it is logged. */
+    void (*on_fate)(void *context, enum engine_fate fate, const char *text);
+    void *context;
+};
+
+/* This node's id. It need not be its place in host_options.cluster. */
+decree_node_id host_self(const struct host *host);
+
+/* The latest roster, with the addresses that this node uses; borrowed until the next turn. Also of a host whose
+ * members cannot change. */
+const struct roster *host_roster(const struct host *host);
+
+struct engine_progress host_progress(const struct host *host, decree_node_id member);
+
+/* Reads the standing of a data directory without locking it. Errors: NOT_FOUND: it has none; the others with
+ * a text of SENTENCE_BYTES. */
+int host_read_standing(const char *data_dir, struct standing *standing, char *error_text);
+
+struct host_recovery {
+    struct engine_recovery log;
+    struct roster before; /* count 0: the folder does not know its members */
+    struct roster now;
+};
+
+/* Makes a new cluster of the stopped member with this data directory, whatever its state machine is. Uses no
+ * network. public_id: returns that of a founder, for folders without a roster. Errors, each with a text of
+ * SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. */
+int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
+                 const struct logger *logger, struct host_recovery *recovery, char *error_text);
+
+#endif

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: MIT */
+/* roster.h -- the members of a cluster, with their names, addresses and data folders.
+ *
+ * A roster travels in the notes of a configuration (<decree/paxos.h>), so the log agrees on it, and every
+ * checkpoint holds it. The roster of epoch 0 comes from the settings of the first members, the founders.
+ * The first one in the log gives the cluster its identity.
+ *
+ *     id = 32 * epoch + seat      epoch: that of the roster that has added the member; seat: 1 to 31
+ *
+ * So no id is used twice, and an id shows whether a stranger was removed or is still unknown. A seat is
+ * free again when its member has left.
+ *
+ * BYTES. Numbers are varints; a text is its size and its bytes.
+ *
+ *     version: 1, epoch, identity, former identity, wire id, public id, flags,
+ *     founders, era; four pairs of quorums: first, now, before, next; number of members
+ *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
+ */
+#ifndef DECREE_NODE_ROSTER_H
+#define DECREE_NODE_ROSTER_H
+
+#include "bytes.h"
+#include "membership.h"
+
+#define ROSTER_SEATS 32u
+#define ROSTER_EPOCH_MAX (INT32_MAX / ROSTER_SEATS)
+#define ROSTER_NAME_BYTES 64u /* with the zero at the end */
+#define ROSTER_HOST_BYTES 254u
+#define ROSTER_URLS_BYTES 512u
+
+struct roster_contact {           /* texts have no control characters */
+    char name[ROSTER_NAME_BYTES]; /* empty: the member brings it when it starts */
+    char host[ROSTER_HOST_BYTES]; /* without brackets */
+    uint16_t port;                /* 0: no address */
+    char urls[ROSTER_URLS_BYTES]; /* as an operator gave them, with commas; empty: host and port */
+};
+
+enum roster_member_flag {
+    ROSTER_VOTER = 1 << 0,     /* otherwise a learner */
+    ROSTER_STARTED = 1 << 1,   /* it has run, and its folder is known */
+    ROSTER_PINNED = 1 << 2,    /* a change has set its address, so settings do not */
+    ROSTER_JOINING = 1 << 3,   /* a learner that is promoted when it has caught up */
+    ROSTER_LEAVING = 1 << 4,   /* a voter that is removed when all joining members have */
+    ROSTER_REPLACED = 1 << 5,  /* another member has its address: it gets no messages */
+    ROSTER_WAS_VOTER = 1 << 6, /* before the present move */
+    ROSTER_REMOVED = 1 << 7    /* gone for clients; it serves its peers until the move ends */
+};
+
+struct roster_member {
+    decree_node_id id;
+    uint32_t flags;
+    uint64_t public_id;   /* as clients of the server see it */
+    uint64_t folder;      /* the random number of its data folder; 0: unknown, or it has none */
+    uint64_t renewed;     /* its latest doubt (standing.h) that the others have answered ... */
+    uint64_t renewed_era; /* ... with this move */
+    struct roster_contact contact;
+};
+
+struct roster_quorums {
+    uint32_t prepare, vote; /* 0: a majority of the voters */
+};
+
+enum roster_flag {
+    ROSTER_MOVING = 1 << 0,   /* the voters have changed, and still copy the registers */
+    ROSTER_CHANGED = 1 << 1,  /* the settings of the founders are outdated */
+    ROSTER_HAS_BASE = 1 << 2, /* the founders began with a state that is not in the log */
+    ROSTER_FRESH = 1 << 3     /* no member has ever run a release without rosters */
+};
+
+struct roster {
+    uint64_t epoch;
+    uint64_t identity; /* random; 0 in epoch 0 */
+    uint64_t former;   /* the identity of the cluster that this one was recovered from; 0: none */
+    uint64_t wire_id;  /* the transports' cluster id; never changes */
+    uint64_t public_id;
+    uint32_t flags;
+    uint32_t founders; /* their number; their ids are 1, 2, ... */
+    uint64_t era;      /* rises with each move */
+    struct roster_quorums first_quorums, quorums;
+    struct roster_quorums quorums_before; /* while moving; never 0 then */
+    struct roster_quorums next_quorums;   /* when the joining members have caught up */
+    uint32_t count;
+    struct roster_member members[DECREE_MEMBERS_MAX];
+};
+
+static inline uint32_t roster_seat(decree_node_id id)
+{
+    return id % ROSTER_SEATS;
+}
+
+/* The epoch that has added the member; 0 for a founder. */
+static inline uint32_t roster_added_in(decree_node_id id)
+{
+    return id / ROSTER_SEATS;
+}
+
+/* Makes the roster of epoch 0. The caller adds contacts, public ids, wire_id and ROSTER_HAS_BASE. */
+void roster_init(struct roster *roster, uint32_t founders, struct roster_quorums quorums);
+
+/* Cheaper than an assignment. */
+void roster_copy(struct roster *roster, const struct roster *from);
+
+/* NULL: no such member. The second function does not find removed ones. */
+const struct roster_member *roster_find(const struct roster *roster, decree_node_id id);
+const struct roster_member *roster_find_public(const struct roster *roster, uint64_t public_id);
+
+/* The members with one of these flags, as a set: bit i stands for members[i]. */
+uint32_t roster_set(const struct roster *roster, uint32_t flags);
+
+/* Returns true if the node was a member, and takes no part any more. */
+bool roster_has_dismissed(const struct roster *roster, decree_node_id id);
+
+/* Returns true if no move is under way, and no member or quorum waits for its turn. */
+bool roster_is_at_rest(const struct roster *roster);
+
+/* The sizes for so many voters, without zeros; whether they are safe; and the larger one, which is the
+ * number of voters that a cluster needs to work. */
+struct roster_quorums roster_quorum_sizes(struct roster_quorums quorums, uint32_t voters);
+bool roster_quorums_fit(struct roster_quorums quorums, uint32_t voters);
+uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
+
+/* The roster as the cores of node self count it. */
+void roster_membership(const struct roster *roster, decree_node_id self,
+                       struct membership *ret_membership);
+
+/* ---- roster_bytes.c ---- */
+
+#define ROSTER_CONTACT_BYTES_MAX (sizeof(struct roster_contact) + 16)
+
+size_t roster_bytes_max(const struct roster *roster);
+void roster_write(const struct roster *roster, struct writer *writer);
+void roster_contact_write(const struct roster_contact *contact, struct writer *writer);
+
+/* Input is untrusted. They return false if it is invalid; the output is undefined then. */
+bool roster_read(struct reader *reader, struct roster *roster);
+bool roster_contact_read(struct reader *reader, struct roster_contact *contact);
+bool roster_decode(const void *data, size_t size, struct roster *roster);
+
+bool roster_contact_is_valid(const struct roster_contact *contact);
+
+/* The roster alone, and the value of the command that sets it. NULL without memory. */
+struct decree_value *roster_encode(const struct roster *roster);
+struct decree_value *roster_command(const struct roster *roster);
+
+/* Returns a value for up to size bytes, and a writer for them; NULL without memory. roster_value_end()
+ * sets its size. */
+struct decree_value *roster_value_begin(size_t size, struct writer *ret_writer);
+struct decree_value *roster_value_end(struct decree_value *value, const struct writer *writer);
+
+#endif

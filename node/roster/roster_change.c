@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: MIT */
+/* roster_change.c -- checks and applies the changes that operators ask for; see roster_change.h. The strict
+ * checks, and their order, are those of etcd 3.6. */
+#include "roster_change.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+struct edit {
+    struct roster *next;
+    const struct roster_change *change;
+    struct roster_health health;
+    struct prng *prng;
+    struct roster_outcome *outcome;
+    uint32_t seats; /* taken before the edit, or during it */
+};
+
+bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal)
+{
+    static const char *const texts[] = {"",
+#define REFUSAL_TEXT(name, text) text,
+                                        ROSTER_REFUSAL_TABLE(REFUSAL_TEXT)
+#undef REFUSAL_TEXT
+    };
+
+    outcome->refusal = refusal;
+    (void)snprintf(outcome->text, sizeof(outcome->text), "%s", texts[refusal]);
+    return false;
+}
+
+/* ---- checks ---- */
+
+static bool edit_check_quorums(const struct edit *edit, struct roster_quorums quorums,
+                               uint32_t voters)
+{
+    struct roster_quorums sizes = roster_quorum_sizes(quorums, voters);
+
+    if (voters == 0)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_LAST_VOTER);
+    if (roster_quorums_fit(quorums, voters))
+        return true;
+    edit->outcome->refusal = ROSTER_REFUSED_QUORUMS;
+    (void)snprintf(edit->outcome->text, sizeof(edit->outcome->text),
+                   "prepare quorum %u and vote quorum %u do not fit %u voters: their sum must be "
+                   "larger, and neither may be larger alone; set members and quorums together",
+                   sizes.prepare, sizes.vote, voters);
+    return false;
+}
+
+static uint32_t edit_running(const struct edit *edit)
+{
+    return roster_set_of_seats(edit->next, edit->health.running);
+}
+
+/* Are enough of the set running for a cluster of so many voters? */
+static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t voters)
+{
+    return membership_size(set & edit_running(edit)) >=
+               roster_quorums_need(edit->next->quorums, voters) ||
+           roster_refuse(edit->outcome, ROSTER_REFUSED_UNHEALTHY);
+}
+
+/* The same for members that have ever run. A founder has its name from the beginning, so it counts. */
+static bool edit_check_started(const struct edit *edit, uint32_t set, uint32_t voters)
+{
+    uint32_t started = roster_set(edit->next, ROSTER_STARTED);
+
+    for (uint32_t i = 0; i < edit->next->count; i++)
+        if (roster_added_in(edit->next->members[i].id) == 0)
+            started |= 1u << i;
+    return membership_size(set & started) >= roster_quorums_need(edit->next->quorums, voters) ||
+           roster_refuse(edit->outcome, ROSTER_REFUSED_NOT_STARTED);
+}
+
+static bool contact_has_url(const struct roster_contact *contact, const char *url, size_t size)
+{
+    for (const char *at = contact->urls; *at != '\0'; at += strspn(at, ",")) {
+        size_t length = strcspn(at, ",");
+
+        if (length == size && strncasecmp(at, url, size) == 0)
+            return true;
+        at += length;
+    }
+    return false;
+}
+
+static bool contact_shares_address(const struct roster_contact *a, const struct roster_contact *b)
+{
+    for (const char *at = a->urls; *at != '\0'; at += strspn(at, ",")) {
+        size_t length = strcspn(at, ",");
+
+        if (contact_has_url(b, at, length))
+            return true;
+        at += length;
+    }
+    return a->port != 0 && a->port == b->port && strcasecmp(a->host, b->host) == 0;
+}
+
+/* owner: the member that gets the contact; NULL: a new one. */
+static bool edit_check_contact(const struct edit *edit, const struct roster_contact *contact,
+                               const struct roster_member *owner)
+{
+    if (!roster_contact_is_valid(contact))
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
+    for (uint32_t i = 0; i < edit->next->count; i++) {
+        const struct roster_member *other = &edit->next->members[i];
+
+        if (other == owner || (other->flags & ROSTER_REPLACED) != 0)
+            continue;
+        if (contact->port == 0 && other->contact.port != 0)
+            return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
+        if (contact->port != 0 && other->contact.port == 0)
+            return roster_refuse(edit->outcome, ROSTER_REFUSED_NO_ADDRESS);
+        if (contact_shares_address(contact, &other->contact))
+            return roster_refuse(edit->outcome, ROSTER_REFUSED_ADDRESS_EXISTS);
+        if (owner == NULL && contact->name[0] != '\0' && (other->flags & ROSTER_LEAVING) == 0 &&
+            strcmp(contact->name, other->contact.name) == 0)
+            return roster_refuse(edit->outcome, ROSTER_REFUSED_NAME_EXISTS);
+    }
+    return true;
+}
+
+/* ---- one member ---- */
+
+static bool edit_append(struct edit *edit, const struct roster_contact *contact, uint32_t flags)
+{
+    struct roster *next = edit->next;
+    struct roster_member member = {.flags = flags | ROSTER_PINNED, .contact = *contact};
+
+    if (!edit_check_contact(edit, contact, NULL))
+        return false;
+    if (edit->seats == UINT32_MAX)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_TOO_MANY);
+    member.id = (uint32_t)next->epoch * ROSTER_SEATS + (uint32_t)__builtin_ctz(~edit->seats);
+    member.public_id = prng_next(edit->prng) | UINT64_C(1) << 60; /* always 16 digits */
+    edit->seats |= 1u << roster_seat(member.id);
+    assert(next->count < DECREE_MEMBERS_MAX);
+    next->members[next->count++] = edit->outcome->added = member;
+    return true;
+}
+
+static bool edit_add(struct edit *edit)
+{
+    const struct roster_change *change = edit->change;
+    struct roster *next = edit->next;
+    uint32_t voters = roster_set(next, ROSTER_VOTER), count = membership_size(voters);
+    uint32_t learners = next->count -
+                        membership_size(roster_set(next, ROSTER_VOTER | ROSTER_JOINING));
+    bool votes = !change->learner && !change->auto_promote;
+
+    if (change->strict && count > 1 &&
+        ((votes && !edit_check_started(edit, voters, count + 1)) ||
+         !edit_check_running(edit, voters, count + 1)))
+        return false;
+    if (votes) {
+        roster_begin_move(next);
+        return edit_append(edit, &change->contacts[0], ROSTER_VOTER);
+    }
+    if (change->auto_promote)
+        return edit_append(edit, &change->contacts[0], ROSTER_JOINING);
+    if (!edit_append(edit, &change->contacts[0], 0))
+        return false;
+    return change->learners_max == 0 || learners < change->learners_max ||
+           roster_refuse(edit->outcome, ROSTER_REFUSED_TOO_MANY_LEARNERS);
+}
+
+static void edit_remove_learner(const struct edit *edit, uint32_t index)
+{
+    struct roster *next = edit->next;
+
+    if ((next->members[index].flags & ROSTER_JOINING) != 0) {
+        bool majorities = next->quorums.prepare == 0 && next->quorums.vote == 0;
+
+        next->next_quorums = next->quorums;
+        for (uint32_t i = 0; i < next->count; i++) /* fixed sizes may not fit further voters */
+            next->members[i].flags &= ~(uint32_t)(ROSTER_LEAVING |
+                                                  (majorities ? 0 : ROSTER_JOINING));
+    }
+    roster_drop(next, 1u << index);
+}
+
+static bool edit_remove(const struct edit *edit, uint32_t index)
+{
+    struct roster_member *member = &edit->next->members[index];
+    uint32_t rest = roster_set(edit->next, ROSTER_VOTER) & ~(1u << index);
+    uint32_t count = membership_size(rest);
+
+    if ((member->flags & ROSTER_VOTER) == 0) {
+        edit_remove_learner(edit, index);
+        return true;
+    }
+    if (!edit_check_quorums(edit, edit->next->quorums, count))
+        return false;
+    if (edit->change->strict &&
+        (!edit_check_started(edit, rest, count) ||
+         ((edit_running(edit) >> index & 1) != 0 && !edit_check_running(edit, rest, count))))
+        return false;
+    roster_begin_move(edit->next);
+    member->flags = (member->flags & ~(uint32_t)(ROSTER_VOTER | ROSTER_LEAVING)) | ROSTER_REMOVED;
+    return true;
+}
+
+static bool edit_update(const struct edit *edit, uint32_t index)
+{
+    struct roster_member *member = &edit->next->members[index];
+    struct roster_contact contact = edit->change->contacts[0];
+
+    memcpy(contact.name, member->contact.name, sizeof(contact.name));
+    if (!edit_check_contact(edit, &contact, member))
+        return false;
+    member->contact = contact;
+    member->flags |= ROSTER_PINNED;
+    return true;
+}
+
+static bool edit_promote(const struct edit *edit, uint32_t index)
+{
+    struct roster_member *member = &edit->next->members[index];
+    uint32_t voters = roster_set(edit->next, ROSTER_VOTER) | 1u << index;
+
+    if ((member->flags & ROSTER_VOTER) != 0)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_NOT_A_LEARNER);
+    if ((member->flags & ROSTER_STARTED) == 0 ||
+        (edit->health.caught_up >> roster_seat(member->id) & 1) == 0)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_BEHIND);
+    if (edit->change->strict && !edit_check_started(edit, voters, membership_size(voters)))
+        return false;
+    roster_begin_move(edit->next);
+    member->flags = (member->flags & ~(uint32_t)ROSTER_JOINING) | ROSTER_VOTER;
+    return true;
+}
+
+/* A voter that gives up its address stops at once, so the others must be enough without it. */
+static bool edit_replace(struct edit *edit, uint32_t index)
+{
+    struct roster_member *old = &edit->next->members[index];
+    struct roster_contact contact = edit->change->count == 0 ? old->contact
+                                                             : edit->change->contacts[0];
+    uint32_t voters = roster_set(edit->next, ROSTER_VOTER), flags = old->flags;
+
+    if ((flags & ROSTER_VOTER) == 0) {
+        roster_drop(edit->next, 1u << index);
+        return edit_append(edit, &contact, flags & ROSTER_JOINING);
+    }
+    old->flags |= ROSTER_LEAVING;
+    if (edit->change->count == 0 || contact_shares_address(&contact, &old->contact)) {
+        if (!edit_check_running(edit, voters & ~(1u << index), membership_size(voters)))
+            return false;
+        old->flags |= ROSTER_REPLACED;
+    }
+    return edit_append(edit, &contact, ROSTER_JOINING);
+}
+
+/* ---- all members ---- */
+
+/* The present member that the contact stands for, as a set; 0: it is a new one. */
+static uint32_t edit_match(const struct edit *edit, const struct roster_contact *contact)
+{
+    for (uint32_t i = 0; i < edit->next->count; i++) {
+        const struct roster_member *member = &edit->next->members[i];
+        bool same_name = strcmp(member->contact.name, contact->name) == 0;
+
+        if ((member->flags & ROSTER_REPLACED) != 0)
+            continue;
+        if (contact->port == 0 ? same_name
+                               : contact_shares_address(contact, &member->contact) &&
+                                     (same_name || member->contact.name[0] == '\0'))
+            return 1u << i;
+    }
+    return 0;
+}
+
+static bool edit_set(struct edit *edit)
+{
+    const struct roster_change *change = edit->change;
+    struct roster *next = edit->next;
+    uint32_t voters = roster_set(next, ROSTER_VOTER), kept = 0, added = 0;
+
+    for (uint32_t i = 0; i < change->count; i++) {
+        uint32_t match = edit_match(edit, &change->contacts[i]);
+
+        if ((kept & match) != 0)
+            return roster_refuse(edit->outcome, ROSTER_REFUSED_NAME_EXISTS);
+        kept |= match;
+        added |= (match == 0 ? 1u : 0u) << i;
+    }
+    for (uint32_t i = 0; i < next->count; i++) {
+        next->members[i].flags &= ~(uint32_t)(ROSTER_JOINING | ROSTER_LEAVING);
+        if (((kept ^ voters) >> i & 1) != 0)
+            next->members[i].flags |= (kept >> i & 1) != 0 ? ROSTER_JOINING : ROSTER_LEAVING;
+    }
+    roster_drop(next, ~(kept | voters));
+    next->next_quorums = change->sets_quorums ? change->quorums : next->quorums;
+    for (uint32_t i = 0; i < change->count; i++)
+        if ((added >> i & 1) != 0 && !edit_append(edit, &change->contacts[i], ROSTER_JOINING))
+            return false;
+    return true;
+}
+
+static bool edit_run(struct edit *edit)
+{
+    const struct roster_change *change = edit->change;
+    const struct roster_member *target = roster_find_public(edit->next, change->target);
+    uint32_t index = target == NULL ? 0 : (uint32_t)(target - edit->next->members);
+
+    if (target == NULL && change->kind != ROSTER_ADD && change->kind != ROSTER_SET)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_NOT_FOUND);
+    if (change->count != 1 && (change->kind == ROSTER_ADD || change->kind == ROSTER_UPDATE))
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
+    switch (change->kind) {
+    case ROSTER_ADD:
+        return edit_add(edit);
+    case ROSTER_REMOVE:
+        return edit_remove(edit, index);
+    case ROSTER_UPDATE:
+        return edit_update(edit, index);
+    case ROSTER_PROMOTE:
+        return edit_promote(edit, index);
+    case ROSTER_REPLACE:
+        return edit_replace(edit, index);
+    case ROSTER_SET:
+        return edit_set(edit);
+    }
+    return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
+}
+
+bool roster_change_apply(struct roster *next, const struct roster_change *change,
+                         struct roster_health health, struct prng *prng,
+                         struct roster_outcome *outcome)
+{
+    struct edit edit = {next, change, health, prng, outcome, 1};
+    uint32_t planned;
+
+    assert(change->count <= DECREE_MEMBERS_MAX);
+    *outcome = (struct roster_outcome){.refusal = ROSTER_ACCEPTED};
+    if ((next->flags & ROSTER_MOVING) != 0)
+        return roster_refuse(outcome, ROSTER_REFUSED_BUSY);
+    for (uint32_t i = 0; i < next->count; i++)
+        edit.seats |= 1u << roster_seat(next->members[i].id);
+    if (!edit_run(&edit))
+        return false;
+    next->flags |= ROSTER_CHANGED;
+    planned = roster_set(next, ROSTER_VOTER | ROSTER_JOINING) & ~roster_set(next, ROSTER_LEAVING);
+    return edit_check_quorums(&edit, next->quorums,
+                              membership_size(roster_set(next, ROSTER_VOTER))) &&
+           edit_check_quorums(&edit, next->next_quorums, membership_size(planned));
+}

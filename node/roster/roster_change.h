@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: MIT */
+/* roster_change.h -- from one roster to the next: the changes that operators ask for, and the steps that
+ * follow from them.
+ *
+ *     REPLACE, SET          new members are joining learners, old voters are leaving
+ *     roster_advance()      when all have caught up, the votes pass to them in one step: a move begins
+ *     roster_settle()       when the voters have copied the registers, removed members are dropped
+ *
+ * ADD of a voter, REMOVE of a voter and PROMOTE begin their move at once. All functions edit a copy of the
+ * present roster whose epoch is already the next one.
+ */
+#ifndef DECREE_NODE_ROSTER_CHANGE_H
+#define DECREE_NODE_ROSTER_CHANGE_H
+
+#include "prng.h"
+#include "roster.h"
+
+enum roster_change_kind {
+    ROSTER_ADD = 1, /* contacts[0] */
+    ROSTER_REMOVE,  /* target. If it is joining, no voter is leaving any more */
+    ROSTER_UPDATE,  /* target gets the address of contacts[0] */
+    ROSTER_PROMOTE, /* target */
+    ROSTER_REPLACE, /* target by contacts[0]; without one, by a member of its name and address */
+    ROSTER_SET      /* contacts become the voters; a name alone is enough for a present member */
+};
+
+struct roster_change {
+    enum roster_change_kind kind;
+    uint64_t target;               /* a public id */
+    bool learner, auto_promote;    /* ADD; auto_promote implies learner */
+    bool strict;                   /* refuse a change that leaves too few running voters */
+    uint32_t learners_max;         /* ADD; joining ones do not count; 0: no limit */
+    bool sets_quorums;             /* SET; otherwise they stay */
+    struct roster_quorums quorums; /* SET */
+    uint32_t count;
+    struct roster_contact contacts[DECREE_MEMBERS_MAX];
+};
+
+/* X(name, text) */
+#define ROSTER_REFUSAL_TABLE(X)                                                            \
+    X(INVALID, "a name or an address is missing or invalid")                               \
+    X(NOT_FOUND, "there is no such member")                                                \
+    X(NAME_EXISTS, "another member has this name")                                         \
+    X(ADDRESS_EXISTS, "another member has this address")                                   \
+    X(NO_ADDRESS, "the only member has no address for peers; restart it with one")         \
+    X(TOO_MANY, "a cluster has at most 31 members, those that join and leave included")    \
+    X(TOO_MANY_LEARNERS, "the cluster has as many learners as it may have")                \
+    X(NOT_A_LEARNER, "the member is not a learner")                                        \
+    X(BEHIND, "the learner has not caught up yet")                                         \
+    X(LAST_VOTER, "the last voter cannot be removed")                                      \
+    X(NOT_STARTED, "too few of the voters would have been started")                        \
+    X(UNHEALTHY, "too few of the voters would be running")                                 \
+    X(QUORUMS, "the sizes of the quorums do not fit the number of voters")                 \
+    X(OLD_RELEASE, "a member runs a release that cannot change members; upgrade it first") \
+    X(BUSY, "an earlier change is not complete yet")
+
+enum roster_refusal {
+    ROSTER_ACCEPTED = 0,
+#define ROSTER_REFUSAL_ENUM(name, text) ROSTER_REFUSED_##name,
+    ROSTER_REFUSAL_TABLE(ROSTER_REFUSAL_ENUM)
+#undef ROSTER_REFUSAL_ENUM
+};
+
+#define ROSTER_TEXT_BYTES 256u
+
+struct roster_outcome {
+    enum roster_refusal refusal;
+    char text[ROSTER_TEXT_BYTES]; /* of a refusal, for people */
+    struct roster_member added;   /* by ADD and REPLACE */
+};
+
+struct roster_health {  /* as one member sees the others; sets: bit i stands for seat i */
+    uint32_t running;   /* heard lately, and able to vote */
+    uint32_t caught_up; /* these have nearly all decisions too */
+};
+
+/* Returns false, with the reason in outcome, if the change is refused; next is undefined then. */
+bool roster_change_apply(struct roster *next, const struct roster_change *change,
+                         struct roster_health health, struct prng *prng,
+                         struct roster_outcome *outcome);
+
+/* Fills in the outcome, and returns false. */
+bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
+
+/* ---- roster_move.c ---- */
+
+/* Notes the present voters and quorums; the caller changes them then. No move may be under way. */
+void roster_begin_move(struct roster *next);
+
+/* Returns false, and changes nothing, unless joining or leaving members or other quorums are due. */
+bool roster_advance(struct roster *next, struct roster_health health);
+
+void roster_settle(struct roster *next);
+
+/* Drops a set of members. */
+void roster_drop(struct roster *next, uint32_t set);
+
+/* The members that have these seats, as a set. */
+uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats);
+
+#endif

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* standing.c -- see standing.h. */
+#include "standing.h"
+
+#define STANDING_VERSION 1u
+#define HEADER_BYTES_MAX ((size_t)5 * VARINT_BYTES_MAX)
+#define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
+
+enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
+
+static bool standing_quorums_have_copies(struct roster_quorums sizes)
+{
+    return sizes.prepare > 1 && sizes.vote > 1;
+}
+
+bool standing_can_repair(const struct standing *standing)
+{
+    const struct roster *roster = &standing->roster;
+    const struct roster_member *self = roster_find(roster, standing->self);
+    uint32_t voters = membership_size(roster_set(roster, ROSTER_VOTER));
+    uint32_t flags = self == NULL ? 0 : self->flags;
+
+    if ((flags & ROSTER_WAS_VOTER) != 0 && !standing_quorums_have_copies(roster->quorums_before))
+        return false;
+    return (flags & ROSTER_VOTER) == 0 ||
+           standing_quorums_have_copies(roster_quorum_sizes(roster->quorums, voters));
+}
+
+void standing_doubt(struct standing *standing)
+{
+    standing->doubt = standing->start_bound != 0 ? standing->start_bound : STARTS_UNKNOWN;
+    standing->start_bound = standing->doubt + STANDING_STARTS;
+}
+
+struct decree_value *standing_encode(const struct standing *standing)
+{
+    struct writer writer;
+    struct decree_value *value = roster_value_begin(
+        HEADER_BYTES_MAX + roster_bytes_max(&standing->roster), &writer);
+
+    if (value == NULL)
+        return NULL;
+    write_varint(&writer, STANDING_VERSION);
+    write_varint(&writer, standing->self);
+    write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
+                              (standing->recovering ? STANDING_RECOVERING : 0u));
+    write_varint(&writer, standing->start_bound);
+    write_varint(&writer, standing->doubt);
+    roster_write(&standing->roster, &writer);
+    return roster_value_end(value, &writer);
+}
+
+int standing_decode(const struct decree_value *bytes, struct standing *standing)
+{
+    struct reader reader;
+    uint64_t self, flags;
+
+    reader_init(&reader, bytes->data, bytes->size);
+    if (read_varint(&reader) != STANDING_VERSION)
+        return reader.failed ? DECREE_CORRUPT : DECREE_VERSION;
+    self = read_varint(&reader);
+    flags = read_varint(&reader);
+    standing->self = (decree_node_id)self;
+    standing->fresh = (flags & STANDING_FRESH) != 0;
+    standing->recovering = (flags & STANDING_RECOVERING) != 0;
+    standing->start_bound = read_varint(&reader);
+    standing->doubt = read_varint(&reader);
+    if (self > INT32_MAX || roster_seat(standing->self) == 0)
+        return DECREE_CORRUPT;
+    return roster_read(&reader, &standing->roster) && reader_done(&reader) ? 0 : DECREE_CORRUPT;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/* standing.h -- a node's place in its cluster: what it must know before it reads its journal, and even if
+ * it cannot. These are the contents of the file "members" (store/members_file.h):
+ *
+ *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
+ */
+#ifndef DECREE_NODE_STANDING_H
+#define DECREE_NODE_STANDING_H
+
+#include "roster.h"
+
+#define STANDING_STARTS 1024u /* start_bound is raised once in so many starts */
+
+struct standing {
+    decree_node_id self;
+    bool fresh;           /* the folder has never met a release without rosters */
+    bool recovering;      /* the node makes a new cluster of itself alone */
+    uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
+    /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
+    uint64_t doubt;
+    struct roster roster; /* the latest that is known to be decided; the log may be behind it */
+};
+
+/* Returns false if the node may have had the only copy of a vote or promise that counted. */
+bool standing_can_repair(const struct standing *standing);
+
+/* The node has lost records. This must be durable before its journal is set aside. */
+void standing_doubt(struct standing *standing);
+
+/* NULL without memory. */
+struct decree_value *standing_encode(const struct standing *standing);
+
+/* Errors, after which the standing is undefined: VERSION, CORRUPT. */
+int standing_decode(const struct decree_value *bytes, struct standing *standing);
+
+#endif
