@@ -192,9 +192,17 @@ static bool get_metrics(struct backend *backend, struct host_metrics *ret_metric
     return host != NULL;
 }
 
-static const struct backend_ops ops = {propose,       read_store, get_kv,     query,
-                                       get_term,      get_status, get_member, ask_register,
-                                       call_acceptor, room,       hand_over};
+static const struct backend_ops ops = {.propose = propose,
+                                       .read = read_store,
+                                       .kv = get_kv,
+                                       .query = query,
+                                       .term = get_term,
+                                       .status = get_status,
+                                       .member = get_member,
+                                       .ask_register = ask_register,
+                                       .call_acceptor = call_acceptor,
+                                       .room = room,
+                                       .hand_over = hand_over};
 
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
