@@ -53,8 +53,21 @@ static void add_value(struct golden_text *out, const uint8_t *data, uint32_t siz
         golden_text_add(out, " by %u", mark.node);
 }
 
+static bool is_request(enum decree_register_message_type type)
+{
+    return type == DECREE_REGISTER_QUERY || type == DECREE_REGISTER_PREPARE ||
+           type == DECREE_REGISTER_ACCEPT || type == DECREE_REGISTER_COMPACT ||
+           type == DECREE_REGISTER_PULL;
+}
+
 static void print_message(struct golden_text *out, const struct decree_register_message *message)
 {
+    if (message->type == DECREE_REGISTER_PAGE) {
+        golden_text_add(out, "%u->%u page %" PRIu64 ", %u bytes%s\n", message->from, message->to,
+                        message->version, message->value == NULL ? 0 : message->value->size,
+                        message->decided ? ", the last" : "");
+        return;
+    }
     golden_text_add(out, "%u->%u %s \"%.*s\"/%" PRIu64, message->from, message->to,
                     decree_register_message_name(message->type), (int)message->key.size,
                     (const char *)message->key.data, message->version);
@@ -68,9 +81,13 @@ static void print_message(struct golden_text *out, const struct decree_register_
         add_value(out, message->value->data, message->value->size, message->mark);
     if (message->decided)
         golden_text_add(out, " decided");
-    if (message->first > 1)
+    if (is_request(message->type) && message->first > 0)
+        golden_text_add(out, " era %" PRIu64, message->first);
+    else if (message->first > 1)
         golden_text_add(out, " first %" PRIu64, message->first);
-    if (message->next > 0)
+    if (is_request(message->type) && message->next > 0)
+        golden_text_add(out, " for a repair");
+    else if (message->next > 0)
         golden_text_add(out, " next %" PRIu64, message->next);
     golden_text_add(out, "\n");
 }
@@ -78,8 +95,8 @@ static void print_message(struct golden_text *out, const struct decree_register_
 static void print_record(struct golden_text *out, decree_node_id node,
                          const struct decree_register_record *record)
 {
-    static const char *const names[] = {"?",         "boot",    "promise", "vote",
-                                        "late vote", "decided", "learned", "compact"};
+    static const char *const names[] = {"?",       "boot",    "promise", "vote",  "late vote",
+                                        "decided", "learned", "compact", "fence", "salvage"};
     struct register_record fields;
 
     golden_text_add(out, "%u record #%" PRIu64, node, record->number);
@@ -88,8 +105,12 @@ static void print_record(struct golden_text *out, decree_node_id node,
         return;
     }
     golden_text_add(out, " %s", names[fields.kind]);
-    if (fields.kind == REGISTER_BOOT) {
-        golden_text_add(out, " incarnation %" PRIu64 "\n", fields.incarnation);
+    if (fields.kind == REGISTER_BOOT)
+        golden_text_add(out, " incarnation %" PRIu64, fields.incarnation);
+    if (fields.kind == REGISTER_FENCE)
+        golden_text_add(out, " era %" PRIu64, fields.era);
+    if (!register_record_has_key(fields.kind)) {
+        golden_text_add(out, "\n");
         return;
     }
     golden_text_add(out, " \"%.*s\"", (int)fields.key.size, (const char *)fields.key.data);
@@ -408,6 +429,88 @@ static void run(struct golden *golden)
         bed_run(&golden->bed, duration_ns);
 }
 
+/* The nodes that the command names, as a set. */
+static uint32_t named_nodes(struct golden *golden)
+{
+    uint32_t nodes = 0;
+
+    for (int i = 1; i < golden->command.word_count; i++)
+        nodes |= 1u << golden_node(golden, golden->command.words[i]) >> 1;
+    if (nodes == 0)
+        golden->command.wrong = true;
+    return nodes;
+}
+
+static void voters(struct golden *golden)
+{
+    uint32_t nodes = named_nodes(golden);
+
+    if (golden->command.wrong)
+        return;
+    bed_first_voters(&golden->bed, nodes, 0, 0);
+    bed_inform_all(&golden->bed);
+}
+
+static void move(struct golden *golden)
+{
+    uint32_t nodes = named_nodes(golden);
+
+    if (!golden->command.wrong)
+        bed_move(&golden->bed, nodes, 0, 0);
+}
+
+static void settle(struct golden *golden)
+{
+    for (decree_node_id id = 1; id <= golden->bed.count; id++)
+        if (golden->bed.nodes[id].registers != NULL &&
+            registers_have_moved(golden->bed.nodes[id].registers))
+            golden_text_add(golden->command.out, "%u has moved\n", id);
+    bed_settle(&golden->bed);
+}
+
+static void inform(struct golden *golden)
+{
+    uint32_t nodes = named_nodes(golden);
+
+    for (decree_node_id id = 1; id <= golden->bed.count && !golden->command.wrong; id++)
+        if ((nodes >> (id - 1) & 1) != 0)
+            bed_inform(&golden->bed, id, &golden->bed.latest);
+}
+
+static void damage(struct golden *golden)
+{
+    decree_node_id id = running_at(golden, 1);
+
+    if (golden->command.wrong || golden->bed.nodes[id].damaged != NULL) {
+        golden->command.wrong = true;
+        return;
+    }
+    bed_crash(&golden->bed, id);
+    bed_doubt(&golden->bed, id);
+    for (uint64_t kept = number_at(golden, 2); kept < golden->bed.nodes[id].damaged_count; kept++)
+        bed_lose(&golden->bed, id, kept + 1);
+}
+
+static void repair(struct golden *golden)
+{
+    decree_node_id id = running_at(golden, 1);
+
+    if (!golden->command.wrong)
+        bed_begin_repair(&golden->bed, id);
+}
+
+static void trust(struct golden *golden)
+{
+    decree_node_id id = running_at(golden, 1);
+
+    if (golden->command.wrong)
+        return;
+    if (registers_are_repaired(golden->bed.nodes[id].registers))
+        bed_end_doubt(&golden->bed, id);
+    else
+        golden_text_add(golden->command.out, "%u is not repaired\n", id);
+}
+
 static void show(struct golden *golden)
 {
     static const char *const names[] = {"records", "messages", "answers"};
@@ -434,6 +537,13 @@ static const struct golden_row commands[] = {
     {"mend", mend, "FROM->TO...", false},
     {"drain", drain, "until all is delivered and durable", false},
     {"run", run, "TIMEms: with a quick network and disk", false},
+    {"voters", voters, "NODE...: of the first configuration; the others are learners", false},
+    {"move", move, "NODE...: the voters of a new configuration", false},
+    {"settle", settle, "a new configuration ends the move", false},
+    {"inform", inform, "NODE...: gets the latest configuration", false},
+    {"damage", damage, "NODE KEPT: crashes, and loses all later records", false},
+    {"repair", repair, "NODE: begins its repair", false},
+    {"trust", trust, "NODE: its doubt ends, if it is repaired", false},
     {"show", show, "[all|nothing|records|messages|answers]...", true},
 };
 

@@ -55,6 +55,6 @@ endforeach
 
 golden_registers = executable('golden_registers', 'golden_registers.c', 'golden_command.c', 'golden_script.c', dependencies: register_bed_dep)
 foreach script : ['busy_key', 'compaction', 'concurrent_sets', 'exactly_once', 'help', 'one_proposer', 'restart', 'set_and_get',
-    'two_proposers']
+    'move_fence', 'move_own_vote', 'repair_all_voters', 'repair_late_answer', 'two_proposers']
   test('registers-' + script, golden_registers, args: files('registers/' + script + '.txt'), suite: 'golden', timeout: 60)
 endforeach

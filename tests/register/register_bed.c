@@ -23,6 +23,8 @@ void bed_init(struct bed *bed, uint32_t count, const struct decree_registers_con
     bed->count = count;
     for (uint32_t i = 0; i < count; i++)
         bed->members[i] = i + 1;
+    (void)membership_init(&bed->latest.now, bed->members, count, 1);
+    (void)membership_set_quorums(&bed->latest.now, config->prepare_quorum, config->vote_quorum);
 }
 
 static struct bed_node *node_of(struct bed *bed, decree_node_id id)
@@ -137,6 +139,102 @@ int bed_step(struct bed *bed, decree_node_id id, struct decree_register_event *e
     return error;
 }
 
+/* --- members and doubt --- */
+
+void bed_first_voters(struct bed *bed, uint32_t voters, uint32_t prepare_quorum,
+                      uint32_t vote_quorum)
+{
+    bool is_valid;
+
+    bed->latest.now.voters = voters;
+    is_valid = membership_set_quorums(&bed->latest.now, prepare_quorum, vote_quorum);
+    assert(is_valid);
+}
+
+void bed_move(struct bed *bed, uint32_t voters, uint32_t prepare_quorum, uint32_t vote_quorum)
+{
+    bed->latest.era++;
+    bed->latest.voters_before = bed->latest.now.voters;
+    bed->latest.prepare_quorum_before = bed->latest.now.prepare_quorum;
+    bed->latest.vote_quorum_before = bed->latest.now.vote_quorum;
+    bed_first_voters(bed, voters, prepare_quorum, vote_quorum);
+}
+
+void bed_settle(struct bed *bed)
+{
+    bed->latest.voters_before = 0;
+}
+
+void bed_inform(struct bed *bed, decree_node_id id, const struct register_members *members)
+{
+    struct bed_node *node = node_of(bed, id);
+
+    node->known = *members;
+    if (node->registers == NULL)
+        return;
+    registers_set_members(node->registers, members, bed->now_ns);
+    take(bed, id);
+}
+
+void bed_inform_all(struct bed *bed)
+{
+    for (decree_node_id id = 1; id <= bed->count; id++)
+        bed_inform(bed, id, &bed->latest);
+}
+
+void bed_doubt(struct bed *bed, decree_node_id id)
+{
+    struct bed_node *node = node_of(bed, id);
+
+    assert(node->registers == NULL && node->damaged == NULL);
+    node->damaged = node->journal;
+    node->damaged_count = node->journal_count;
+    node->journal = NULL;
+    node->journal_count = node->journal_room = node->synced = 0;
+    node->was_cut = false;
+}
+
+void bed_lose(struct bed *bed, decree_node_id id, uint64_t number)
+{
+    struct bed_node *node = node_of(bed, id);
+
+    assert(number >= 1 && number <= node->damaged_count);
+    decree_value_unref(node->damaged[number - 1].value);
+    node->damaged[number - 1].value = NULL;
+}
+
+static void delete_damaged(struct bed_node *node)
+{
+    while (node->damaged_count > 0)
+        decree_value_unref(node->damaged[--node->damaged_count].value);
+    free(node->damaged);
+    node->damaged = NULL;
+}
+
+static int salvage(struct bed_node *node)
+{
+    int error = 0;
+
+    registers_doubt(node->registers, node->incarnation + 1);
+    for (uint64_t i = 0; i < node->damaged_count && error == 0; i++)
+        if (node->damaged[i].value != NULL)
+            error = registers_salvage(node->registers, node->damaged[i].value);
+    return error;
+}
+
+void bed_begin_repair(struct bed *bed, decree_node_id id)
+{
+    registers_begin_repair(node_of(bed, id)->registers, bed->now_ns);
+    take(bed, id);
+}
+
+void bed_end_doubt(struct bed *bed, decree_node_id id)
+{
+    delete_damaged(node_of(bed, id));
+    registers_end_doubt(node_of(bed, id)->registers, bed->now_ns);
+    take(bed, id);
+}
+
 /* --- life --- */
 
 static int restore(struct bed *bed, decree_node_id id)
@@ -166,6 +264,10 @@ int bed_start(struct bed *bed, decree_node_id id)
     config.member_count = bed->count;
     config.seed += id;
     error = decree_registers_open(&node->registers, &config);
+    if (error == 0 && node->known.now.count > 0)
+        registers_set_members(node->registers, &node->known, bed->now_ns);
+    if (error == 0 && node->damaged != NULL)
+        error = salvage(node);
     return error != 0 ? error : restore(bed, id);
 }
 
@@ -184,6 +286,8 @@ void bed_crash(struct bed *bed, decree_node_id id)
 {
     struct bed_node *node = node_of(bed, id);
 
+    if (node->registers != NULL)
+        node->incarnation = registers_incarnation(node->registers);
     decree_registers_close(node->registers);
     node->registers = NULL;
     while (node->journal_count > node->synced)
@@ -215,6 +319,7 @@ void bed_release(struct bed *bed)
         node->synced = 0;
         bed_crash(bed, id);
         free(node->journal);
+        delete_damaged(node);
     }
     for (uint32_t from = 0; from <= bed->count; from++) {
         for (uint32_t to = 0; to <= bed->count; to++) {

@@ -13,6 +13,8 @@
 
 #include <decree/register.h>
 
+#include "register_members.h"
+
 #define BED_NODES_MAX 7u
 #define BED_MS UINT64_C(1000000)
 #define BED_ANSWERS_MAX 256u
@@ -41,6 +43,10 @@ struct bed_node {
     uint64_t sync_number, wake_at_ns;
     bool hangs; /* its disk does nothing while the bed runs */
     bool was_cut;
+    struct register_members known; /* the configuration that it starts with; all zero: the first */
+    uint64_t incarnation;          /* of its last run */
+    struct decree_register_record *damaged; /* a journal, without the lost values; NULL: no doubt */
+    uint64_t damaged_count;
     struct bed_answer answers[BED_ANSWERS_MAX];
     uint32_t answer_count;
 };
@@ -49,6 +55,7 @@ struct bed {
     struct decree_registers_config config; /* of all; self and seed differ */
     decree_node_id members[BED_NODES_MAX];
     uint32_t count;
+    struct register_members latest; /* configuration */
     uint64_t now_ns;
     uint64_t requests; /* names given so far */
     struct bed_node nodes[BED_NODES_MAX + 1];
@@ -104,6 +111,23 @@ void bed_drain(struct bed *bed);
 void bed_run(struct bed *bed, uint64_t duration_ns);
 /* Runs until the answer is there, at most for 10 s; NULL: it did not come. */
 const struct bed_answer *bed_await(struct bed *bed, decree_node_id id, uint64_t name);
+
+/* These change the latest configuration, and inform nobody. Sets have a bit for each node, the lowest for
+ * node 1. Quorums of 0 are majorities. */
+void bed_first_voters(struct bed *bed, uint32_t voters, uint32_t prepare_quorum,
+                      uint32_t vote_quorum);
+void bed_move(struct bed *bed, uint32_t voters, uint32_t prepare_quorum, uint32_t vote_quorum);
+void bed_settle(struct bed *bed);
+/* Gives a configuration to a node, or the latest to all. A node that is down starts with it. */
+void bed_inform(struct bed *bed, decree_node_id id, const struct register_members *members);
+void bed_inform_all(struct bed *bed);
+
+/* The journal of a node that is down becomes its damaged one; a record of that is lost. */
+void bed_doubt(struct bed *bed, decree_node_id id);
+void bed_lose(struct bed *bed, decree_node_id id, uint64_t number);
+void bed_begin_repair(struct bed *bed, decree_node_id id);
+/* Also deletes the damaged journal. */
+void bed_end_doubt(struct bed *bed, decree_node_id id);
 
 struct decree_register_key bed_key(const char *text);
 

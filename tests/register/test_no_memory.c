@@ -127,10 +127,57 @@ static void test_many_allocations_in_a_row_may_fail(void **state)
         (void)play(nth);
 }
 
+/* Nodes 1 and 2 have a chosen value, which is undecided at node 1; node 3 takes over. */
+static bool play_move(uint64_t nth)
+{
+    struct decree_registers_config config = {.seed = 1, .value_bytes_max = 16};
+    struct bed *bed = __real_malloc(sizeof(*bed));
+    bool failed;
+
+    bed_init(bed, 3, &config);
+    bed_first_voters(bed, 0x3, 0, 0);
+    bed_inform_all(bed);
+    bed_start_all(bed);
+    bed_crash(bed, 3);
+    assert_non_null(bed_await(bed, 1, bed_set(bed, 1, "k", "a", 0)));
+    assert_non_null(bed_await(bed, 1, bed_set(bed, 1, "k", "b", 0)));
+    bed_crash(bed, 1);
+    assert_int_equal(bed_start(bed, 1), 0);
+    assert_int_equal(bed_start(bed, 3), 0);
+    bed_move(bed, 0x4, 0, 0);
+    bed_inform_all(bed);
+    bed_persist(bed, 1, 0);
+    bed_persist(bed, 3, 0);
+    fail_at = nth;
+    bed_run(bed, 2000 * BED_MS);
+    failed = fail_at == 0;
+    fail_at = 0;
+    assert_true(registers_have_moved(bed->nodes[3].registers));
+    bed_settle(bed);
+    bed_inform_all(bed);
+    assert_string_equal(bed_await(bed, 3, bed_get(bed, 3, "k", 1))->values[0], "a");
+    assert_string_equal(bed_await(bed, 3, bed_get(bed, 3, "k", 2))->values[0], "b");
+    bed_release(bed);
+    free(bed);
+    return failed;
+}
+
+static void test_each_allocation_of_a_move_may_fail(void **state)
+{
+    uint64_t nth = 1;
+
+    (void)state;
+    hard = false;
+    while (play_move(nth))
+        nth++;
+    assert_true(nth > 50);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_allocation_may_fail),
+        cmocka_unit_test(test_each_allocation_of_a_move_may_fail),
         cmocka_unit_test(test_many_allocations_in_a_row_may_fail),
     };
 
