@@ -148,6 +148,8 @@ static ssize_t fake_read(struct fs *fs, int file, void *data, size_t size, uint6
         return 0;
     if (size > found->seen_size - offset)
         size = found->seen_size - offset;
+    if (found->bad_at != 0 && offset <= found->bad_at && found->bad_at < offset + size)
+        return -EIO;
     memcpy(data, found->seen + offset, size);
     return (ssize_t)size;
 }

@@ -36,6 +36,7 @@ struct fake_file {
     uint8_t *seen, *kept; /* both of capacity bytes */
     uint64_t seen_size, kept_size, capacity;
     uint64_t dirty_start, dirty_end; /* seen differs from kept at most here */
+    uint64_t bad_at;                 /* reads of this byte fail with EIO; 0: none */
 };
 
 struct fake_name {

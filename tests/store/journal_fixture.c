@@ -94,7 +94,14 @@ static int fixture_restore(void *context, const struct decree_record *record)
     return 0;
 }
 
-int fixture_open(struct fixture *fixture)
+void fixture_fail_from(struct fixture *fixture, uint64_t operation)
+{
+    fake_disk_heal(fixture->disk);
+    fixture->disk->fail_at = operation;
+    fixture->disk->fail_all_after = true;
+}
+
+int fixture_lock(struct fixture *fixture)
 {
     struct disk_journal_options options = {.fs = &fixture->disk->fs,
                                            .directory = FIXTURE_DIRECTORY,
@@ -102,16 +109,19 @@ int fixture_open(struct fixture *fixture)
                                            .member_id = 1,
                                            .segment_bytes = FIXTURE_SEGMENT_BYTES,
                                            .value_bytes_max = FIXTURE_VALUE_MAX};
-    int result;
 
     assert(fixture->journal == NULL);
     fixture->restored = 0;
     fixture->error = (struct store_error){.code = 0};
-    result = disk_journal_open(&fixture->journal, &options, &fixture->error);
-    if (result != 0) {
-        fixture->journal = NULL;
+    return disk_journal_open(&fixture->journal, &options, &fixture->error);
+}
+
+int fixture_open(struct fixture *fixture)
+{
+    int result = fixture_lock(fixture);
+
+    if (result != 0)
         return result;
-    }
     if (fixture->loads)
         result = fixture_load(fixture);
     if (result == 0)

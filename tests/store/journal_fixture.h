@@ -47,6 +47,12 @@ int fixture_load(struct fixture *fixture);
 void fixture_init(struct fixture *fixture, uint64_t seed, uint32_t value_max);
 void fixture_release(struct fixture *fixture);
 
+/* All operations of the disk fail from this one on; the next one is 1. */
+void fixture_fail_from(struct fixture *fixture, uint64_t operation);
+
+/* Opens, and reads nothing yet. */
+int fixture_lock(struct fixture *fixture);
+
 /* Opens and recovers; on failure nothing is open. */
 int fixture_open(struct fixture *fixture);
 void fixture_close(struct fixture *fixture);

@@ -3,7 +3,7 @@ store_test_lib = static_library('store_test', 'checkpoint_fixture.c', 'fake_disk
   'journal_fixture.c',
   dependencies: [store_dep, cmocka_dep])
 foreach name : ['checkpoint', 'cut', 'cut_tables', 'faults', 'fetch', 'format', 'identity', 'journal_checkpoints', 'journal_thread',
-    'recovery']
+    'members_file', 'recovery', 'salvage']
   exe = executable('test_store_' + name, 'test_' + name + '.c', link_with: store_test_lib,
     dependencies: [store_dep, cmocka_dep])
   test(name, exe, suite: name in ['journal_checkpoints', 'journal_thread'] ? ['store', 'threads'] : 'store', timeout: 60, priority: name == 'recovery' ? 1 : 0)

@@ -18,6 +18,7 @@
 #include "gated_fs.h"
 #include "journal_fixture.h"
 #include "journal_thread.h"
+#include "members_file.h"
 
 #define VALUE_MAX 400u
 #define BATCH 16u
@@ -41,6 +42,7 @@ struct owner {
     int report_error;
     uint64_t report_bytes;
     int trouble_errno;
+    uint32_t empty_fetches;
     uint32_t answers; /* pieces for a peer */
     uint64_t answer_digest, answer_offset;
     uint8_t answer_first;
@@ -68,10 +70,9 @@ static void owner_persisted(void *context, decree_lsn lsn)
 static void owner_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
                           uint32_t count)
 {
-    (void)context;
     (void)to;
     (void)pvalues;
-    (void)count;
+    ((struct owner *)context)->empty_fetches += count == 0;
 }
 
 static void owner_trouble(void *context, int system_errno, const char *what)
@@ -255,6 +256,14 @@ static bool has_file(struct owner *owner, const char *name)
     found = fake_disk_file(owner->disk, name) != NULL;
     pthread_mutex_unlock(&owner->gated.mutex);
     return found;
+}
+
+static void wait_for_file(struct owner *owner, const char *name, bool exists)
+{
+    pthread_mutex_lock(&owner->gated.mutex);
+    while ((fake_disk_file(owner->disk, name) != NULL) != exists)
+        pthread_cond_wait(&owner->gated.changed, &owner->gated.mutex);
+    pthread_mutex_unlock(&owner->gated.mutex);
 }
 
 static void test_a_restart_reads_the_checkpoint_and_what_follows(void **state)
@@ -471,6 +480,70 @@ static void test_a_damaged_checkpoint_is_replaced(void **state)
     owner_release(&owner);
 }
 
+static void test_a_checkpoint_replaces_a_segment_with_rot(void **state)
+{
+    struct decree_record record = {.type = DECREE_RECORD_ACCEPT, .pvalue.slot = 1000};
+    struct decree_fetch fetch = {.to = 3, .first = 1000, .last = 1000};
+    struct owner owner;
+
+    (void)state;
+    owner_init(&owner);
+    owner_stop(&owner);
+    owner.checkpoint_bytes = UINT32_MAX;
+    owner_start(&owner);
+    assert_false(owner.port->ops->wants_checkpoint(owner.port, false));
+    assert_true(owner.port->ops->wants_checkpoint(owner.port, true));
+    owner.port->ops->append(owner.port, &record, 1, ++owner.appended);
+    while (owner.persisted < owner.appended)
+        owner_poll(&owner);
+    pthread_mutex_lock(&owner.gated.mutex);
+    memset(fake_disk_file(owner.disk, SEGMENT_3)->seen, 0, FIXTURE_SEGMENT_BYTES);
+    pthread_mutex_unlock(&owner.gated.mutex);
+    owner.port->ops->fetch(owner.port, &fetch);
+    while (owner.empty_fetches == 0)
+        owner_poll(&owner);
+    assert_true(owner.port->ops->wants_checkpoint(owner.port, false));
+    checkpoint(&owner, 1);
+    wait_for_file(&owner, SEGMENT_3, false);
+    assert_false(owner.port->ops->wants_checkpoint(owner.port, false));
+    owner_stop(&owner);
+    owner_start(&owner);
+    owner_release(&owner);
+}
+
+static void keep_byte(struct owner *owner, uint8_t byte)
+{
+    struct journal_members members = {.contents = decree_value_copy(&byte, 1)};
+
+    owner->port->ops->keep_members(owner->port, &members);
+    decree_value_unref(members.contents);
+}
+
+static void test_members_are_stored_after_a_full_disk_and_at_close(void **state)
+{
+    struct decree_value *contents;
+    struct store_error error;
+    struct owner owner;
+
+    (void)state;
+    owner_init(&owner);
+    wait_for_file(&owner, FIXTURE_DIRECTORY "/0000000004.journal", true);
+    limit_disk(&owner, 100);
+    keep_byte(&owner, 1);
+    append(&owner, 2);
+    assert_false(has_file(&owner, FIXTURE_DIRECTORY "/members"));
+    limit_disk(&owner, PIECE);
+    wait_for_file(&owner, FIXTURE_DIRECTORY "/members", true);
+    keep_byte(&owner, 2);
+    keep_byte(&owner, 3);
+    owner_stop(&owner);
+    assert_int_equal(members_file_read(&owner.gated.fs, FIXTURE_DIRECTORY, &contents, &error), 0);
+    assert_int_equal(contents->data[0], 3);
+    decree_value_unref(contents);
+    owner_start(&owner);
+    owner_release(&owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -483,6 +556,8 @@ int main(void)
         cmocka_unit_test(test_close_while_a_checkpoint_is_completed),
         cmocka_unit_test(test_peers_read_one_checkpoint_to_its_end),
         cmocka_unit_test(test_a_damaged_checkpoint_is_replaced),
+        cmocka_unit_test(test_a_checkpoint_replaces_a_segment_with_rot),
+        cmocka_unit_test(test_members_are_stored_after_a_full_disk_and_at_close),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,11 +22,12 @@
 #define SEGMENT_4 FIXTURE_DIRECTORY "/0000000004.journal"
 #define SMALL 40u /* bytes of a value */
 
-/* The same disk once more, to be damaged. */
+/* The same disk once more, to be damaged. It has no end mark, so the segments alone must show damage. */
 static void copy_init(const struct fixture *fixture, struct fixture *copy)
 {
     *copy = (struct fixture){.disk = fake_disk_copy(fixture->disk, 1),
                              .value_max = fixture->value_max};
+    assert_int_equal(copy->disk->fs.ops->unlink(&copy->disk->fs, FIXTURE_DIRECTORY "/synced"), 0);
 }
 
 static uint64_t used_end(const struct fake_file *file)
