@@ -63,8 +63,8 @@ static void frames_of_paxos_are_golden(void **state)
     pvalues[2].command.origin = 2;
     pvalues[3].command = (struct decree_command){0};
     for (int type = DECREE_MESSAGE_NONE + 1; type < DECREE_MESSAGE_TYPES; type++) {
-        bool with_run = type == DECREE_P1B || type == DECREE_P2A || type == DECREE_DECISION ||
-                        type == DECREE_PROPOSE;
+        bool with_run = type == DECREE_SURVEY || type == DECREE_P1B || type == DECREE_P2A ||
+                        type == DECREE_DECISION || type == DECREE_PROPOSE;
         struct decree_message message = {
             .type = (enum decree_message_type)type,
             .ballot = {7, 1},
