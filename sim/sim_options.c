@@ -259,6 +259,19 @@ static void choose_checkpoints(struct sim_options *options, struct prng *prng)
     options->checkpoint_crash = choose_fault(prng, 50000, 500000);
 }
 
+static void choose_roster(struct sim_options *options, struct prng *prng)
+{
+    uint64_t election = options->election;
+
+    options->roster = prng_below(prng, 3) != 0;
+    options->founders = prng_below(prng, 3) == 0 ? random_between(prng, 1, 5) : 0;
+    options->change = prng_below(prng, 4) != 0 ? random_magnitude(prng, election / 2, 6 * election)
+                                               : 0;
+    options->wipe = choose_fault(prng, election, 6 * election);
+    options->damage = choose_fault(prng, election / 2, 6 * election);
+    options->change_crash = choose_fault(prng, 50000, 600000);
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -277,6 +290,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     ret_options->idle_time = random_magnitude(&prng, MS, 2 * SIM_SECOND);
     choose_checkpoints(ret_options, &prng);
     ret_options->members = choose_fault(&prng, ret_options->election, 10 * ret_options->election);
+    choose_roster(ret_options, &prng);
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -307,6 +321,8 @@ const char *sim_options_check(const struct sim_options *options)
         return "election must be at most 1m, and seconds at most 1440m";
     if (options->timeout < MS || options->think < SIM_MICROSECOND)
         return "timeout must be at least 1ms, and think at least 1us";
+    if (options->roster > 1)
+        return "roster must be 0 or 1";
     if (options->wire >= SIM_WIRES)
         return "wire must be 0, 1 or 2";
     if (options->clients > SIM_CLIENTS_MAX || options->register_clients > SIM_CLIENTS_MAX ||
@@ -330,6 +346,19 @@ static bool overridden(const struct sim_overrides *overrides, const char *name)
     return overrides->set[sim_knob_index(name)];
 }
 
+/* A fault that is asked for selects the kind of run in which it can happen. */
+static void override_roster(struct sim_options *options, const struct sim_overrides *overrides)
+{
+    const struct sim_options *asked = &overrides->values;
+
+    if (overridden(overrides, "roster"))
+        return;
+    if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0)
+        options->roster = 1;
+    else if (asked->members != 0)
+        options->roster = 0;
+}
+
 void sim_options_override(struct sim_options *options, const struct sim_overrides *overrides)
 {
     struct sim_overrides copy = *overrides;
@@ -338,6 +367,7 @@ void sim_options_override(struct sim_options *options, const struct sim_override
     for (size_t knob = 0; knob < KNOB_COUNT; knob++)
         if (copy.set[knob])
             *knob_value(options, knob) = *knob_value(&copy.values, knob);
+    override_roster(options, overrides);
     /* Quorums drawn for another number of nodes would not fit. */
     if (overridden(&copy, "nodes") && !overridden(&copy, "prepare_quorum") &&
         !overridden(&copy, "vote_quorum"))

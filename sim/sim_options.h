@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #define SIM_CLIENTS_MAX 16u
+#define SIM_KNOBS_MAX 96u
 
 /* X(name, unit, text). Chances are kept per million, durations in nanoseconds, sizes in bytes. */
 #define SIM_KNOB_TABLE(X)                                                                         \
@@ -54,7 +55,13 @@
     X(checkpoint_crash, CHANCE, "share of checkpoints at which power fails or the disk is full")  \
     X(leader_loss, CHANCE, "share of new leaders that soon crash or are cut off")                 \
     X(hand_over, DURATION, "mean time between requests to hand over the lead")                    \
-    X(members, DURATION, "mean time between changes of the members that vote")                    \
+    X(members, DURATION, "mean time between changes of the voters in the core; no roster")        \
+    X(roster, COUNT, "1: nodes have a roster, as in decree serve; 0: their members are fixed")    \
+    X(founders, COUNT, "number of nodes in the first roster; 0: all")                             \
+    X(change, DURATION, "mean time between requests to change the roster")                        \
+    X(wipe, DURATION, "mean time between tries to wipe a disk; with a roster")                    \
+    X(damage, DURATION, "mean time between tries to damage a disk; with a roster")                \
+    X(change_crash, CHANCE, "share of steps of changes and repairs with a crash or a cut")        \
     X(pause, DURATION, "mean time between freezes of a node")                                     \
     X(pause_time, DURATION, "mean length of a freeze")                                            \
     X(clock_skew, CHANCE, "largest difference between the rates of a node's clock and real time") \
@@ -96,7 +103,7 @@ struct sim_knob {
 /* What is set by hand, over whatever the seed draws. */
 struct sim_overrides {
     struct sim_options values;
-    bool set[64]; /* by index of the knob */
+    bool set[SIM_KNOBS_MAX]; /* by index of the knob */
 };
 
 const struct sim_knob *sim_knobs(size_t *ret_count);

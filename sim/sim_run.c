@@ -38,6 +38,10 @@ static void run_open(struct sim_run *run, const struct sim_options *options,
 {
     memset(run, 0, sizeof(*run));
     run->options = *options;
+    if (options->roster != 0)
+        run->options.members = 0;
+    else
+        run->options.change = run->options.wipe = run->options.damage = 0;
     run->trace = trace;
     world_init(&run->world, options->seed);
     sim_cluster_init(&run->cluster, &run->world, &run->options, &run->verdict, trace);
@@ -199,6 +203,20 @@ static void run_restore_members(struct sim_run *run)
     }
 }
 
+void sim_run_restore_roster(struct sim_run *run)
+{
+    uint64_t until_ns = run->world.now_ns + run_limit(run);
+
+    faults_end(&run->faults, sim_cluster_everyone(&run->cluster));
+    while (!run->world.stopped && !admin_restore(&run->faults.admin)) {
+        if (run->world.now_ns >= until_ns)
+            liveness_fail(&run->workload, run_limit(run),
+                          "all nodes are voters of a roster at rest");
+        sim_run_for(run, run->options.heartbeat);
+    }
+    run->faults.admin.tends = false;
+}
+
 static void run_phases(struct sim_run *run)
 {
     struct prng prng;
@@ -209,6 +227,10 @@ static void run_phases(struct sim_run *run)
     sim_run_for(run, run->options.seconds);
     if (run->options.members != 0)
         run_restore_members(run);
+    if (run->options.roster != 0)
+        sim_run_restore_roster(run);
+    if (run->world.stopped)
+        return;
     survivors = run_draw_survivors(run, &prng);
     faults_end(&run->faults, survivors);
     run->workload.operations_limit = WORKLOAD_OPERATIONS_MAX;
@@ -232,6 +254,7 @@ static void run_result(const struct sim_run *run, struct sim_result *ret_result)
         .virtual_ns = run->world.now_ns,
         .packets = run->cluster.network.delivered,
         .crashes = run->cluster.crashes,
+        .members = run->cluster.counts,
         .operations = run->workload.count + run->registers.count,
         .acknowledged = run->workload.acknowledged + run->registers.acknowledged,
         .slots = run->cluster.agreement.highest,
@@ -255,7 +278,10 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
         run_phases(run);
     } else {
         scenario->script(run);
-        run_judge(run);
+        if (!run->world.stopped && options->roster != 0)
+            sim_run_restore_roster(run);
+        if (!run->world.stopped)
+            run_judge(run);
     }
     run_result(run, ret_result);
     sim_trace_flush(trace);

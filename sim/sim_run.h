@@ -33,6 +33,7 @@ struct sim_result {
     uint64_t operations, acknowledged; /* of all clients */
     uint64_t slots, leaders;           /* of the log: decided; changes of leader */
     uint64_t versions, ballots;        /* of the registers: seen; used */
+    struct sim_member_counts members;
     /* Of the registers, as register_clients.h measures them, and what a script compares them to. */
     uint64_t longest_wait_ns, longest_gap_ns, retry_ns;
 };
@@ -59,6 +60,9 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
 
 /* For scripts: virtual time goes on. */
 void sim_run_for(struct sim_run *run, uint64_t ns);
+
+/* Heals all faults, and runs until all nodes are voters of a roster at rest. */
+void sim_run_restore_roster(struct sim_run *run);
 
 /* For scripts: a failure with this text unless the condition holds. */
 __attribute__((format(printf, 3, 4))) void sim_run_expect(struct sim_run *run, bool condition,

@@ -21,6 +21,7 @@ struct sim_totals {
     uint64_t runs, failures, events, operations, acknowledged, slots, crashes, leaders, virtual_ns,
         digest;
     uint64_t versions, ballots, longest_wait_ns, longest_gap_ns, retry_ns; /* of registers */
+    struct sim_member_counts members;
     double begun_s, shown_s;
 };
 
@@ -123,6 +124,10 @@ static void totals_add(struct sim_totals *totals, const struct sim_result *resul
     totals->acknowledged += result->acknowledged;
     totals->slots += result->slots;
     totals->crashes += result->crashes;
+    totals->members.changes += result->members.changes;
+    totals->members.wipes += result->members.wipes;
+    totals->members.repairs += result->members.repairs;
+    totals->members.renewals += result->members.renewals;
     totals->leaders += result->leaders;
     totals->versions += result->versions;
     totals->ballots += result->ballots;
@@ -214,6 +219,18 @@ static bool run_one(const struct sim_arguments *arguments, const struct sim_scen
     return false;
 }
 
+/* The end of the summary line. */
+static void print_members_and_digest(const struct sim_totals *totals)
+{
+    const struct sim_member_counts *counts = &totals->members;
+
+    if (counts->changes + counts->wipes + counts->repairs > 0)
+        printf(", %" PRIu64 " changes, %" PRIu64 " wipes, %" PRIu64 " repairs (%" PRIu64
+               " by renewal)",
+               counts->changes, counts->wipes, counts->repairs, counts->renewals);
+    printf("; digest %016" PRIx64 "\n", totals->digest);
+}
+
 static void print_register_totals(const struct sim_arguments *arguments,
                                   const struct sim_totals *totals, double passed)
 {
@@ -225,11 +242,11 @@ static void print_register_totals(const struct sim_arguments *arguments,
             (double)totals->retry_ns / 1e6);
     printf("%s: %" PRIu64 " runs in %.1f s: %.0f virtual seconds, %" PRIu64 " events, %" PRIu64
            " operations (%" PRIu64 " acknowledged), %" PRIu64 " versions, %" PRIu64
-           " crashes, %" PRIu64 " ballots; digest %016" PRIx64 "\n",
+           " crashes, %" PRIu64 " ballots",
            totals->failures == 0 ? "ok" : "FAILED", totals->runs, passed,
            (double)totals->virtual_ns / 1e9, totals->events, totals->operations,
-           totals->acknowledged, totals->versions, totals->crashes, totals->ballots,
-           totals->digest);
+           totals->acknowledged, totals->versions, totals->crashes, totals->ballots);
+    print_members_and_digest(totals);
 }
 
 /* With --registers, slots are versions and leaders are ballots. */
@@ -239,12 +256,14 @@ static void print_totals_json(const struct sim_arguments *arguments,
     uint64_t slots = arguments->registers ? totals->versions : totals->slots;
     uint64_t leaders = arguments->registers ? totals->ballots : totals->leaders;
     json_t *object = json_pack(
-        "{s:b, s:I, s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:I, s:I}", "ok", totals->failures == 0,
-        "runs", (json_int_t)totals->runs, "failures", (json_int_t)totals->failures, "seconds",
-        passed, "virtual_seconds", (double)totals->virtual_ns / 1e9, "events",
-        (json_int_t)totals->events, "operations", (json_int_t)totals->operations, "acknowledged",
-        (json_int_t)totals->acknowledged, "slots", (json_int_t)slots, "crashes",
-        (json_int_t)totals->crashes, "leaders", (json_int_t)leaders);
+        "{s:b, s:I, s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "ok",
+        totals->failures == 0, "runs", (json_int_t)totals->runs, "failures",
+        (json_int_t)totals->failures, "seconds", passed, "virtual_seconds",
+        (double)totals->virtual_ns / 1e9, "events", (json_int_t)totals->events, "operations",
+        (json_int_t)totals->operations, "acknowledged", (json_int_t)totals->acknowledged, "slots",
+        (json_int_t)slots, "crashes", (json_int_t)totals->crashes, "leaders", (json_int_t)leaders,
+        "changes", (json_int_t)totals->members.changes, "wipes", (json_int_t)totals->members.wipes,
+        "repairs", (json_int_t)totals->members.repairs);
 
     json_dumpf(object, stdout, JSON_COMPACT);
     printf("\n");
@@ -262,11 +281,11 @@ static void print_totals(const struct sim_arguments *arguments, const struct sim
     } else {
         printf("%s: %" PRIu64 " runs in %.1f s: %.0f virtual seconds, %" PRIu64 " events, %" PRIu64
                " operations (%" PRIu64 " acknowledged), %" PRIu64 " slots, %" PRIu64
-               " crashes, %" PRIu64 " leaders; digest %016" PRIx64 "\n",
+               " crashes, %" PRIu64 " leaders",
                totals->failures == 0 ? "ok" : "FAILED", totals->runs, passed,
                (double)totals->virtual_ns / 1e9, totals->events, totals->operations,
-               totals->acknowledged, totals->slots, totals->crashes, totals->leaders,
-               totals->digest);
+               totals->acknowledged, totals->slots, totals->crashes, totals->leaders);
+        print_members_and_digest(totals);
     }
 }
 

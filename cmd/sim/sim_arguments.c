@@ -11,7 +11,6 @@
 #include "number.h"
 
 #define KNOB_KEY 0x1000
-#define KNOBS_MAX 64u
 #define SVG_EVENTS_MAX 100000u
 
 enum {
@@ -160,7 +159,7 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
     struct sim_arguments *arguments = state->input;
     const char *end;
 
-    if (key >= KNOB_KEY && key < KNOB_KEY + (int)KNOBS_MAX) {
+    if (key >= KNOB_KEY && key < KNOB_KEY + (int)SIM_KNOBS_MAX) {
         parse_knob(arguments, key - KNOB_KEY, argument, state);
         return 0;
     }
@@ -221,7 +220,7 @@ static void build_options(struct argp_option *options, char (*names)[32])
     size_t count, next = FIXED_COUNT;
     const struct sim_knob *knobs = sim_knobs(&count);
 
-    assert(count <= KNOBS_MAX);
+    assert(count <= SIM_KNOBS_MAX);
     memcpy(options, fixed_options, sizeof(fixed_options));
     options[next++] = (struct argp_option){.doc = "Knobs:", .group = 3};
     for (size_t i = 0; i < count; i++) {
@@ -241,8 +240,8 @@ static void build_options(struct argp_option *options, char (*names)[32])
 
 void sim_arguments_parse(struct sim_arguments *ret_arguments, int argc, char **argv)
 {
-    struct argp_option options[FIXED_COUNT + KNOBS_MAX + 2];
-    char names[KNOBS_MAX][32];
+    struct argp_option options[FIXED_COUNT + SIM_KNOBS_MAX + 2];
+    char names[SIM_KNOBS_MAX][32];
     struct argp argp = {options, sim_parse_option, NULL, doc, NULL, NULL, NULL};
 
     *ret_arguments = (struct sim_arguments){.first = 1, .last = 1};

@@ -18,6 +18,9 @@ struct ballots {
 
 void ballots_init(struct ballots *ballots, struct verdict *verdict);
 
+/* The node runs a new member. Until this call, its member has the node's number as its id. */
+void ballots_on_member(struct ballots *ballots, unsigned node, decree_node_id member);
+
 /* Phase 1 of node is done: it leads in ballot. */
 void ballots_on_adopted(struct ballots *ballots, uint64_t now_ns, unsigned node,
                         struct decree_ballot ballot);

@@ -25,7 +25,7 @@ void fifo_on_deliver(struct fifo *fifo, uint64_t now_ns, unsigned node,
     uint64_t next;
 
     assert(node >= 1 && node <= SIM_NODES_MAX);
-    if (name->origin == 0 || name->origin > SIM_NODES_MAX) {
+    if (name->origin == 0 || name->origin > DECREE_MEMBERS_MAX) {
         verdict_fail(fifo->verdict, "fifo", now_ns, "node %u: origin %" PRIu64 "; expected a node",
                      node, name->origin);
         return;

@@ -5,13 +5,15 @@
 #ifndef DECREE_SIM_CHECK_FIFO_H
 #define DECREE_SIM_CHECK_FIFO_H
 
+#include <decree/paxos.h>
+
 #include "message_table.h"
 #include "network.h"
 #include "verdict.h"
 
 struct fifo {
     struct verdict *verdict;
-    struct message_name last[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1]; /* by node and origin */
+    struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1]; /* by node and origin */
 };
 
 void fifo_init(struct fifo *fifo, struct verdict *verdict);

@@ -113,10 +113,13 @@ static void node_broadcast(struct broadcasts *broadcasts, struct sim_node *node)
     struct sender *sender = &broadcasts->senders[node->id];
     uint64_t count = random_between(&broadcasts->prng, 1, BURST_MAX);
 
-    if (node->state != SIM_NODE_UP)
+    /* A node with a wrong folder sends nothing, but would give the checkers old names again. */
+    if (node->state != SIM_NODE_UP || node->member.folder != SIM_FOLDER_WHOLE)
         return;
     if (sender->incarnation == 0)
-        sender_init(sender, node->id, sim_node_status(node).incarnation);
+        sender_init(sender, roster_seat(node->member.id),
+                    (uint64_t)roster_added_in(node->member.id) << 32 |
+                        sim_node_status(node).incarnation);
     while (count > 0 && broadcasts->numbers < BROADCASTS_MAX && broadcast_one(broadcasts, node))
         count--;
 }

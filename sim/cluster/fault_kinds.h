@@ -22,6 +22,14 @@ void fault_power(struct faults *faults); /* all nodes lose power */
 void fault_pause(struct faults *faults);
 void fault_hand_over(struct faults *faults); /* no fault, but an operator's request */
 
+/* Ends the node's process, and starts it again after a random time with this mean. */
+void faults_crash_node(struct faults *faults, struct sim_node *node, uint64_t mean_ns);
+
+/* With a roster (members/fault_changes.c, members/fault_folders.c). */
+void fault_change(struct faults *faults); /* an operator's request */
+void fault_wipe(struct faults *faults);
+void fault_damage(struct faults *faults);
+
 /* Members (fault_members.c). */
 void fault_members(
     struct faults *faults); /* another request: some members vote, the others learn */

@@ -40,6 +40,11 @@ static void crash(struct faults *faults, struct sim_node *node, bool power_lost)
     crash_for(faults, node, power_lost, faults_time(faults, faults->cluster->options->crash_time));
 }
 
+void faults_crash_node(struct faults *faults, struct sim_node *node, uint64_t mean_ns)
+{
+    crash_for(faults, node, false, faults_time(faults, mean_ns));
+}
+
 void fault_crash(struct faults *faults)
 {
     struct sim_node *node = faults_pick_node(faults);
@@ -106,7 +111,7 @@ static void on_promised(struct faults *faults, struct sim_node *node, unsigned t
     struct network *network = &faults->cluster->network;
     bool bridge;
 
-    if (to == node->id || !prng_chance(&faults->prng, (uint32_t)options->promise_crash))
+    if (to == 0 || to == node->id || !prng_chance(&faults->prng, (uint32_t)options->promise_crash))
         return;
     bridge = prng_below(&faults->prng, 2) == 0;
     for (unsigned other = 1; other <= options->nodes; other++) {
@@ -249,9 +254,30 @@ static void on_trace(void *context, struct sim_node *node, const struct decree_t
     if (faults->ended)
         return;
     if (trace->type == DECREE_TRACE_PROMISED)
-        on_promised(faults, node, trace->ballot.node);
+        on_promised(faults, node, sim_cluster_node_of(faults->cluster, trace->ballot.node));
     if (trace->type == DECREE_TRACE_ADOPTED)
         on_adopted(faults, node);
+}
+
+/* A node has a new roster, begins a repair or ends one. It loses power before that is durable, or it is cut
+ * off together with the only other node that knows. */
+static void on_member_event(void *context, struct sim_node *node, const struct engine_event *event)
+{
+    struct faults *faults = context;
+    const struct sim_options *options = faults->cluster->options;
+    uint64_t chance = node->member.kept_doubt ? options->change_crash
+                                              : options->change_crash / (2 * options->nodes);
+
+    if (faults->ended || event->type == ENGINE_EVENT_PEERS ||
+        !prng_chance(&faults->prng, (uint32_t)chance))
+        return;
+    if (prng_below(&faults->prng, 3) == 0)
+        faults_isolate_pair(faults, node);
+    else
+        world_at(faults->cluster->world,
+                 faults_now(faults) +
+                     random_magnitude(&faults->prng, SIM_MICROSECOND * 50, 4 * options->heartbeat),
+                 on_blink, faults, life_of(node), NULL);
 }
 
 void faults_watch_nodes(struct faults *faults)
@@ -260,5 +286,6 @@ void faults_watch_nodes(struct faults *faults)
                                                 .on_trace = on_trace,
                                                 .on_register_promise = on_register_promise,
                                                 .on_checkpoint = on_checkpoint,
-                                                .on_transfer = on_transfer};
+                                                .on_transfer = on_transfer,
+                                                .on_event = on_member_event};
 }

@@ -46,6 +46,9 @@ static const struct fault_kind kinds[] = {
     {fault_disk_full, offsetof(struct sim_options, disk_full)},
     {fault_partition, offsetof(struct sim_options, partition)},
     {fault_clog, offsetof(struct sim_options, clog)},
+    {fault_change, offsetof(struct sim_options, change)},
+    {fault_wipe, offsetof(struct sim_options, wipe)},
+    {fault_damage, offsetof(struct sim_options, damage)},
 };
 
 #define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))
@@ -89,11 +92,14 @@ void faults_init(struct faults *faults, struct sim_cluster *cluster)
     prng_init(&faults->prng, world_seed(cluster->world, "faults", 0));
     network_set_weather(&cluster->network, &weather);
     faults_set_disks(faults, false);
+    admin_init(&faults->admin, cluster);
 }
 
 void faults_start(struct faults *faults)
 {
     faults_watch_nodes(faults);
+    if (faults->cluster->options->roster != 0)
+        admin_start(&faults->admin);
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         if (kind_every_ns(faults, kind) > 0)
             world_at(faults->cluster->world,

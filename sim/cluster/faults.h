@@ -7,12 +7,14 @@
 #ifndef DECREE_SIM_FAULTS_H
 #define DECREE_SIM_FAULTS_H
 
+#include "admin.h"
 #include "sim_cluster.h"
 
 struct faults {
     struct sim_cluster *cluster;
     struct prng prng;
     bool ended;
+    struct admin admin; /* with a roster */
 };
 
 /* cluster is borrowed. Sets the weather of the network and the moods of the disks. */

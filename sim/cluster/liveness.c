@@ -47,7 +47,7 @@ static void describe(const struct sim_cluster *cluster, char *text, size_t size)
     }
 }
 
-static void fail(struct workload *workload, uint64_t limit_ns, const char *expected)
+void liveness_fail(struct workload *workload, uint64_t limit_ns, const char *expected)
 {
     struct sim_cluster *cluster = workload->cluster;
     char text[VERDICT_TEXT_MAX - 100];
@@ -94,9 +94,9 @@ void liveness_settle(struct workload *workload, unsigned set, uint64_t steady_ns
         settling.completed[id] = workload->clients[id].completed;
     while (!world->stopped && !settled(workload, &settling, set, steady_ns)) {
         if (world->now_ns >= until_ns) {
-            fail(workload, limit_ns,
-                 clients_served(workload, &settling) ? "one leader stays"
-                                                     : "every client is served");
+            liveness_fail(workload, limit_ns,
+                          clients_served(workload, &settling) ? "one leader stays"
+                                                              : "every client is served");
             return;
         }
         look_again(workload);
@@ -116,7 +116,7 @@ void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, ui
         unsigned leader = sim_cluster_leader(cluster, set);
 
         if (world->now_ns >= until_ns) {
-            fail(workload, limit_ns, "the new leader takes over the lead");
+            liveness_fail(workload, limit_ns, "the new leader takes over the lead");
             return;
         }
         if (leader != 0 && world->now_ns >= ask_ns) {
@@ -154,7 +154,7 @@ void liveness_drain(struct workload *workload, unsigned set, decree_slot slot, u
 
     while (!world->stopped && !drained(workload, set, slot)) {
         if (world->now_ns >= until_ns) {
-            fail(workload, limit_ns, "no request is open and all nodes have the same log");
+            liveness_fail(workload, limit_ns, "no request is open and all nodes have the same log");
             return;
         }
         look_again(workload);

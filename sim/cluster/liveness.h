@@ -23,4 +23,7 @@ void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, ui
  * up to slot; fails the verdict when that takes longer than limit_ns. Clients have been stopped. */
 void liveness_drain(struct workload *workload, unsigned set, decree_slot slot, uint64_t limit_ns);
 
+/* Fails the verdict with the state of all nodes, and stops the world. */
+void liveness_fail(struct workload *workload, uint64_t limit_ns, const char *expected);
+
 #endif

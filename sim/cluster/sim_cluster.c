@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "random_range.h"
+
 static void cluster_deliver(void *context, unsigned from, unsigned to, const uint8_t *bytes,
                             size_t size)
 {
@@ -30,6 +32,9 @@ void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
     exactly_once_init(&cluster->exactly_once, verdict);
     durability_init(&cluster->durability, verdict);
     ballots_init(&cluster->ballots, verdict);
+    sim_member_founders(cluster, &cluster->roster);
+    configurations_init(&cluster->configurations, verdict, cluster->roster.count,
+                        cluster->roster.quorums.vote);
     broadcasts_init(&cluster->broadcasts, cluster);
     cluster->proposals.verdict = verdict;
     for (unsigned id = 1; id <= cluster->node_count; id++)
@@ -45,6 +50,7 @@ void sim_cluster_release(struct sim_cluster *cluster)
         sim_node_release(&cluster->nodes[id]);
     sim_wire_release(&cluster->wire);
     agreement_release(&cluster->agreement);
+    configurations_release(&cluster->configurations);
     exactly_once_release(&cluster->exactly_once);
     durability_release(&cluster->durability);
     broadcasts_release(&cluster->broadcasts);
@@ -55,6 +61,24 @@ struct sim_node *sim_cluster_node(struct sim_cluster *cluster, unsigned id)
 {
     assert(id >= 1 && id <= cluster->node_count);
     return &cluster->nodes[id];
+}
+
+unsigned sim_cluster_node_of(const struct sim_cluster *cluster, decree_node_id member)
+{
+    for (unsigned id = 1; id <= cluster->node_count && member != 0; id++)
+        if (cluster->nodes[id].member.id == member)
+            return id;
+    return 0;
+}
+
+unsigned sim_cluster_draw_used(const struct sim_cluster *cluster, unsigned set, struct prng *prng)
+{
+    unsigned id;
+
+    do
+        id = (unsigned)random_between(prng, 1, cluster->node_count);
+    while ((set >> id & 1) == 0 || cluster->nodes[id].member.id == 0);
+    return id;
 }
 
 unsigned sim_cluster_everyone(const struct sim_cluster *cluster)
@@ -79,10 +103,12 @@ unsigned sim_cluster_leader(const struct sim_cluster *cluster, unsigned set)
             continue;
         if (cluster->nodes[id].state != SIM_NODE_UP || status.leader == 0)
             return 0;
-        if ((leader != 0 && status.leader != leader) || (status.leader == id) != status.leading)
+        if ((leader != 0 && status.leader != leader) ||
+            (status.leader == cluster->nodes[id].member.id) != status.leading)
             return 0;
         leader = status.leader;
     }
+    leader = sim_cluster_node_of(cluster, leader);
     return (set >> leader & 1) != 0 ? leader : 0;
 }
 

@@ -16,12 +16,14 @@
 #include "check_agreement.h"
 #include "check_apply_order.h"
 #include "check_ballots.h"
+#include "check_configurations.h"
 #include "check_durability.h"
 #include "check_exactly_once.h"
 #include "check_proposals.h"
 #include "engine.h"
 #include "sim_journal.h"
 #include "sim_machine.h"
+#include "sim_member.h"
 #include "sim_options.h"
 #include "sim_state.h"
 #include "sim_trace.h"
@@ -47,6 +49,7 @@ struct sim_sending { /* messages of a turn that look alike, for the trace */
 struct sim_node {
     struct sim_cluster *cluster;
     unsigned id;
+    struct sim_member member;
     enum sim_node_state state;
     bool power_lost; /* by the last crash: what was not synced is in doubt */
     uint64_t life;   /* events of an earlier life are void */
@@ -76,6 +79,8 @@ struct sim_watch { /* hooks for faults that follow from what a node does; each m
     void (*on_checkpoint)(void *context, struct sim_node *node);
     /* The node has a peer's state, and its core has followed. */
     void (*on_transfer)(void *context, struct sim_node *node);
+    /* An engine with a roster reports an event. */
+    void (*on_event)(void *context, struct sim_node *node, const struct engine_event *event);
 };
 
 struct sim_cluster {
@@ -92,10 +97,13 @@ struct sim_cluster {
     struct exactly_once exactly_once;
     struct durability durability;
     struct ballots ballots;
+    struct configurations configurations;
     struct broadcasts broadcasts;
     struct proposals proposals;
     uint64_t crashes, checkpoints, transfers;
+    struct sim_member_counts counts;
     struct sim_watch watch;
+    struct roster roster; /* the latest that any node has applied */
 };
 
 /* Starts all nodes. What is given is borrowed until the release. */
@@ -105,6 +113,12 @@ void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
 void sim_cluster_release(struct sim_cluster *cluster);
 
 struct sim_node *sim_cluster_node(struct sim_cluster *cluster, unsigned id);
+
+/* Returns the number of the node that runs this member; 0: none. */
+unsigned sim_cluster_node_of(const struct sim_cluster *cluster, decree_node_id member);
+
+/* Returns a random node of the set that runs a member; there must be one. */
+unsigned sim_cluster_draw_used(const struct sim_cluster *cluster, unsigned set, struct prng *prng);
 
 /* For sim_cluster.c: makes a node that is down; ends it; hands it a packet that has arrived. */
 void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned id);
@@ -138,6 +152,10 @@ void sim_node_hand_over(struct sim_node *node, unsigned to);
 /* Asks a node for these members, from the configuration that it knows; nothing at one that is down or
  * frozen. Sets their epoch. */
 void sim_node_configure(struct sim_node *node, struct decree_members *members);
+
+/* Asks a node for a change of the roster. Errors: as for clients. */
+int sim_node_change(struct sim_node *node, const struct roster_change *change, uint64_t timeout_ns,
+                    engine_changed *done, void *argument);
 
 /* Zeros for a node that is not up. */
 struct decree_status sim_node_status(const struct sim_node *node);

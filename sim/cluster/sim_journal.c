@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "members_file.h"
 #include "random_range.h"
 
 #define JOURNAL_RETRY_NS (20 * SIM_MILLISECOND)
@@ -170,6 +171,7 @@ static void journal_on_fetch(void *context, uint64_t life, void *memory)
     struct decree_pvalue pvalues[JOURNAL_FETCH_PVALUES];
     struct store_error error = {0};
     uint32_t count = 0;
+    int result;
 
     if (life != journal->life || journal->frozen)
         return;
@@ -177,8 +179,9 @@ static void journal_on_fetch(void *context, uint64_t life, void *memory)
         journal_order(journal, order, JOURNAL_FETCH_WAIT_NS);
         return;
     }
-    if (disk_journal_fetch(journal->journal, order->fetch.first, order->fetch.last, pvalues,
-                           JOURNAL_FETCH_PVALUES, &count, &error) != 0)
+    result = disk_journal_fetch(journal->journal, order->fetch.first, order->fetch.last, pvalues,
+                                JOURNAL_FETCH_PVALUES, &count, &error);
+    if (result != 0 && result != DECREE_CORRUPT) /* damaged slots count as gone */
         return;
     if (count == 0 && !disk_journal_has_checkpoint(journal->journal))
         return;
@@ -197,6 +200,63 @@ static void journal_fetch(struct journal *port, const struct decree_fetch *fetch
         journal_order(journal, &order, random_between(&journal->prng, 0, SIM_MILLISECOND));
 }
 
+int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
+                              struct store_error *ret_error)
+{
+    int error = members_file_write(journal->journal, members, ret_error);
+
+    if (error == 0)
+        journal->owner.kept(journal->owner.context, members->contents);
+    return error;
+}
+
+static void journal_drop_members(struct sim_journal *journal)
+{
+    decree_value_unref(journal->members.contents);
+    journal->members = (struct journal_members){.contents = NULL};
+}
+
+/* Returns false if the file must wait for earlier records, or for the disk. */
+static bool journal_try_members(struct sim_journal *journal)
+{
+    struct store_error ignored;
+
+    return disk_journal_synced_lsn(journal->journal) >= journal->members_lsn &&
+           sim_journal_write_members(journal, &journal->members, &ignored) == 0;
+}
+
+static void journal_on_members(void *context, uint64_t life, void *memory)
+{
+    struct sim_journal *journal = context;
+
+    (void)memory;
+    if (life != journal->life)
+        return;
+    if (journal->stalled_until_ns <= journal->world->now_ns && journal_try_members(journal))
+        journal_drop_members(journal);
+    else
+        world_at(journal->world, journal->world->now_ns + JOURNAL_RETRY_NS, journal_on_members,
+                 journal, life, NULL);
+}
+
+/* As in store/journal_members.c. */
+static void journal_keep_members_later(struct journal *port, const struct journal_members *members)
+{
+    struct sim_journal *journal = journal_of(port);
+    struct journal_members *kept = &journal->members;
+    uint64_t wait_ns = journal->options->sync_time * random_between(&journal->prng, 1, 6);
+
+    if (kept->contents == NULL)
+        world_at(journal->world, journal->world->now_ns + wait_ns, journal_on_members, journal,
+                 journal->life, NULL);
+    decree_value_unref(kept->contents);
+    kept->contents = decree_value_ref(members->contents);
+    kept->binding = kept->binding || members->binding;
+    kept->repaired = kept->repaired || members->repaired;
+    journal->members_lsn = journal->appended_lsn;
+    journal_append(port, NULL, 0, journal->appended_lsn);
+}
+
 /* The engine's owner ends a life with sim_journal_kill(). */
 static void journal_close(struct journal *port)
 {
@@ -206,6 +266,7 @@ static void journal_close(struct journal *port)
 static const struct journal_ops journal_ops = {.append = journal_append,
                                                .fetch = journal_fetch,
                                                .close = journal_close,
+                                               .keep_members = journal_keep_members_later,
                                                .permit_checkpoints = sim_checkpoint_permit,
                                                .wants_checkpoint = sim_checkpoint_wanted,
                                                .write_checkpoint = sim_checkpoint_write,
@@ -245,21 +306,21 @@ static int journal_replay(struct sim_journal *journal, const struct sim_journal_
 }
 
 int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     const struct journal_sink *sink, const struct sim_journal_replay *replay,
                      struct store_error *ret_error)
 {
-    int error;
-
     assert(journal->journal == NULL);
     journal->life++;
     journal->start_at_ns = UINT64_MAX;
+    return disk_journal_open(&journal->journal, options, ret_error);
+}
+
+int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
+                       const struct sim_journal_replay *replay, struct store_error *ret_error)
+{
+    int error = journal_replay(journal, replay, ret_error);
+
     journal->sink = sink;
-    error = disk_journal_open(&journal->journal, options, ret_error);
     if (error == 0)
-        error = journal_replay(journal, replay, ret_error);
-    if (error != 0)
-        sim_journal_kill(journal);
-    else
         journal->appended_lsn = disk_journal_written_lsn(journal->journal);
     return error;
 }
@@ -274,8 +335,23 @@ void sim_journal_kill(struct sim_journal *journal)
     disk_journal_close(journal->journal);
     journal->journal = NULL;
     journal_drop(journal, journal->count);
+    journal_drop_members(journal);
     journal->busy = journal->frozen = journal->troubled = false;
     journal->owed_lsn = 0;
+}
+
+void sim_journal_close(struct sim_journal *journal)
+{
+    struct disk_faults *faults = disk_faults(journal->disk), before = *faults;
+
+    *faults = (struct disk_faults){.full = false};
+    if (journal->members.contents != NULL)
+        (void)journal_try_members(journal);
+    sim_checkpoint_kill(&journal->checkpoint);
+    disk_journal_close(journal->journal);
+    journal->journal = NULL;
+    sim_journal_kill(journal);
+    *faults = before;
 }
 
 void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns)

@@ -24,6 +24,7 @@ struct sim_journal_owner {
     void (*notify)(void *context);                  /* the sink was called: take a turn */
     void (*synced)(void *context);                  /* records have become durable */
     void (*fatal)(void *context, const char *text); /* a sync failed: the node must end */
+    void (*kept)(void *context, const struct decree_value *members); /* that file is durable */
 };
 
 struct sim_journal {
@@ -44,6 +45,8 @@ struct sim_journal {
     decree_lsn owed_lsn;     /* to be reported when no longer frozen */
     decree_lsn appended_lsn; /* the last that was queued */
     struct sim_checkpoint checkpoint;
+    struct journal_members members; /* to be written, unless contents is NULL, ... */
+    decree_lsn members_lsn;         /* ... when this record is durable */
 };
 
 struct sim_journal_replay { /* takes in what an earlier run has left */
@@ -59,10 +62,21 @@ void sim_journal_init(struct sim_journal *journal, struct world *world, struct d
                       const struct sim_journal_owner *owner);
 void sim_journal_release(struct sim_journal *journal);
 
-/* A run begins: opens the directory and replays it. Errors as disk_journal_recover(). */
+/* A run begins: opens the directory. Errors: as disk_journal_open(). After any error of
+ * the start, the owner calls sim_journal_kill(). */
 int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     const struct journal_sink *sink, const struct sim_journal_replay *replay,
                      struct store_error *ret_error);
+
+/* Then replays it. Errors: as disk_journal_recover(). */
+int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
+                       const struct sim_journal_replay *replay, struct store_error *ret_error);
+
+/* Writes the file "members" at once. Errors: as members_file_write(). */
+int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
+                              struct store_error *ret_error);
+
+/* Ends the run in order, on a disk that works. Records in the queue are lost. */
+void sim_journal_close(struct sim_journal *journal);
 
 /* The run ends as in a crash: nothing more reaches the disk. */
 void sim_journal_kill(struct sim_journal *journal);

@@ -82,7 +82,7 @@ void sim_node_restart(struct sim_node *node)
     struct sim_cluster *cluster = node->cluster;
     struct store_error error = {0};
 
-    if (node->state != SIM_NODE_DOWN)
+    if (node->state != SIM_NODE_DOWN || node->member.id == 0)
         return;
     if (node->power_lost)
         disk_crash(node->disk);
@@ -92,6 +92,8 @@ void sim_node_restart(struct sim_node *node)
     node->life++;
     node->turn_at_ns = UINT64_MAX;
     node->turn_event_count = 0;
+    node->member.fate = ENGINE_FATE_NONE;
+    node->member.has_spoken = false;
     sim_node_set_clock(node);
     apply_order_on_boot(&cluster->apply_order, node->id);
     durability_on_boot(&cluster->durability, node->id);
@@ -154,11 +156,16 @@ void sim_node_thaw(struct sim_node *node)
 
 void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned id)
 {
-    struct sim_journal_owner owner = {
-        .context = node, .notify = node_notify, .synced = node_on_synced, .fatal = node_on_fatal};
+    struct sim_journal_owner owner = {.context = node,
+                                      .notify = node_notify,
+                                      .synced = node_on_synced,
+                                      .fatal = node_on_fatal,
+                                      .kept = sim_member_on_kept};
     int error;
 
     *node = (struct sim_node){.cluster = cluster, .id = id, .state = SIM_NODE_DOWN};
+    node->member = (struct sim_member){.id = id <= cluster->roster.founders ? id : 0,
+                                       .folder = SIM_FOLDER_WHOLE};
     node->waiting_end = &node->waiting;
     prng_init(&node->prng, world_seed(cluster->world, "node", id));
     error = disk_new(&node->disk, world_seed(cluster->world, "disk", id));

@@ -54,7 +54,7 @@ void sim_node_hand_over(struct sim_node *node, unsigned to)
     sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "asked for n%u",
                   to);
     sim_node_set_now(node);
-    engine_hand_over(node->engine, to);
+    engine_hand_over(node->engine, node->cluster->nodes[to].member.id);
     sim_node_turn_soon(node);
 }
 
@@ -83,6 +83,19 @@ void sim_node_configure(struct sim_node *node, struct decree_members *members)
     (void)engine_configure(node->engine, value, on_configured, NULL);
     decree_value_unref(value);
     sim_node_turn_soon(node);
+}
+
+int sim_node_change(struct sim_node *node, const struct roster_change *change, uint64_t timeout_ns,
+                    engine_changed *done, void *argument)
+{
+    int error;
+
+    if (node->state != SIM_NODE_UP)
+        return DECREE_CLOSED;
+    sim_node_set_now(node);
+    error = engine_change(node->engine, change, timeout_ns, done, argument);
+    sim_node_turn_soon(node);
+    return error;
 }
 
 struct decree_status sim_node_status(const struct sim_node *node)

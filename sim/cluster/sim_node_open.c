@@ -5,8 +5,11 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "random_range.h"
+#include "salvage.h"
 #include "sim_witness.h"
 
+#define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
 
 static struct decree_config core_config(struct sim_node *node, const decree_node_id *members)
@@ -50,12 +53,13 @@ static struct decree_registers_config registers_config(const struct sim_node *no
         .seed = world_seed(node->cluster->world, "registers", node->id * 100000 + node->life)};
 }
 
-static void node_open_engine(struct sim_node *node)
+static void node_open_engine(struct sim_node *node, const struct engine_members_config *roster)
 {
     decree_node_id members[SIM_NODES_MAX] = {0};
     struct decree_registers_config registers = registers_config(node, members);
     struct engine_config config = {.core = core_config(node, members),
                                    .registers = &registers,
+                                   .members = roster,
                                    .machine = sim_state_machine(node),
                                    .hooks = {.context = node,
                                              .on_decision = sim_witness_decision,
@@ -69,6 +73,7 @@ static void node_open_engine(struct sim_node *node)
     error = engine_open(&node->engine, &config);
     assert(error == 0);
     (void)error;
+    sim_node_set_now(node);
 }
 
 static int node_restore(void *context, const struct decree_record *record)
@@ -96,18 +101,143 @@ static int node_open_journal(struct sim_node *node, struct store_error *ret_erro
     char name[8];
     struct disk_journal_options options = {
         .fs = disk_fs(node->disk),
-        .directory = "/data",
+        .directory = SIM_FOLDER,
         .member_name = name,
-        .member_id = node->id,
+        .member_id = node->member.id,
         .segment_bytes = node->cluster->options->segment_bytes,
         .value_bytes_max = (uint32_t)node->cluster->options->value_bytes + RECORD_OVERHEAD_BYTES,
     };
 
+    snprintf(name, sizeof(name), "n%u", node->id);
+    return sim_journal_open(&node->journal, &options, ret_error);
+}
+
+static int node_replay(struct sim_node *node, struct store_error *ret_error)
+{
     struct sim_journal_replay replay = {node, node_load, node_load_end, node_restore};
 
-    snprintf(name, sizeof(name), "n%u", node->id);
-    return sim_journal_open(&node->journal, &options, engine_journal_sink(node->engine), &replay,
-                            ret_error);
+    return sim_journal_replay(&node->journal, engine_journal_sink(node->engine), &replay,
+                              ret_error);
+}
+
+static void node_close(struct sim_node *node)
+{
+    sim_journal_kill(&node->journal);
+    engine_close(node->engine);
+    node->engine = NULL;
+}
+
+static int node_open_fixed(struct sim_node *node, struct store_error *ret_error)
+{
+    int error = node_open_journal(node, ret_error);
+
+    if (error != 0)
+        return error;
+    node_open_engine(node, NULL);
+    return node_replay(node, ret_error);
+}
+
+/* ---- with a roster: the steps of engine_members.h ---- */
+
+static int node_salvage(void *context, const struct decree_record *record)
+{
+    return engine_salvage(((struct sim_node *)context)->engine, record);
+}
+
+static int node_read_folder(struct sim_node *node, const struct standing *standing,
+                            decree_slot machine_slot, struct store_error *ret_error)
+{
+    struct roster_contact contact = sim_member_contact(node->id);
+    struct engine_members_config config = {.standing = standing,
+                                           .contact = &contact,
+                                           .machine_slot = machine_slot,
+                                           .on_event = sim_member_on_event,
+                                           .context = node};
+    struct salvage_summary summary;
+    int error = node_open_journal(node, ret_error);
+
+    if (error != 0)
+        return error;
+    config.folder = disk_journal_folder_id(node->journal.journal);
+    node_open_engine(node, &config);
+    if (standing->doubt != 0) {
+        error = salvage_read(node->journal.journal, node_salvage, node, &summary, ret_error);
+        if (error != 0)
+            return error;
+        engine_salvage_end(node->engine, summary.last_slot);
+    }
+    return node_replay(node, ret_error);
+}
+
+/* The power may fail after any step. */
+static int node_set_aside(struct sim_node *node, struct standing *standing,
+                          struct store_error *ret_error)
+{
+    struct journal_members members = {.binding = true};
+    int error;
+
+    standing_doubt(standing);
+    members.contents = standing_encode(standing);
+    assert(members.contents != NULL);
+    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
+    if (node->power_lost)
+        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
+    error = sim_journal_write_members(&node->journal, &members, ret_error);
+    decree_value_unref(members.contents);
+    if (error == 0)
+        error = salvage_set_aside(node->journal.journal, ret_error);
+    if (error == 0 && node->power_lost)
+        return store_error_set(ret_error, DECREE_IO, 0, "the power has failed");
+    return error;
+}
+
+static int node_begin_repair(struct sim_node *node, struct standing *standing,
+                             struct store_error *ret_error)
+{
+    decree_slot machine_slot = engine_applied(node->engine);
+    int error = node_set_aside(node, standing, ret_error);
+
+    sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "IN DOUBT");
+    if (error != 0)
+        return error;
+    node_close(node);
+    disk_restart(node->disk);
+    return node_read_folder(node, standing, machine_slot, ret_error);
+}
+
+static int node_prepare(struct sim_node *node, struct store_error *ret_error)
+{
+    struct journal_members members;
+    int error = engine_prepare(node->engine, &members);
+
+    if (error != 0)
+        return store_error_set(ret_error, error, 0, "the engine cannot start");
+    if (members.contents != NULL)
+        error = sim_journal_write_members(&node->journal, &members, ret_error);
+    decree_value_unref(members.contents);
+    return error;
+}
+
+/* Only a folder that a fault has damaged is repaired, so that a repair hides no mistake of the journal. */
+static int node_open_member(struct sim_node *node, struct store_error *ret_error)
+{
+    struct sim_member *member = &node->member;
+    struct standing standing;
+    int error = sim_member_standing(node, &standing, ret_error);
+
+    if (error != 0)
+        return error;
+    error = node_read_folder(node, &standing, 0, ret_error);
+    if (error == DECREE_CORRUPT && node->engine != NULL && member->folder == SIM_FOLDER_DAMAGED &&
+        (standing_can_repair(&standing) || standing.recovering))
+        error = node_begin_repair(node, &standing, ret_error);
+    if (error != 0 || (error = node_prepare(node, ret_error)) != 0)
+        return error;
+    member->in_doubt = standing.doubt != 0;
+    if (member->folder == SIM_FOLDER_DAMAGED ||
+        (member->folder == SIM_FOLDER_OUTDATED && member->in_doubt))
+        member->folder = SIM_FOLDER_WHOLE;
+    return 0;
 }
 
 int sim_node_open(struct sim_node *node, struct store_error *ret_error)
@@ -115,12 +245,9 @@ int sim_node_open(struct sim_node *node, struct store_error *ret_error)
     int error;
 
     assert(node->engine == NULL);
-    node_open_engine(node);
-    sim_node_set_now(node);
-    error = node_open_journal(node, ret_error);
-    if (error == 0)
-        return 0;
-    engine_close(node->engine);
-    node->engine = NULL;
+    error = node->cluster->options->roster != 0 ? node_open_member(node, ret_error)
+                                                : node_open_fixed(node, ret_error);
+    if (error != 0)
+        node_close(node);
     return error;
 }

@@ -30,7 +30,7 @@ void sim_sendings_flush(struct sim_node *node)
     node->sending_count = 0;
 }
 
-static void note_message(struct sim_node *node, const struct decree_message *message)
+static void note_message(struct sim_node *node, unsigned to, const struct decree_message *message)
 {
     const struct sim_trace *trace = node->cluster->trace;
 
@@ -39,14 +39,13 @@ static void note_message(struct sim_node *node, const struct decree_message *mes
         return;
     for (unsigned i = 0; i < node->sending_count; i++) {
         if (sim_describe_alike(&node->sendings[i].message, message)) {
-            node->sendings[i].to |= 1u << message->to;
+            node->sendings[i].to |= 1u << to;
             return;
         }
     }
     if (node->sending_count == SIM_SENDINGS_MAX)
         sim_sendings_flush(node);
-    node->sendings[node->sending_count] = (struct sim_sending){.message = *message,
-                                                               .to = 1u << message->to};
+    node->sendings[node->sending_count] = (struct sim_sending){.message = *message, .to = 1u << to};
     node->sendings[node->sending_count++].message.pvalues = NULL;
 }
 
@@ -80,12 +79,13 @@ static enum sim_svg_kind kind_of_message(enum decree_message_type type)
     return SIM_SVG_OTHER;
 }
 
-static void draw_message(const struct sim_node *node, const struct decree_message *message)
+static void draw_message(const struct sim_node *node, unsigned to,
+                         const struct decree_message *message)
 {
     const struct sim_cluster *cluster = node->cluster;
     struct sim_svg_message drawn = {.number = cluster->network.sent + 1,
-                                    .from = message->from,
-                                    .to = message->to,
+                                    .from = node->id,
+                                    .to = to,
                                     .kind = kind_of_message(message->type)};
 
     if (cluster->trace->svg == NULL || message_is_heartbeat(message))
@@ -126,30 +126,29 @@ static enum sim_svg_kind kind_of_register_message(enum decree_register_message_t
     return SIM_SVG_OTHER;
 }
 
-static void show_register_message(const struct sim_node *node,
+static void show_register_message(const struct sim_node *node, unsigned to,
                                   const struct decree_register_message *message)
 {
     const struct sim_cluster *cluster = node->cluster;
     struct sim_svg_message drawn = {.number = cluster->network.sent + 1,
-                                    .from = message->from,
-                                    .to = message->to,
+                                    .from = node->id,
+                                    .to = to,
                                     .kind = kind_of_register_message(message->type)};
 
     if (!sim_trace_wants(cluster->trace))
         return;
     sim_describe_register_message(drawn.text, sizeof(drawn.text), message);
-    sim_trace_send(cluster->trace, cluster->world->now_ns, node->id, "%s >%u", drawn.text,
-                   message->to);
+    sim_trace_send(cluster->trace, cluster->world->now_ns, node->id, "%s >%u", drawn.text, to);
     if (cluster->trace->svg != NULL)
         sim_svg_sent(cluster->trace->svg, cluster->world->now_ns, &drawn);
 }
 
-static void add_register_message(struct sim_node *node,
+static void add_register_message(struct sim_node *node, unsigned to,
                                  const struct decree_register_message *message)
 {
     struct sim_cluster *cluster = node->cluster;
 
-    show_register_message(node, message);
+    show_register_message(node, to, message);
     proposals_on_message(&cluster->proposals, cluster->world->now_ns, node->life, message);
     if (cluster->verdict->failed)
         world_stop(cluster->world);
@@ -157,16 +156,17 @@ static void add_register_message(struct sim_node *node,
         cluster->watch.on_register_promise(cluster->watch.context, node);
 }
 
-void sim_sendings_add(struct sim_node *node, const struct peer_message *message)
+void sim_sendings_add(struct sim_node *node, unsigned to, const struct peer_message *message)
 {
-    assert(peer_message_from(message) == node->id);
+    assert(peer_message_from(message) == node->member.id);
+    sim_member_on_send(node, message);
     switch (message->protocol) {
     case PEER_PAXOS:
-        note_message(node, message->u.paxos);
-        draw_message(node, message->u.paxos);
+        note_message(node, to, message->u.paxos);
+        draw_message(node, to, message->u.paxos);
         return;
     case PEER_REGISTER:
-        add_register_message(node, message->u.reg);
+        add_register_message(node, to, message->u.reg);
         return;
     case PEER_SYNOD:
         break;

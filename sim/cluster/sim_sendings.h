@@ -7,8 +7,8 @@
 
 #include "sim_cluster.h"
 
-/* The message is sent next. */
-void sim_sendings_add(struct sim_node *node, const struct peer_message *message);
+/* The message is sent next, to the node with this number. */
+void sim_sendings_add(struct sim_node *node, unsigned to, const struct peer_message *message);
 
 /* The turn is over: prints what was added. Messages of the log that differ only in their receiver
  * are printed once. */

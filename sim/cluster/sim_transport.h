@@ -8,8 +8,8 @@
 /* For the transport of a struct sim_node. */
 extern const struct transport_ops sim_transport_ops;
 
-/* Hands the message in a packet to the node's engine; false, with a verdict, when it does not
- * decode. */
+/* Hands the message in a packet to the node's engine. Returns false if it is for another member; or, with
+ * a verdict, if it does not decode. */
 bool sim_transport_receive(struct sim_node *node, unsigned from, const uint8_t *bytes, size_t size);
 
 #endif

@@ -37,7 +37,12 @@ void sim_witness_decision(void *context, decree_slot slot, const struct decree_c
     sim_state_add(&node->history, command);
     apply_order_on_decision(&cluster->apply_order, now_ns, node->id, slot,
                             configures ? &(struct decree_command){0} : command);
+    if (node->member.folder == SIM_FOLDER_FOREIGN)
+        return;
     agreement_on_decision(&cluster->agreement, now_ns, node->id, slot, command);
+    if (configurations_on_decision(&cluster->configurations, now_ns, slot, command) &&
+        cluster->options->roster != 0)
+        sim_member_on_roster(cluster, command->value);
     if (command->origin != 0 && !configures) {
         operation = number_of(command->value);
         if (operation == 0)
@@ -138,6 +143,9 @@ void sim_witness_trace(void *context, const struct decree_trace *trace)
         ballots_on_adopted(&cluster->ballots, cluster->world->now_ns, node->id, trace->ballot);
         judge(cluster);
     }
+    for (uint64_t i = 0; trace->type == DECREE_TRACE_ACCEPTED && i < trace->count; i++)
+        configurations_on_vote(&cluster->configurations, node->member.id, trace->ballot,
+                               trace->slot + i);
     if (cluster->watch.on_trace != NULL)
         cluster->watch.on_trace(cluster->watch.context, node, trace);
     if (!sim_trace_wants(cluster->trace))

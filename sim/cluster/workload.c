@@ -177,17 +177,13 @@ static int operation_offer(struct workload_operation *one)
 static unsigned client_pick_node(struct workload_client *client)
 {
     struct workload *workload = client->workload;
-    unsigned node;
 
     if (client->pinned != 0)
         return client->pinned;
     if (client->node != 0 && (workload->nodes >> client->node & 1) != 0 &&
         prng_below(&workload->prng, 8) != 0)
         return client->node;
-    do
-        node = (unsigned)random_between(&workload->prng, 1, workload->cluster->node_count);
-    while ((workload->nodes >> node & 1) == 0);
-    return node;
+    return sim_cluster_draw_used(workload->cluster, workload->nodes, &workload->prng);
 }
 
 static void client_offer(struct workload_client *client)

@@ -337,15 +337,11 @@ static int offer(struct register_clients *clients, struct register_call *call)
 static unsigned pick_node(struct register_client *client)
 {
     struct register_clients *clients = client->clients;
-    unsigned node;
 
     if (client->node != 0 && (clients->nodes >> client->node & 1) != 0 &&
         prng_below(&clients->prng, 8) != 0)
         return client->node;
-    do
-        node = (unsigned)random_between(&clients->prng, 1, clients->cluster->node_count);
-    while ((clients->nodes >> node & 1) == 0);
-    return node;
+    return sim_cluster_draw_used(clients->cluster, clients->nodes, &clients->prng);
 }
 
 static void call_out(struct register_client *client)

@@ -23,6 +23,7 @@ struct disk {
     struct prng prng;
     struct disk_faults faults;
     bool stopped;
+    unsigned changes_left; /* until it stops; 0: no limit */
     struct disk_file **files;
     unsigned file_count;
     struct disk_names seen, platter;
@@ -47,6 +48,8 @@ static void disk_change(struct disk *disk, const char *from, const char *to, str
     change = &disk->changes[disk->change_count++];
     disk_change_make(change, from, to, file);
     disk_names_change(&disk->seen, change);
+    if (disk->changes_left > 0 && --disk->changes_left == 0)
+        disk->stopped = true;
 }
 
 static struct disk_file *disk_new_file(struct disk *disk, bool is_directory)
@@ -371,6 +374,7 @@ static void disk_forget_processes(struct disk *disk)
     for (unsigned i = 0; i < disk->file_count; i++)
         disk->files[i]->locked = false;
     disk->stopped = false;
+    disk->changes_left = 0;
 }
 
 void disk_restart(struct disk *disk)
@@ -391,6 +395,41 @@ void disk_crash(struct disk *disk)
     disk_forget_processes(disk);
     for (unsigned i = 0; i < disk->file_count; i++)
         disk_file_crash(disk->files[i], &disk->prng);
+}
+
+void disk_stop_after(struct disk *disk, unsigned changes)
+{
+    disk->changes_left = changes;
+}
+
+const struct disk_names *disk_flush(struct disk *disk)
+{
+    disk->change_count = 0;
+    disk_names_copy(&disk->platter, &disk->seen);
+    disk_drop_nameless(disk);
+    disk_forget_processes(disk);
+    for (unsigned i = 0; i < disk->file_count; i++)
+        disk_file_sync(disk->files[i]);
+    return &disk->seen;
+}
+
+void disk_wipe(struct disk *disk)
+{
+    disk->seen.count = 0;
+    (void)disk_flush(disk);
+}
+
+void disk_copy(struct disk *disk, const struct disk *from)
+{
+    disk_wipe(disk);
+    for (unsigned i = 0; i < from->seen.count; i++) {
+        const struct disk_name *name = &from->seen.names[i];
+        struct disk_file *file = disk_new_file(disk, name->file->is_directory);
+
+        disk_file_put(file, name->file->cache, name->file->size, 0);
+        disk_change(disk, "", name->path, file);
+    }
+    (void)disk_flush(disk);
 }
 
 uint64_t disk_unsynced_bytes(const struct disk *disk)

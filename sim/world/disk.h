@@ -22,6 +22,7 @@ struct disk_faults { /* chances are per million, for each call */
 };
 
 struct disk;
+struct disk_names;
 
 int disk_new(struct disk **ret_disk, uint64_t seed);
 void disk_free(struct disk *disk);
@@ -42,6 +43,16 @@ void disk_restart(struct disk *disk);
 /* The power is back: what the platter holds is what there is. Files and locks of before are gone.
  */
 void disk_crash(struct disk *disk);
+
+/* The disk stops by itself after so many changes of names. A restart or a crash cancels that. */
+void disk_stop_after(struct disk *disk, unsigned changes);
+
+/* For a disk that no process uses: makes everything durable. Returns the files, which the caller may damage. */
+const struct disk_names *disk_flush(struct disk *disk);
+
+/* Likewise: deletes all files; or replaces them with a copy of those of another disk. */
+void disk_wipe(struct disk *disk);
+void disk_copy(struct disk *disk, const struct disk *from);
 
 /* Bytes that a crash now could lose. */
 uint64_t disk_unsynced_bytes(const struct disk *disk);

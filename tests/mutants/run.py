@@ -127,7 +127,7 @@ def build_mutant(build, root, mutant, commands, folder):
 def judge(program, mutant, seeds):
     """How it was found, or None."""
     registers = ["--registers"] if all("register" in file for file, _, _ in mutant["changes"]) else []
-    options = mutant["options"] or [*registers, "--seeds", seeds]
+    options = mutant["options"] or [*registers, "--roster", "0", "--seeds", seeds]
     result = subprocess.run([program, *options], capture_output=True, text=True, timeout=TIMEOUT_S)
     if result.returncode == 0:
         return None

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* check_configurations.h -- each decided slot has the votes of a vote quorum of its own configuration, in one
+ * ballot; and a member never speaks under the same incarnation in two runs.
+ *
+ * The checker follows the configurations by itself, from the bytes of the decided commands.
+ */
+#ifndef DECREE_SIM_CHECK_CONFIGURATIONS_H
+#define DECREE_SIM_CHECK_CONFIGURATIONS_H
+
+#include <decree/paxos.h>
+
+#include "message_table.h"
+#include "verdict.h"
+
+struct configurations_vote;
+
+struct configurations {
+    struct verdict *verdict;
+    struct decree_members members; /* of the next slot; without notes */
+    decree_slot decided;
+    bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */
+    struct configurations_vote *votes; /* in slots that are not decided */
+    size_t vote_count, vote_room;
+    struct message_table incarnations; /* the latest of each member */
+};
+
+/* The first members have the ids 1 to count. vote_quorum 0: a majority. */
+void configurations_init(struct configurations *checker, struct verdict *verdict, uint32_t count,
+                         uint32_t vote_quorum);
+void configurations_release(struct configurations *checker);
+
+void configurations_on_vote(struct configurations *checker, decree_node_id member,
+                            struct decree_ballot ballot, decree_slot slot);
+
+/* Returns true if this is the first decision of the slot, and it begins a configuration. */
+bool configurations_on_decision(struct configurations *checker, uint64_t now_ns, decree_slot slot,
+                                const struct decree_command *command);
+
+/* Called once in each run in which the member takes part. */
+void configurations_on_run(struct configurations *checker, uint64_t now_ns, decree_node_id member,
+                           uint64_t incarnation);
+
+#endif

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: MIT */
+/* admin_risk.c -- compares the members that cannot vote with the losses that the quorums tolerate; see admin.h.
+ *
+ * n voters tolerate n - max(q1, q2) losses. That is less than either quorum, so each promise and vote that has
+ * counted keeps a copy. A further voter never lowers the number, and a removal lowers it by at most one. A
+ * lost learner counts too, because it may be promoted.
+ */
+#include "admin.h"
+
+struct risk {
+    int tolerance, removals, losses;
+};
+
+static int risk_tolerance(struct roster_quorums quorums, uint32_t voters)
+{
+    return (int)voters - (int)roster_quorums_need(quorums, voters);
+}
+
+static void risk_limit(struct risk *risk, int tolerance)
+{
+    if (tolerance < risk->tolerance)
+        risk->tolerance = tolerance;
+}
+
+static bool risk_is_impaired(const struct sim_cluster *cluster, const struct roster_member *listed)
+{
+    const struct sim_member *member = &cluster->nodes[listed->contact.port].member;
+
+    return (listed->flags & ROSTER_REPLACED) != 0 ||
+           (member->id == listed->id && (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt));
+}
+
+struct admin_request admin_describe(struct admin *admin, const struct roster_change *change)
+{
+    const struct sim_cluster *cluster = admin->cluster;
+    const struct roster_member *target = roster_find_public(&cluster->roster, change->target);
+
+    return (struct admin_request){
+        .admin = admin,
+        .removes = change->kind == ROSTER_REMOVE,
+        .stops = change->kind == ROSTER_REPLACE && change->count == 0 && target != NULL &&
+                 !sim_member_is_lost(&cluster->nodes[target->contact.port].member),
+        .tolerance = change->kind == ROSTER_SET ? risk_tolerance(change->quorums, change->count)
+                                                : (int)cluster->node_count};
+}
+
+bool admin_is_pending(const struct admin *admin, const struct admin_request *request)
+{
+    return request->is_open || admin->cluster->roster.epoch < request->void_epoch;
+}
+
+static void risk_add(struct risk *risk, const struct admin_request *request)
+{
+    risk_limit(risk, request->tolerance);
+    risk->removals += request->removes;
+    risk->losses += request->stops;
+}
+
+static struct risk risk_now(const struct admin *admin)
+{
+    const struct roster *roster = &admin->cluster->roster;
+    uint32_t planned = roster_set(roster, ROSTER_VOTER | ROSTER_JOINING) &
+                       ~roster_set(roster, ROSTER_LEAVING);
+    struct risk risk = {
+        .tolerance = risk_tolerance(roster->next_quorums, membership_size(planned))};
+
+    risk_limit(&risk,
+               risk_tolerance(roster->quorums, membership_size(roster_set(roster, ROSTER_VOTER))));
+    if ((roster->flags & ROSTER_MOVING) != 0)
+        risk_limit(&risk, risk_tolerance(roster->quorums_before,
+                                         membership_size(roster_set(roster, ROSTER_WAS_VOTER))));
+    for (uint32_t i = 0; i < roster->count; i++)
+        risk.losses += risk_is_impaired(admin->cluster, &roster->members[i]);
+    for (unsigned i = 0; i < ADMIN_REQUESTS_MAX; i++)
+        if (admin_is_pending(admin, &admin->requests[i]))
+            risk_add(&risk, &admin->requests[i]);
+    return risk;
+}
+
+static bool risk_is_bearable(const struct risk *risk)
+{
+    return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
+}
+
+bool admin_survives_change(struct admin *admin, const struct roster_change *change)
+{
+    struct admin_request request = admin_describe(admin, change);
+    struct risk risk = risk_now(admin);
+
+    risk_add(&risk, &request);
+    return risk_is_bearable(&risk);
+}
+
+bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)
+{
+    const struct roster_member *listed = roster_find(&admin->cluster->roster, node->member.id);
+    struct risk risk = risk_now(admin);
+
+    if (listed == NULL)
+        return false;
+    risk.losses += !risk_is_impaired(admin->cluster, listed);
+    return risk_is_bearable(&risk);
+}

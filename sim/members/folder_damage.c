@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_damage.c -- see folder_damage.h. */
+#include "folder_damage.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "disk_file.h"
+#include "disk_names.h"
+#include "format.h"
+#include "random_range.h"
+
+static bool damage_has_suffix(const struct disk_name *name, const char *suffix)
+{
+    const char *dot = strrchr(name->path, '.');
+
+    return dot != NULL && strcmp(dot, suffix) == 0;
+}
+
+/* Returns a random file with the suffix, or without prng the newest; NULL: there is no such file. */
+static const struct disk_name *damage_pick(const struct disk_names *names, const char *suffix,
+                                           struct prng *prng)
+{
+    const struct disk_name *picked = NULL;
+    uint64_t count = 0;
+
+    for (unsigned i = 0; i < names->count; i++) {
+        const struct disk_name *name = &names->names[i];
+
+        if (!damage_has_suffix(name, suffix))
+            continue;
+        count++;
+        if (picked == NULL ||
+            (prng != NULL ? prng_below(prng, count) == 0 : strcmp(name->path, picked->path) > 0))
+            picked = name;
+    }
+    return picked;
+}
+
+/* The size of the file without the zeros at its end. */
+static uint64_t damage_used_bytes(const struct disk_file *file)
+{
+    uint64_t end = file->size;
+
+    while (end > 1 && file->cache[end - 1] == 0)
+        end--;
+    return end;
+}
+
+static void damage_put(struct disk_file *file, uint64_t offset, uint64_t byte)
+{
+    disk_file_put(file, &(uint8_t){(uint8_t)byte}, 1, offset);
+}
+
+/* Flips a few bits, at first or after it if the file has contents there. */
+static void damage_rot(struct disk_file *file, uint64_t first, struct prng *prng)
+{
+    uint64_t end = damage_used_bytes(file);
+
+    for (uint64_t count = random_between(prng, 1, 4); count > 0; count--) {
+        uint64_t offset = random_between(prng, first < end ? first : 0, end - 1);
+
+        damage_put(file, offset, file->cache[offset] ^ 1u << prng_below(prng, 8));
+    }
+}
+
+static void damage_overwrite_end(struct disk_file *file, struct prng *prng)
+{
+    uint64_t end = damage_used_bytes(file);
+    bool zeros = prng_below(prng, 2) == 0;
+
+    for (uint64_t offset = end - random_magnitude(prng, 1, end); offset < end; offset++)
+        damage_put(file, offset, zeros ? 0 : prng_next(prng));
+}
+
+void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *prng)
+{
+    const struct disk_names *names = disk_flush(disk);
+    const struct disk_name *checkpoint = damage_pick(names, ".checkpoint", NULL);
+    const struct disk_name *newest = damage_pick(names, ".journal", NULL);
+    const struct disk_name *any = damage_pick(names, ".journal", prng);
+    struct fs *fs = disk_fs(disk);
+
+    assert(newest != NULL && any != NULL);
+    if (damage == FOLDER_SEGMENT_DELETED)
+        (void)fs->ops->unlink(fs, newest->path);
+    else if (damage == FOLDER_END_OVERWRITTEN)
+        damage_overwrite_end(newest->file, prng);
+    else if (damage == FOLDER_CHECKPOINT_ROTS && checkpoint != NULL)
+        damage_rot(checkpoint->file, 0, prng);
+    else
+        damage_rot(any->file, SEGMENT_FRAMES_AT, prng);
+    (void)disk_flush(disk);
+}
+
+unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8])
+{
+    const struct disk_names *names = disk_flush(disk);
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < names->count; i++) {
+        struct disk_file *file = names->names[i].file;
+
+        if (!damage_has_suffix(&names->names[i], ".journal"))
+            continue;
+        for (uint64_t offset = SEGMENT_FRAMES_AT; offset + 8 <= file->size; offset++) {
+            if (memcmp(file->cache + offset, bytes, 8) != 0)
+                continue;
+            damage_put(file, offset, bytes[0] ^ 0x80u);
+            count++;
+        }
+        disk_file_sync(file);
+    }
+    return count;
+}

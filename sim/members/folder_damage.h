@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_damage.h -- ways in which the data folder of a stopped node loses records. */
+#ifndef DECREE_SIM_FOLDER_DAMAGE_H
+#define DECREE_SIM_FOLDER_DAMAGE_H
+
+#include "disk.h"
+
+enum folder_damage {
+    FOLDER_SEGMENT_ROTS = 1,
+    FOLDER_CHECKPOINT_ROTS, /* or a segment, if there is no checkpoint */
+    FOLDER_SEGMENT_DELETED, /* the newest one */
+    FOLDER_END_OVERWRITTEN  /* with zeros or with noise */
+};
+
+void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *prng);
+
+/* Flips a bit wherever a segment has these eight bytes. Returns the number of places. */
+unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8]);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_member.h -- the member that a simulated node runs, and the checks of its conduct.
+ *
+ * A node is a machine with an address: its number is the port of its contact. With a roster it runs one
+ * member after the other, each with a new id and a new folder. Without a roster, the id is the node's number.
+ */
+#ifndef DECREE_SIM_MEMBER_H
+#define DECREE_SIM_MEMBER_H
+
+#include "engine_members.h"
+#include "store_error.h"
+
+#define SIM_FOLDER "/data"
+
+struct sim_cluster;
+struct sim_node;
+
+enum sim_folder { /* the truth about a data folder, which the engine must find out by itself */
+                  SIM_FOLDER_WHOLE = 1,
+                  SIM_FOLDER_DAMAGED, /* until the next start */
+                  SIM_FOLDER_EMPTIED,
+                  SIM_FOLDER_FOREIGN, /* of another cluster; the checkers ignore its decisions */
+                  SIM_FOLDER_OUTDATED /* an old copy; until its repair begins */
+};
+
+struct sim_member {
+    decree_node_id id; /* 0: the node is unused */
+    enum sim_folder folder;
+    enum engine_fate fate;     /* that has ended its last run */
+    bool recovers;             /* the next start makes a new cluster */
+    bool in_doubt, has_spoken; /* in this run */
+    uint64_t known_epoch;      /* the first roster that has its folder; 0: none */
+    /* From the durable file "members". */
+    uint64_t kept_epoch;
+    bool kept_doubt, can_repair;
+};
+
+struct sim_member_counts {
+    uint64_t changes; /* that operators have got accepted */
+    uint64_t wipes;
+    uint64_t repairs, renewals; /* the second are a part of the first */
+};
+
+struct roster_contact sim_member_contact(unsigned node);
+
+/* The roster of epoch 0. */
+void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_roster);
+
+/* Stops the node, wipes its disk, and gives it the settings of this member; 0: of no member. */
+void sim_member_assign(struct sim_node *node, decree_node_id id);
+
+/* Returns true if the member's folder is gone for ever. */
+bool sim_member_is_lost(const struct sim_member *member);
+
+/* Reads the node's standing, or makes one for a new folder. Errors: as members_file_read(); IO also if no
+ * running node knows a newcomer yet. */
+int sim_member_standing(struct sim_node *node, struct standing *standing,
+                        struct store_error *ret_error);
+
+/* ---- sim_member_witness.c; context is the struct sim_node ---- */
+
+void sim_member_on_kept(void *context, const struct decree_value *contents);
+void sim_member_on_event(void *context, const struct engine_event *event);
+void sim_member_on_send(struct sim_node *node, const struct peer_message *message);
+
+/* A configuration with a roster has taken effect at the first node. */
+void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value *command);
+
+#endif

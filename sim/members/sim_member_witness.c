@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_member_witness.c -- compares the conduct of a member with the truth about it; see sim_member.h. */
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "configuration.h"
+#include "sim_cluster.h"
+
+static void member_fail(const struct sim_node *node, const char *checker, const char *text,
+                        const char *expected)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    verdict_fail(cluster->verdict, checker, cluster->world->now_ns,
+                 "node %u, member %u: %s; expected %s", node->id, node->member.id, text, expected);
+    world_stop(cluster->world);
+}
+
+void sim_member_on_kept(void *context, const struct decree_value *contents)
+{
+    struct sim_node *node = context;
+    struct standing standing;
+
+    if (standing_decode(contents, &standing) != 0) {
+        member_fail(node, "recovery", "writes an invalid standing", "one that decodes");
+        return;
+    }
+    node->member.kept_epoch = standing.roster.epoch;
+    node->member.kept_doubt = standing.doubt != 0;
+    node->member.can_repair = standing_can_repair(&standing);
+}
+
+/* ---- rosters ---- */
+
+/* "n2=34:vs" is member 34 at node 2, with the flags VOTER and STARTED. */
+static void member_trace(const struct sim_cluster *cluster, const struct roster_member *member)
+{
+    static const char letters[] = "vspjlxwr";
+    char flags[sizeof(letters)] = "";
+
+    for (size_t i = 0, used = 0; letters[i] != '\0'; i++)
+        if ((member->flags >> i & 1) != 0)
+            flags[used++] = letters[i];
+    sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "n%u=%u:%s", member->contact.port,
+                  member->id, flags);
+}
+
+void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value *command)
+{
+    struct roster *roster = &cluster->roster;
+    struct decree_members members;
+    bool valid = configuration_decode(command->data, command->size, &members) == 0 &&
+                 roster_decode(members.notes, members.notes_size, roster);
+
+    assert(valid);
+    sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "ROSTER #%" PRIu64 " %u/%u",
+                  roster->epoch, roster->quorums.prepare, roster->quorums.vote);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *listed = &roster->members[i];
+        struct sim_member *member = &sim_cluster_node(cluster, listed->contact.port)->member;
+
+        member_trace(cluster, listed);
+        if (member->id == listed->id && listed->folder != 0 && member->known_epoch == 0)
+            member->known_epoch = roster->epoch;
+    }
+}
+
+/* ---- events ---- */
+
+/* A founder that was removed before its first vote looks like one with an emptied folder. */
+static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
+{
+    const struct roster *latest = &node->cluster->roster, *own = engine_roster(node->engine);
+    bool is_dismissed = roster_has_dismissed(latest, node->member.id);
+
+    switch (fate) {
+    case ENGINE_FATE_REMOVED:
+        return is_dismissed;
+    case ENGINE_FATE_EMPTIED:
+        return node->member.folder == SIM_FOLDER_EMPTIED || (is_dismissed && own->epoch == 0);
+    case ENGINE_FATE_FOREIGN:
+        return sim_member_is_lost(&node->member);
+    case ENGINE_FATE_SUPERSEDED:
+        return latest->former != 0 && own->identity == latest->former;
+    case ENGINE_FATE_OUTDATED:
+        return node->member.folder == SIM_FOLDER_OUTDATED;
+    case ENGINE_FATE_NONE:
+        break;
+    }
+    return false;
+}
+
+static void member_on_exit(void *context, uint64_t life, void *memory)
+{
+    struct sim_node *node = context;
+
+    (void)memory;
+    if (life != node->life)
+        return;
+    sim_journal_close(&node->journal);
+    sim_node_crash(node, false);
+}
+
+static void member_on_fate(struct sim_node *node)
+{
+    static const char *const texts[] = {"",
+                                        "ends as REMOVED",
+                                        "ends as EMPTIED",
+                                        "ends as FOREIGN",
+                                        "ends as SUPERSEDED",
+                                        "ends as OUTDATED"};
+    struct sim_cluster *cluster = node->cluster;
+    enum engine_fate fate = engine_fate(node->engine);
+
+    node->member.fate = fate;
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s", texts[fate]);
+    if (!member_deserves(node, fate))
+        member_fail(node, "fate", texts[fate], "a reason for that");
+    world_at(cluster->world, cluster->world->now_ns + 4 * cluster->options->sync_time,
+             member_on_exit, node, node->life, NULL);
+}
+
+static void member_on_repaired(struct sim_node *node, bool renewed)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    node->member.in_doubt = false;
+    cluster->counts.repairs++;
+    cluster->counts.renewals += renewed;
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id,
+                  renewed ? "RENEWED" : "REPAIRED");
+}
+
+void sim_member_on_event(void *context, const struct engine_event *event)
+{
+    struct sim_node *node = context;
+    struct sim_cluster *cluster = node->cluster;
+
+    if (event->type == ENGINE_EVENT_FATE)
+        member_on_fate(node);
+    else if (event->type == ENGINE_EVENT_REPAIRED || event->type == ENGINE_EVENT_RENEWED)
+        member_on_repaired(node, event->type == ENGINE_EVENT_RENEWED);
+    else if (event->type == ENGINE_EVENT_RECOVERED)
+        node->member.in_doubt = node->member.recovers = cluster->configurations.is_forced = false;
+    else if (event->type == ENGINE_EVENT_ROSTER)
+        sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "roster #%" PRIu64,
+                      engine_roster(node->engine)->epoch);
+    if (cluster->watch.on_event != NULL)
+        cluster->watch.on_event(cluster->watch.context, node, event);
+}
+
+/* ---- messages ---- */
+
+void sim_member_on_send(struct sim_node *node, const struct peer_message *message)
+{
+    struct sim_cluster *cluster = node->cluster;
+    struct sim_member *member = &node->member;
+    enum decree_message_type type = message->protocol == PEER_PAXOS ? message->u.paxos->type
+                                                                    : DECREE_MESSAGE_NONE;
+
+    if (member->folder != SIM_FOLDER_WHOLE && !peer_message_is_greeting(message))
+        member_fail(node, "folders", "takes part with a wrong folder", "greetings only");
+    if (member->in_doubt && (type == DECREE_P1B || type == DECREE_P2B))
+        member_fail(node, "folders", "promises or votes", "that it is repaired first");
+    if (member->has_spoken || (type != DECREE_HEARTBEAT && type != DECREE_PROPOSE))
+        return;
+    member->has_spoken = true;
+    configurations_on_run(&cluster->configurations, cluster->world->now_ns, member->id,
+                          sim_node_status(node).incarnation);
+}
