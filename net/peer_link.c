@@ -76,6 +76,7 @@ static void connect_link(struct peer_link *link)
     link->state = PEER_LINK_CONNECTING;
     link->was_up = false;
     link->has_answered = false;
+    link->is_unwelcome = false;
     link->acked_bytes = 0;
     link->progress_ms = uv_now(links->loop);
     link->has_connection = links->wire->connect(link);
@@ -83,6 +84,12 @@ static void connect_link(struct peer_link *link)
         set_link_timer(link, next_check_ms(links->config.connect_timeout_ms));
     else
         give_up_connecting(link, false);
+}
+
+void peer_link_hurry(struct peer_link *link)
+{
+    if (link->state == PEER_LINK_WAITING)
+        set_link_timer(link, 0);
 }
 
 /* The next connection goes to the same address. This needs no lookup, and a refusal there means that the peer is gone,
@@ -162,6 +169,8 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
         link->silences = 0; /* the peer is gone, or was not there yet */
+    if (link->is_unwelcome)
+        set_link_host(link, link->host);
     if (!was_up) {
         give_up_connecting(link, is_refused);
     } else if (uv_now(link->links->loop) - link->up_since_ms >= STABLE_MS) {
@@ -212,12 +221,24 @@ static void check_connection(struct peer_link *link)
         peer_link_fail(link, is_up ? "no answer in time" : "no connection in time");
 }
 
+/* A server that refuses calls keeps the connection, though the peer's name may have another address by now. */
+static bool is_due_for_lookup(const struct peer_link *link)
+{
+    const struct peer_links *links = link->links;
+
+    return link->state == PEER_LINK_UP && link->is_unwelcome &&
+           strcmp(link->endpoint.host, link->host) != 0 &&
+           uv_now(links->loop) - link->up_since_ms >= links->config.delivery_timeout_ms;
+}
+
 static void on_link_timer(uv_timer_t *timer)
 {
     struct peer_link *link = timer->data;
 
     if (link->state == PEER_LINK_WAITING)
         connect_link(link);
+    else if (is_due_for_lookup(link))
+        peer_link_fail(link, "calls are refused, so the name is looked up again");
     else
         check_connection(link);
 }
@@ -288,7 +309,7 @@ bool peer_link_note_silence(struct peer_link *link)
 
 /* ---- life ---- */
 
-static void fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port)
+void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port)
 {
     bool is_v6 = strchr(host, ':') != NULL;
 
@@ -312,7 +333,7 @@ struct peer_link *peer_link_new(struct peer_links *links, decree_node_id peer, b
     link->port = port;
     link->backoff_ms = BACKOFF_FIRST_MS;
     (void)snprintf(link->host, sizeof(link->host), "%s", host);
-    fill_endpoint(&link->endpoint, host, port);
+    peer_link_fill_endpoint(&link->endpoint, host, port);
     return link;
 }
 

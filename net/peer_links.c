@@ -34,6 +34,35 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
     return log_bound_allows(&links->log_bound, uv_now(links->loop), ret_suppressed);
 }
 
+/* ---- receiving ---- */
+
+bool peer_links_admits(struct peer_links *links, decree_node_id sender)
+{
+    if (links->config.roster == NULL)
+        return peer_links_find(links, sender) != NULL;
+    return sender != 0 && sender <= INT32_MAX && sender != links->config.self;
+}
+
+bool peer_links_wants(struct peer_links *links, const struct peer_message *message)
+{
+    return peer_links_find(links, peer_message_from(message)) != NULL ||
+           peer_message_is_greeting(message);
+}
+
+void peer_links_deliver(struct peer_links *links, const struct peer_message *message)
+{
+    const struct peer_pair *greeter = peer_message_is_greeting(message)
+                                          ? peer_links_find(links, peer_message_from(message))
+                                          : NULL;
+
+    if (greeter != NULL) { /* it may have just started, and waits for the answer */
+        peer_link_hurry(greeter->ordinary);
+        peer_link_hurry(greeter->urgent);
+    }
+    links->counters.messages_received++;
+    links->sink.message(links->sink.context, message);
+}
+
 /* ---- sending ---- */
 
 static void drop_unsendable(struct peer_links *links, const struct peer_message *message, int error)
@@ -117,7 +146,7 @@ int peer_links_connect(struct transport *transport, decree_node_id peer, const c
 
     assert(!links->part.is_closing);
     assert(peer_links_find(links, peer) == NULL);
-    if (links->pair_count == DECREE_MEMBERS_MAX || peer == links->config.self || peer == 0 ||
+    if (links->pair_count == PEER_LINKS_MAX || peer == links->config.self || peer == 0 ||
         strlen(host) >= ENDPOINT_HOST_BYTES)
         return DECREE_INVALID;
     pair.ordinary = peer_link_new(links, peer, false, host, port);
@@ -142,6 +171,29 @@ void peer_links_disconnect(struct transport *transport, decree_node_id peer)
     peer_link_close(pair->ordinary);
     peer_link_close(pair->urgent);
     *pair = links->pairs[--links->pair_count];
+}
+
+static bool link_is_among(const struct peer_link *link, const struct peer_address *peers,
+                          uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (peers[i].peer == link->peer)
+            return peers[i].port == link->port && strcmp(peers[i].host, link->host) == 0;
+    return false;
+}
+
+int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count)
+{
+    struct peer_links *links = links_of(transport);
+    int error = 0;
+
+    for (uint32_t i = links->pair_count; i-- > 0;)
+        if (!link_is_among(links->pairs[i].ordinary, peers, count))
+            peer_links_disconnect(transport, links->pairs[i].peer);
+    for (uint32_t i = 0; i < count && error == 0; i++)
+        if (peer_links_find(links, peers[i].peer) == NULL)
+            error = peer_links_connect(transport, peers[i].peer, peers[i].host, peers[i].port);
+    return error;
 }
 
 uint16_t peer_links_port(const struct transport *transport)

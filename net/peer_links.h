@@ -18,7 +18,8 @@
  *
  * A link connects again at once when its connection ends. When connecting fails, it waits 10 ms, then longer each
  * time, up to 500 ms, less a random part. If the peer's port refuses the connection, the peer's process is gone, and
- * the link calls sink.unreachable. A peer that gives no answer may only be slow, so it is not reported.
+ * the link calls sink.unreachable. A peer that gives no answer may only be slow, so it is not reported. A greeting
+ * from the peer ends the wait.
  *
  * A connection is closed when nothing that is sent over it arrives for some seconds. So a network that works again
  * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
@@ -36,6 +37,14 @@
 #include "transport.h"
 #include "value_source.h"
 
+#define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX) /* members, and nodes that join or have left */
+
+struct peer_address {
+    decree_node_id peer;
+    const char *host; /* as listen_host below */
+    uint16_t port;
+};
+
 struct peer_links_config { /* 0 takes the default; strings are copied */
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
@@ -51,6 +60,9 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     uint64_t seed;                    /* for the random part of the back-off */
     const struct logger *logger;      /* may be NULL; borrowed */
     const struct value_source *value; /* what anybody may get; NULL: nothing; borrowed */
+    /* Likewise. With a roster the members can change, so the sink also gets the greetings of guests: nodes of this
+     * cluster that are not connected peers. */
+    const struct value_source *roster;
 };
 
 struct peer_links_counters {
@@ -74,7 +86,7 @@ typedef int peer_links_open(struct transport **ret_transport, uv_loop_t *loop,
                             const struct transport_sink *sink, char *error_text);
 
 /* Makes peer a member: connects to it, and takes messages for it and from it. host as in listen_host. Not for
- * a peer that is connected already. Errors: NOMEM; INVALID: more than DECREE_MEMBERS_MAX, this node itself, or a
+ * a peer that is connected already. Errors: NOMEM; INVALID: more than PEER_LINKS_MAX, this node itself, or a
  * host that is too long. */
 int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
                        uint16_t port);
@@ -82,6 +94,10 @@ int peer_links_connect(struct transport *transport, decree_node_id peer, const c
 /* Ends both links to a peer and drops what waits for it. To give a peer a new address, call this and
  * peer_links_connect(). Connections that the peer has made to this node are not closed. */
 void peer_links_disconnect(struct transport *transport, decree_node_id peer);
+
+/* Connects and disconnects until these are the peers. Links whose address is the same stay. The sink may call this.
+ * Errors: as peer_links_connect(); another call does the rest. */
+int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count);
 
 /* The port that the transport listens on. */
 uint16_t peer_links_port(const struct transport *transport);

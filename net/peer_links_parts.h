@@ -88,6 +88,7 @@ struct peer_link {
     bool has_connection; /* or an attempt at one: peer_link_closed() follows */
     bool was_up;         /* the connection that is closing */
     bool has_answered;   /* the peer, on this connection */
+    bool is_unwelcome;   /* the last call was refused: the address may belong to another node now */
     uint32_t silences;   /* in a row; see peer_link_note_silence() */
     uint64_t silence_ms; /* the time of the last one */
     uint32_t backoff_ms;
@@ -116,7 +117,7 @@ struct peer_links { /* the first member of a transport's own struct */
     struct prng prng;
     uint16_t port;
     uint32_t pair_count;
-    struct peer_pair pairs[DECREE_MEMBERS_MAX];
+    struct peer_pair pairs[PEER_LINKS_MAX];
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -138,15 +139,27 @@ void peer_links_abandon(struct peer_links *links);
 /* NULL: not a member. */
 struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer);
 
+/* Whether the node is a peer, or may be a guest. */
+bool peer_links_admits(struct peer_links *links, decree_node_id sender);
+
+/* Whether the message of an admitted sender is for the sink. */
+bool peer_links_wants(struct peer_links *links, const struct peer_message *message);
+
+/* Hands a message to the sink, which may change the peers or close the transport. */
+void peer_links_deliver(struct peer_links *links, const struct peer_message *message);
+
 /* Whether one more line about the faults of others may be logged now; ret_suppressed: lines left out before. */
 bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 
 /* ---- peer_link.c ---- */
 
+void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port);
+
 /* NULL when out of memory. Then peer_link_start(), or free(). */
 struct peer_link *peer_link_new(struct peer_links *links, decree_node_id peer, bool is_urgent,
                                 const char *host, uint16_t port);
 void peer_link_start(struct peer_link *link); /* begins to connect */
+void peer_link_hurry(struct peer_link *link); /* ends a back-off */
 void peer_link_close(struct peer_link *link); /* the link frees itself later */
 
 /* Sends what waits, if the link is UP. */

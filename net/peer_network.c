@@ -31,7 +31,8 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                                       .listen_port = config->listen_port,
                                       .seed = uv_hrtime() ^ config->self,
                                       .logger = config->logger,
-                                      .value = config->value};
+                                      .value = config->value,
+                                      .roster = config->roster};
 
     _Static_assert(PEER_NETWORK_SENTENCE_BYTES >= PEER_LINKS_ERROR_BYTES, "room for any error");
     switch (config->network) {
@@ -51,11 +52,4 @@ int peer_network_connect(struct transport *transport, enum peer_network network,
 {
     (void)network; /* each has the same links */
     return peer_links_connect(transport, peer, host, port);
-}
-
-void peer_network_traffic(const struct transport *transport, enum peer_network network,
-                          decree_node_id peer, struct peer_traffic *ret_traffic)
-{
-    (void)network;
-    peer_links_traffic(transport, peer, ret_traffic);
 }

@@ -23,7 +23,7 @@ struct peer_network_config { /* as in peer_links.h; the rest is default */
     const char *listen_host;
     uint16_t listen_port;
     const struct logger *logger;
-    const struct value_source *value;
+    const struct value_source *value, *roster;
 };
 
 #define PEER_NETWORK_SENTENCE_BYTES 512u
@@ -36,9 +36,5 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
 /* As peer_links_connect(). */
 int peer_network_connect(struct transport *transport, enum peer_network network,
                          decree_node_id peer, const char *host, uint16_t port);
-
-/* As peer_links_traffic(). */
-void peer_network_traffic(const struct transport *transport, enum peer_network network,
-                          decree_node_id peer, struct peer_traffic *ret_traffic);
 
 #endif

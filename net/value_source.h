@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* value_source.h -- the chosen value of a synod, the only thing that programs other than members can get from a
- * transport's port.
+/* value_source.h -- bytes that programs other than members can get from a transport's port: the chosen value of a
+ * synod, or the roster of a cluster whose members can change.
  *
- *     all           GET /value                    200 and its bytes, or 503
- *     http, grpc    decree.v1.Synod/GetValue      its bytes, or UNAVAILABLE
+ *     all           GET /value, GET /roster       200 and the bytes, or 503
+ *     http, grpc    decree.v1.Synod/GetValue      the value's bytes, or UNAVAILABLE
  */
 #ifndef DECREE_NET_VALUE_SOURCE_H
 #define DECREE_NET_VALUE_SOURCE_H
@@ -12,7 +12,7 @@
 
 struct value_source {
     void *context;
-    /* Returns the value, which the caller borrows for the request; NULL: this node knows of no chosen value. Called
+    /* Returns the value, which the caller borrows for the request; NULL: this node has none now. Called
      * on the loop's thread. */
     struct decree_value *(*value)(void *context);
 };

@@ -87,6 +87,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
         peer_link_note_dropped(&link->base, messages);
     if (link->base.state == PEER_LINK_CLOSED)
         return;
+    if (is_answer || !link->base.has_answered)
+        link->base.is_unwelcome = fault != NULL;
     if (is_answer)
         note_answer(link, fault);
     else if (!link->base.has_answered)

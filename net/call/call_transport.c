@@ -5,11 +5,13 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "call_parts.h"
 
 #define ARENA_BYTES_MAX (256u << 20)
 #define ARENA_SHARE 2u /* of it, for messages on their way out */
+#define STRANGER_TEXT "sender: not another member"
 
 /* ---- messages that come in ---- */
 
@@ -25,9 +27,24 @@ static const char *judge_addresses(struct call_transport *transport,
     if (message->receiver != config->self)
         return "receiver: meant for another member";
     *ret_fault = CALL_STRANGER;
-    return peer_links_find(&transport->links, message->sender) == NULL
-               ? "sender: not another member"
-               : NULL;
+    return peer_links_admits(&transport->links, message->sender) ? NULL : STRANGER_TEXT;
+}
+
+/* Counts the bytes of a peer. Of a guest, drops all but a greeting. Returns the fault, or NULL. */
+static const char *judge_contents(struct call_transport *transport,
+                                  const Decree__V1__Message *message,
+                                  const struct peer_letter *decoded, enum call_fault *ret_fault)
+{
+    struct peer_pair *pair = peer_links_find(&transport->links, message->sender);
+    struct peer_message contents = peer_letter_message(decoded);
+
+    if (pair != NULL)
+        pair->bytes_received += protobuf_c_message_get_packed_size(&message->base);
+    if (peer_links_wants(&transport->links, &contents))
+        return NULL;
+    peer_proto_drop(decoded);
+    *ret_fault = CALL_STRANGER;
+    return STRANGER_TEXT;
 }
 
 bool call_unwrap(struct call_transport *transport, const Decree__V1__Message *message,
@@ -39,11 +56,10 @@ bool call_unwrap(struct call_transport *transport, const Decree__V1__Message *me
         *ret_fault = CALL_MALFORMED;
         fault = peer_proto_unwrap(&transport->receiving, message, ret_decoded);
     }
-    if (fault == NULL) {
-        peer_links_find(&transport->links, message->sender)->bytes_received +=
-            protobuf_c_message_get_packed_size(&message->base);
+    if (fault == NULL)
+        fault = judge_contents(transport, message, ret_decoded, ret_fault);
+    if (fault == NULL)
         return true;
-    }
     (void)snprintf(reason, PEER_LINKS_ERROR_BYTES, "%s", fault);
     return false;
 }
@@ -53,10 +69,8 @@ void call_deliver(struct call_transport *transport, const struct peer_letter *de
     struct peer_links *links = &transport->links;
     struct peer_message message = peer_letter_message(decoded);
 
-    if (!links->part.is_closing) {
-        links->counters.messages_received++;
-        links->sink.message(links->sink.context, &message);
-    }
+    if (!links->part.is_closing)
+        peer_links_deliver(links, &message);
     peer_proto_drop(decoded);
 }
 
@@ -66,6 +80,8 @@ void call_note_refused(struct call_transport *transport, const char *reason)
     uint32_t suppressed;
 
     links->counters.rejected++;
+    if (links->config.roster != NULL && strcmp(reason, STRANGER_TEXT) == 0)
+        return; /* usual for a member that has not heard of its removal yet */
     if (peer_links_may_log(links, &suppressed))
         log_warn(links->config.logger, "message_refused",
                  "transport=%s reason=\"%s\" suppressed=%u", links->wire->name, reason, suppressed);

@@ -105,5 +105,19 @@ static void http_on_value(struct http1_call *call)
         http1_answer(call, 200, "application/octet-stream", value->data, value->size);
 }
 
-const struct http1_route http_inbound_routes[] = {
-    {"POST", "/handle", http_on_handle}, {"GET", "/value", http_on_value}, {0}};
+static void http_on_roster(struct http1_call *call)
+{
+    struct call_transport *transport = http1_context(call);
+    const struct value_source *source = transport->links.config.roster;
+    const struct decree_value *roster = source == NULL ? NULL : source->value(source->context);
+
+    if (roster == NULL)
+        http1_fail(call, source == NULL ? 404 : 503, "this node has no roster");
+    else
+        http1_answer(call, 200, "application/octet-stream", roster->data, roster->size);
+}
+
+const struct http1_route http_inbound_routes[] = {{"POST", "/handle", http_on_handle},
+                                                  {"GET", "/value", http_on_value},
+                                                  {"GET", "/roster", http_on_roster},
+                                                  {0}};

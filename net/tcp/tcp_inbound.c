@@ -11,6 +11,7 @@
 #include "tcp_parts.h"
 
 #define KEEPALIVE_S 10u /* so that the connection of a peer without power is closed at some time */
+#define GUEST_FRAME_BYTES_MAX (DECREE_NOTES_MAX + 4096u) /* a greeting with a roster */
 
 static void on_inbound_closed(uv_handle_t *handle)
 {
@@ -63,7 +64,7 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
 
     if (hello->cluster_id != config->cluster_id)
         return "another cluster, or the same with other settings";
-    if (peer_links_find(&tcp->links, hello->from) == NULL)
+    if (!peer_links_admits(&tcp->links, hello->from))
         return "not a member";
     return hello->to == config->self ? NULL : "meant for another member";
 }
@@ -110,11 +111,21 @@ static const char *take_message(struct inbound *inbound, const struct frame_head
         return "a malformed message";
     if (error != 0) /* no memory: the message is lost */
         return NULL;
-    tcp->links.counters.messages_received++;
     message = peer_letter_message(&decoded);
-    tcp->links.sink.message(tcp->links.sink.context, &message);
+    if (peer_links_wants(&tcp->links, &message))
+        peer_links_deliver(&tcp->links, &message);
     decoder_drop(&tcp->decoder, &decoded);
     return NULL;
+}
+
+static uint32_t inbound_frame_bytes_max(const struct inbound *inbound)
+{
+    struct peer_links *links = &inbound->tcp->links;
+
+    if (inbound->peer == 0)
+        return HELLO_FRAME_BYTES;
+    return peer_links_find(links, inbound->peer) == NULL ? GUEST_FRAME_BYTES_MAX
+                                                         : links->config.message_bytes_max;
 }
 
 /* Takes one frame, if all of it is there. Returns false if it is not, or if the connection is closing. */
@@ -129,14 +140,14 @@ static bool take_frame(struct inbound *inbound)
     int error;
 
     assert(!inbound->is_closing);
-    if (is_stranger && config->value != NULL && question_begins(data, size)) {
+    if (is_stranger && (config->value != NULL || config->roster != NULL) &&
+        question_begins(data, size)) {
         question_take(inbound, data, size);
         return false;
     }
     if (size < FRAME_HEADER_BYTES)
         return false;
-    error = frame_header_read(&header, data,
-                              is_stranger ? HELLO_FRAME_BYTES : config->message_bytes_max);
+    error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
     if (error != 0) {
         inbound_reject(inbound, header_error_text(error));
         return false;
@@ -181,7 +192,7 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
         inbound_close(inbound);
         return;
     }
-    if (pair == NULL && inbound->peer != 0) {
+    if (inbound->peer != 0 && !peer_links_admits(&inbound->tcp->links, inbound->peer)) {
         inbound_reject(inbound, "not a member");
         return;
     }

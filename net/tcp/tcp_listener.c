@@ -4,7 +4,7 @@
  * Each member has two connections here, one of them for urgent messages. A newer one replaces the older, because a
  * peer connects again only after it has lost the older. Strangers, that is connections without a hello, are
  * bounded: when there are too many, the oldest is closed. A member says hello at once, so a crowd of silent
- * connections cannot keep it out.
+ * connections cannot keep it out. Connections of guests (peer_links.h) are bounded in the same way.
  *
  * When file descriptors run out, libuv accepts and closes the connections that wait, so the loop does not spin.
  */
@@ -16,6 +16,7 @@
 
 #define BACKLOG 511
 #define ACCEPT_AGAIN_MS 100u
+#define GUEST_CONNECTIONS_MAX 64u /* all members may be new to a node that was away */
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
 {
@@ -106,6 +107,17 @@ static void on_connection(uv_stream_t *stream, int status)
         set_listener_timer(tcp);
 }
 
+static void close_oldest_guests(struct tcp *tcp)
+{
+    uint32_t guests = 0;
+
+    for (struct inbound *inbound = tcp->members.last, *older; inbound != NULL; inbound = older) {
+        older = inbound->previous;
+        if (peer_links_find(&tcp->links, inbound->peer) == NULL && ++guests > GUEST_CONNECTIONS_MAX)
+            inbound_close(inbound);
+    }
+}
+
 void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent)
 {
     struct tcp *tcp = inbound->tcp;
@@ -121,6 +133,7 @@ void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_ur
     inbound->peer = peer;
     inbound->is_urgent = is_urgent;
     list_append_inbound(&tcp->members, inbound);
+    close_oldest_guests(tcp);
 }
 
 void tcp_listener_forget(struct inbound *inbound)

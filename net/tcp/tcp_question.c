@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_question.c -- a stranger may request the chosen value over HTTP, for example with curl:
+/* tcp_question.c -- a stranger may request the chosen value or the roster over HTTP, for example with curl:
  *
  *     GET /value HTTP/1.1             200 and the value's bytes, or 503 while none is chosen
+ *     GET /roster HTTP/1.1            likewise
  *
  * The connection ends after one answer. It remains a stranger until then, with the same time limit as connections
  * without a hello, and counts as one of them. A frame begins with the byte 0xc4, so it cannot be taken for a request.
@@ -14,7 +15,6 @@
 #include "tcp_parts.h"
 
 #define METHOD "GET "
-#define PATH "/value"
 #define REQUEST_BYTES_MAX 8192u
 #define HEAD_BYTES 256u
 
@@ -54,9 +54,10 @@ static void write_answer_head(struct answer *answer, const char *status, const c
     assert((size_t)size < sizeof(answer->head));
 }
 
-static void answer_question(struct inbound *inbound, bool known_path)
+/* source: NULL for an unknown path. */
+static void answer_question(struct inbound *inbound, const struct value_source *source)
 {
-    const struct value_source *source = inbound->tcp->links.config.value;
+    bool is_synod = inbound->tcp->links.config.value != NULL;
     struct answer *answer = calloc(1, sizeof(*answer));
     uv_buf_t pieces[2];
 
@@ -66,12 +67,14 @@ static void answer_question(struct inbound *inbound, bool known_path)
     }
     answer->inbound = inbound;
     answer->write.data = answer;
-    if (known_path)
+    if (source != NULL)
         answer->value = decree_value_ref(source->value(source->context));
-    if (!known_path)
-        write_answer_head(answer, "404 Not Found", "only " PATH " is available\n");
+    if (source == NULL)
+        write_answer_head(answer, "404 Not Found",
+                          is_synod ? "only /value is available\n" : "only /roster is available\n");
     else if (answer->value == NULL)
-        write_answer_head(answer, "503 Service Unavailable", "not chosen yet\n");
+        write_answer_head(answer, "503 Service Unavailable",
+                          is_synod ? "not chosen yet\n" : "this node has no roster\n");
     else
         write_answer_head(answer, "200 OK", "");
     pieces[0] = uv_buf_init(answer->head, (unsigned)strlen(answer->head));
@@ -89,10 +92,9 @@ static bool question_is_complete(const uint8_t *data, size_t size)
     return memmem(data, size, "\r\n\r\n", 4) != NULL || memmem(data, size, "\n\n", 2) != NULL;
 }
 
-static bool asks_for_value(const uint8_t *data, size_t size)
+static bool question_is(const char *asked, const uint8_t *data, size_t size)
 {
-    static const char asked[] = METHOD PATH;
-    size_t length = sizeof(asked) - 1;
+    size_t length = strlen(asked);
 
     if (size <= length || memcmp(data, asked, length) != 0)
         return false;
@@ -100,12 +102,20 @@ static bool asks_for_value(const uint8_t *data, size_t size)
            data[length] == '\n';
 }
 
+static const struct value_source *question_source(const struct peer_links_config *config,
+                                                  const uint8_t *data, size_t size)
+{
+    if (question_is(METHOD "/value", data, size))
+        return config->value;
+    return question_is(METHOD "/roster", data, size) ? config->roster : NULL;
+}
+
 void question_take(struct inbound *inbound, const uint8_t *data, size_t size)
 {
     assert(inbound->peer == 0);
     assert(question_begins(data, size));
     if (question_is_complete(data, size))
-        answer_question(inbound, asks_for_value(data, size));
+        answer_question(inbound, question_source(&inbound->tcp->links.config, data, size));
     else if (size > REQUEST_BYTES_MAX)
         inbound_reject(inbound, "an overlong request");
 }

@@ -96,6 +96,9 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config);
 /* Closes the engine. Open proposals and reads complete with LOST, in order. NULL is allowed. */
 void engine_close(struct engine *engine);
 
+/* Completes all open requests with LOST. Afterwards the owner may only read the state, and close. */
+void engine_abandon(struct engine *engine);
+
 /* The sinks that journal and transport report to. They live as long as the engine. */
 const struct journal_sink *engine_journal_sink(struct engine *engine);
 const struct transport_sink *engine_transport_sink(struct engine *engine);

@@ -233,24 +233,32 @@ void engine_lose_dropped(struct engine *engine)
     }
 }
 
-void engine_close(struct engine *engine)
+void engine_abandon(struct engine *engine)
 {
-    uint64_t sequence;
+    uint64_t sequence = decree_paxos_last_sequence(engine->paxos) + 1;
 
-    if (engine == NULL)
-        return;
     assert(!engine->busy);
     engine->busy = true; /* completions must not make new requests */
-    engine_checkpoint_abandon(engine);
-    engine_transfer_abandon(engine);
-    engine_loader_drop(&engine->loader, &engine->machine);
-    sequence = decree_paxos_last_sequence(engine->paxos) + 1;
     for (uint32_t i = 0; i < engine->proposals_max; i++)
         engine_lose_waiter(&engine->proposals[(sequence + i) & (engine->proposals_max - 1)]);
     for (uint32_t i = 0; i < engine->reads_max; i++)
         engine_lose_waiter(&engine->reads[i]);
     engine_registers_close(engine->registers);
     engine->registers = NULL;
+    engine->proposals_open = engine->reads_open = 0;
+    if (engine->members != NULL)
+        change_close(engine);
+    engine->busy = false;
+}
+
+void engine_close(struct engine *engine)
+{
+    if (engine == NULL)
+        return;
+    engine_checkpoint_abandon(engine);
+    engine_transfer_abandon(engine);
+    engine_loader_drop(&engine->loader, &engine->machine);
+    engine_abandon(engine);
     engine_free(engine);
 }
 

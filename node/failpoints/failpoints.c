@@ -211,12 +211,18 @@ static enum failpoint point_of(enum decree_message_type type)
     return FAILPOINT_NONE;
 }
 
+/* Sets of receivers can name founders only. */
+static uint32_t receiver_bit(decree_node_id id)
+{
+    return id >= 1 && id <= DECREE_MEMBERS_MAX ? 1u << (id - 1) : 0;
+}
+
 static bool names(const struct failpoints *failpoints, enum failpoint point, decree_node_id to)
 {
     uint32_t receivers;
 
-    return failpoints_armed(failpoints, point, &receivers) == FAILPOINT_AFTER && to > 0 &&
-           (receivers & (1u << (to - 1))) != 0;
+    return failpoints_armed(failpoints, point, &receivers) == FAILPOINT_AFTER &&
+           (receivers & receiver_bit(to)) != 0;
 }
 
 /* Whether the message may go out; before that, whether the node may live. */
@@ -309,8 +315,9 @@ static void on_message(void *context, const struct peer_message *message)
 {
     struct failpoints *failpoints = context;
 
-    if (message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK)
-        failpoints->answered |= 1u << (message->u.paxos->from - 1);
+    if (message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&
+        !peer_message_is_greeting(message))
+        failpoints->answered |= receiver_bit(message->u.paxos->from);
     if (!atomic_load(&failpoints->dead))
         failpoints->sink.message(failpoints->sink.context, message);
 }
@@ -320,7 +327,7 @@ static void on_unreachable(void *context, decree_node_id peer)
     struct failpoints *failpoints = context;
 
     assert(peer > 0);
-    failpoints->answered &= ~(1u << (peer - 1));
+    failpoints->answered &= ~receiver_bit(peer);
     failpoints->sink.unreachable(failpoints->sink.context, peer);
 }
 
@@ -333,7 +340,7 @@ struct transport_sink failpoints_sink(struct failpoints *failpoints,
 
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers)
 {
-    uint32_t self = 1u << (failpoints->options.self - 1);
+    uint32_t self = receiver_bit(failpoints->options.self);
 
     return (receivers & ~self & ~failpoints->answered) == 0;
 }

@@ -42,6 +42,17 @@ static bool feed(struct host *host)
     return moved;
 }
 
+void host_lose_requests(struct host *host)
+{
+    request_queue_collect(&host->requests);
+    while (request_queue_first(&host->requests) != NULL) {
+        struct request *request = request_queue_pop(&host->requests);
+
+        request_fail(request, DECREE_LOST);
+        request_drop(request);
+    }
+}
+
 /* Sets the timer for the engine's next deadline, unless it fires earlier anyway: a needless turn
  * costs less than setting the timer in every turn. */
 static void set_timer(struct host *host)
@@ -75,11 +86,19 @@ void host_turn(struct host *host)
 
     assert(host->common.is_running);
     loop_part_stay_awake(&host->common.part, false);
+    if (host->has_ended) {
+        if (host->poll_transport != NULL) /* its messages are dropped */
+            (void)host->poll_transport(host->common.transport);
+        host_lose_requests(host);
+        return;
+    }
     engine_set_now(host->engine, began_ns);
     if (host->common.journal_thread != NULL)
         journal_thread_poll(host->common.journal_thread);
     if (host->poll_transport != NULL)
         (void)host->poll_transport(host->common.transport);
+    if (host->links_due)
+        host_update_links(host);
     request_queue_collect(&host->requests);
     for (uint32_t rounds = 0; rounds < ROUNDS_PER_TURN_MAX; rounds++) {
         bool moved = feed(host);
@@ -136,7 +155,7 @@ int host_submit(struct host *host, struct request *request)
 
 struct engine *host_engine(struct host *host)
 {
-    if (!host->common.is_running)
+    if (!host->common.is_running || host->has_ended)
         return NULL;
     loop_part_stay_awake(&host->common.part, true);
     engine_set_now(host->engine, uv_hrtime());
@@ -163,5 +182,9 @@ const struct decree_status *host_latest_status(const struct host *host)
 
 const char *host_trouble(const struct host *host)
 {
-    return host->trouble[0] == '\0' ? NULL : host->trouble;
+    if (host->fate[0] != '\0')
+        return host->fate;
+    if (host->trouble[0] != '\0')
+        return host->trouble;
+    return host->repair[0] == '\0' ? NULL : host->repair;
 }

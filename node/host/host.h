@@ -78,7 +78,8 @@ int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options
 int host_submit(struct host *host, struct request *request);
 
 /* The engine, its clock set, for engine_propose() and engine_read() outside of completions: what is
- * asked of it is handed out when this iteration of the loop ends. NULL: the host is closing. */
+ * asked of it is handed out when this iteration of the loop ends. NULL: the host is closing, or
+ * has met its fate (host_members.h). */
 struct engine *host_engine(struct host *host);
 
 /* After host_engine(): what was asked found no room, so the loop need not stay awake for it. */
@@ -95,10 +96,12 @@ const struct decree_status *host_latest_status(const struct host *host);
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size);
 
 /* Writes how far this member is with a checkpoint that it gets from another one, "receiving a checkpoint
- * from n2: 41 %". Returns false if it gets none. */
+ * from n2: 41 %". A member that joins or repairs itself reports that too.
+ * Returns false otherwise. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* What the journal complains of, or NULL when all is well; borrowed until the next turn. */
+/* The fate, a complaint of the journal, or the state of a repair; NULL when all is well. Borrowed
+ * until the next turn. */
 const char *host_trouble(const struct host *host);
 
 /* Begins to close: no more turns; the disk gets what is queued; everything open completes with

@@ -35,7 +35,7 @@ static uint32_t peer_value_bytes_max(const struct host_options *options)
                : options->value_bytes_max;
 }
 
-static uint32_t register_value_bytes_max(const struct host_options *options)
+uint32_t host_register_bytes_max(const struct host_options *options)
 {
     uint32_t bytes = smaller(options->value_bytes_max, REGISTER_VALUE_BYTES_MAX);
     uint32_t frame_bytes = frame_bytes_max(options);
@@ -55,7 +55,7 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
 }
 
 static int open_engine(struct host *host, const struct host_options *options,
-                       const decree_node_id *members)
+                       const decree_node_id *members, const struct engine_members_config *changing)
 {
     struct decree_registers_config registers = {
         .self = options->self,
@@ -81,6 +81,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .trace = host_on_trace,
                  .context = host},
         .registers = options->without_registers ? NULL : &registers,
+        .members = changing,
         .machine = options->machine,
         .hooks = {.context = host,
                   .on_decision = options->failpoints != NULL ? host_on_decision : NULL,
@@ -96,23 +97,25 @@ static int open_engine(struct host *host, const struct host_options *options,
     return engine_open(&host->engine, &config);
 }
 
-int host_open_engine(struct host *host, const struct host_options *options, char *sentence)
+int host_open_engine(struct host *host, const struct host_start *start, char *error_text)
 {
+    const struct host_options *options = &start->options;
+    struct engine_members_config changing = {
+        .standing = &start->standing,
+        .contact = &start->contact,
+        .folder = host->common.disk == NULL ? 0 : disk_journal_folder_id(host->common.disk),
+        .machine_slot = start->machine_slot,
+        .on_event = host_on_event,
+        .context = host,
+    };
     decree_node_id members[DECREE_MEMBERS_MAX];
     int error;
 
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members[i] = i + 1;
-    host->register_value_bytes_max = register_value_bytes_max(options);
-    error = open_engine(host, options, members);
-    if (error == DECREE_QUORUM)
-        return sentence_fail(
-            sentence, error,
-            "prepare quorum %u and vote quorum %u are unsafe with %u members: their sum must be larger than the "
-            "number of members, and neither may be larger alone",
-            options->prepare_quorum, options->vote_quorum, options->cluster.count);
+    error = open_engine(host, options, members, options->members.can_change ? &changing : NULL);
     if (error != 0)
-        return sentence_fail(sentence, error, "cannot set up the core: %s",
+        return sentence_fail(error_text, error, "cannot set up the core: %s",
                              decree_error_text(error));
     return 0;
 }

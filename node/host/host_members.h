@@ -16,16 +16,18 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     bool join;
     bool join_exactly; /* host_options.cluster must list all present members, as etcd demands */
     /* On a hub or the user's own transport nobody can be asked. host_options.cluster has the founders, and a
-     * member that was added later has this id and name instead of host_options.self. */
+     * member that was added later has this id and name instead of host_options.self. The name alone is
+     * enough for a node whose data directory makes the list outdated. */
     decree_node_id id;
     const char *name;
-    bool force_new_cluster; /* makes a new cluster of this node alone, at the start */
+    bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     bool has_base; /* of a founder: its machine begins with a state that is not in the log */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);
-    /* The node takes no further part, and should be closed. text says why, and what to do; it is logged. */
+    /* The node takes no further part, and should be closed. text says why, and what to do; it is logged.
+     * Open requests have completed with LOST, new ones fail with CLOSED, and host_engine() returns NULL. */
     void (*on_fate)(void *context, enum engine_fate fate, const char *text);
     void *context;
 };

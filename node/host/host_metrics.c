@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "host_inside.h"
+#include "peer_links.h"
 
 #define TURN_FIRST_NS UINT64_C(10000)
 #define TURN_BOUNDS 18u
@@ -31,17 +32,20 @@ void host_count_trace(struct host *host, const struct decree_trace *trace)
 
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size)
 {
+    const struct roster *roster = host_roster(host);
     size_t used = 0;
 
     ret_text[0] = '\0';
-    for (decree_node_id id = 1; id <= host->cluster.count && host->peers != NULL; id++) {
+    for (uint32_t i = 0; i < roster->count && host->peers != NULL; i++) {
+        decree_node_id id = roster->members[i].id;
         struct peer_traffic traffic;
 
-        peer_network_traffic(host->peers, host->network, id, &traffic);
-        if (id == host->self || traffic.connected || used >= size)
+        peer_links_traffic(host->peers, id, &traffic);
+        if (id == host->self || traffic.connected || used >= size ||
+            (roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) != 0)
             continue;
         used += (size_t)snprintf(ret_text + used, size - used, "%s%s", used == 0 ? "" : ", ",
-                                 cluster_spec_name(&host->cluster, id));
+                                 host_name_of(host, id));
     }
 }
 
@@ -54,13 +58,15 @@ void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *r
 
 void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
 {
+    const struct roster *roster = host_roster(host);
     uint64_t received, bytes;
 
     *ret_metrics = (struct host_metrics){.votes = host->votes,
                                          .leader_changes = host->leader_changes,
                                          .status = host->status,
                                          .turn_ns = host->turn_ns,
-                                         .member_count = host->cluster.count};
+                                         .repairing = host->repair[0] != '\0',
+                                         .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
     ret_metrics->receiving = engine_transfer_progress(host->engine, &received, &bytes) != 0;
     memcpy(ret_metrics->traces, host->traces, sizeof(host->traces));
@@ -68,9 +74,12 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
         ret_metrics->has_journal = true;
         journal_thread_metrics(host->common.journal_thread, &ret_metrics->journal);
     }
-    for (decree_node_id id = 1; id <= host->cluster.count; id++) {
-        ret_metrics->round_trips[id - 1] = *engine_round_trips(host->engine, id);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        decree_node_id id = roster->members[i].id;
+
+        ret_metrics->public_ids[i] = roster->members[i].public_id;
+        ret_metrics->round_trips[i] = *engine_round_trips(host->engine, id);
         if (host->peers != NULL)
-            peer_network_traffic(host->peers, host->network, id, &ret_metrics->traffic[id - 1]);
+            peer_links_traffic(host->peers, id, &ret_metrics->traffic[i]);
     }
 }

@@ -24,10 +24,12 @@ struct host_metrics {
     uint64_t leader_changes;      /* new leaders that this node noticed, itself included */
     struct histogram turn_ns;     /* durations of turns that did something */
     bool receiving;               /* a checkpoint from a peer */
+    bool repairing;               /* it has lost records, and does not vote */
     bool has_journal;             /* else journal is not set */
     struct journal_metrics journal;
     uint32_t member_count;
-    struct peer_traffic traffic[DECREE_MEMBERS_MAX];  /* that of id i is at i - 1 */
+    uint64_t public_ids[DECREE_MEMBERS_MAX];          /* in the order of host_roster() */
+    struct peer_traffic traffic[DECREE_MEMBERS_MAX];  /* the same */
     struct histogram round_trips[DECREE_MEMBERS_MAX]; /* the same, in nanoseconds */
 };
 

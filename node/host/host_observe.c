@@ -11,23 +11,18 @@
 
 #define MS_NS UINT64_C(1000000)
 
-static const char *name_of(const struct host *host, decree_node_id id)
-{
-    return cluster_spec_name(&host->cluster, id);
-}
-
 static void log_leader(struct host *host, const struct decree_trace *trace)
 {
     decree_node_id leader = trace->ballot.node;
 
-    log_info(host->logger, "leader_changed", "node=%s leader=%s round=%" PRIu64,
-             name_of(host, host->self), name_of(host, leader), trace->ballot.round);
+    log_info(host->logger, "leader_changed", "node=%s leader=%s round=%" PRIu64, host->name,
+             host_name_of(host, leader), trace->ballot.round);
 }
 
 void host_on_trace(void *context, const struct decree_trace *trace)
 {
     struct host *host = context;
-    const char *self = name_of(host, host->self);
+    const char *self = host->name;
 
     host_count_trace(host, trace);
     switch (trace->type) {
@@ -44,7 +39,7 @@ void host_on_trace(void *context, const struct decree_trace *trace)
         break;
     case DECREE_TRACE_PREEMPTED:
         log_info(host->logger, "preempted", "node=%s by=%s round=%" PRIu64, self,
-                 name_of(host, trace->ballot.node), trace->ballot.round);
+                 host_name_of(host, trace->ballot.node), trace->ballot.round);
         break;
     case DECREE_TRACE_RESIGNED:
         log_warn(host->logger, "resigned", "node=%s reason=\"%s\"", self,
@@ -57,15 +52,16 @@ void host_on_trace(void *context, const struct decree_trace *trace)
         break;
     case DECREE_TRACE_CATCHING_UP:
         log_debug(host->logger, "catching_up", "node=%s from=%s slot=%" PRIu64, self,
-                  name_of(host, trace->node), trace->slot);
+                  host_name_of(host, trace->node), trace->slot);
         break;
     case DECREE_TRACE_CONFIGURED:
-        log_info(host->logger, "members_changed", "node=%s configuration=%" PRIu64 " slot=%" PRIu64,
-                 self, trace->count, trace->slot);
+        log_debug(host->logger, "members_changed",
+                  "node=%s configuration=%" PRIu64 " slot=%" PRIu64, self, trace->count,
+                  trace->slot);
         break;
     case DECREE_TRACE_DROPPED:
         log_debug(host->logger, "message_dropped", "node=%s from=%s", self,
-                  name_of(host, trace->node));
+                  host_name_of(host, trace->node));
         break;
     case DECREE_TRACE_NONE:
     case DECREE_TRACE_PROMISED:
@@ -92,7 +88,7 @@ void host_on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_
     struct host *host = context;
 
     log_info(host->logger, "checkpoint", "node=%s slot=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64,
-             name_of(host, host->self), slot, bytes, duration_ns / MS_NS);
+             host->name, slot, bytes, duration_ns / MS_NS);
 }
 
 void host_on_checkpoint_refused(void *context)
@@ -102,15 +98,15 @@ void host_on_checkpoint_refused(void *context)
     log_warn(host->logger, "checkpoint_waits",
              "node=%s reason=\"the journal grows, because the state machine cannot save its state: "
              "other members may have commands that this release does not know\"",
-             name_of(host, host->self));
+             host->name);
 }
 
 void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes)
 {
     struct host *host = context;
 
-    log_info(host->logger, "checkpoint_begun", "node=%s from=%s bytes=%" PRIu64,
-             name_of(host, host->self), name_of(host, from), bytes);
+    log_info(host->logger, "checkpoint_begun", "node=%s from=%s bytes=%" PRIu64, host->name,
+             host_name_of(host, from), bytes);
 }
 
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
@@ -120,12 +116,26 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 
     if (error == 0)
         log_info(host->logger, "checkpoint_received",
-                 "node=%s from=%s slot=%" PRIu64 " bytes=%" PRIu64, name_of(host, host->self),
-                 name_of(host, from), slot, bytes);
+                 "node=%s from=%s slot=%" PRIu64 " bytes=%" PRIu64, host->name,
+                 host_name_of(host, from), slot, bytes);
     else
         log_warn(host->logger, "checkpoint_refused",
-                 "node=%s from=%s bytes=%" PRIu64 " reason=\"%s\"", name_of(host, host->self),
-                 name_of(host, from), bytes, decree_error_text(error));
+                 "node=%s from=%s bytes=%" PRIu64 " reason=\"%s\"", host->name,
+                 host_name_of(host, from), bytes, decree_error_text(error));
+}
+
+/* A new member takes part when it has applied the slot that has added it. */
+static bool describe_joining(const struct host *host, char *ret_text, size_t size)
+{
+    struct engine_progress own = host_progress(host, host->self);
+
+    if (own.caught_up || host->fate[0] != '\0')
+        return false;
+    (void)snprintf(ret_text, size, "%s: at slot %" PRIu64,
+                   own.in_doubt ? "repairing its data from its peers"
+                                : "fetching the log from its peers",
+                   own.applied);
+    return true;
 }
 
 bool host_catching_up(const struct host *host, char *ret_text, size_t size)
@@ -134,9 +144,9 @@ bool host_catching_up(const struct host *host, char *ret_text, size_t size)
     decree_node_id from = engine_transfer_progress(host->engine, &received, &bytes);
 
     if (from == 0 || bytes == 0)
-        return false;
-    snprintf(ret_text, size, "receiving a checkpoint from %s: %" PRIu64 " %%", name_of(host, from),
-             received * 100 / bytes);
+        return describe_joining(host, ret_text, size);
+    snprintf(ret_text, size, "receiving a checkpoint from %s: %" PRIu64 " %%",
+             host_name_of(host, from), received * 100 / bytes);
     return true;
 }
 
@@ -156,7 +166,7 @@ static bool report_is_due(struct host *host)
 
 static void report(const struct host *host, const char *text)
 {
-    log_info(host->logger, "loading", "node=%s progress=\"%s\"", name_of(host, host->self), text);
+    log_info(host->logger, "loading", "node=%s progress=\"%s\"", host->name, text);
     if (host->loading != NULL)
         host->loading(host->loading_context, text);
 }

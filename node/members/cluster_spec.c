@@ -6,12 +6,14 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "bytes.h"
 #include "checksum.h"
 
 #define ENTRY_BYTES_MAX 512u
+#define ID_DIGITS 16u
 
 static bool is_name(const char *text, size_t size)
 {
@@ -207,6 +209,22 @@ uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *toke
 {
     uint64_t id = cluster_spec_id(spec, token, prepare_quorum, vote_quorum);
 
-    snprintf(ret_text, CLUSTER_IDENTITY_BYTES, "%.64s-%016" PRIx64, token, id);
+    cluster_identity_write(token, id, ret_text);
     return id;
+}
+
+void cluster_identity_write(const char *token, uint64_t id, char *ret_text)
+{
+    (void)snprintf(ret_text, CLUSTER_IDENTITY_BYTES, "%.64s-%016" PRIx64, token, id);
+}
+
+uint64_t cluster_identity_read(const char *text, char *ret_token)
+{
+    const char *dash = strrchr(text, '-');
+
+    if (dash == NULL || strspn(dash + 1, "0123456789abcdef") != ID_DIGITS ||
+        dash[1 + ID_DIGITS] != '\0')
+        return 0;
+    (void)snprintf(ret_token, CLUSTER_IDENTITY_BYTES, "%.*s", (int)(dash - text), text);
+    return strtoull(dash + 1, NULL, 16);
 }

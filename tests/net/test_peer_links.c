@@ -84,9 +84,9 @@ static void only_other_members_can_be_connected(void **state)
     assert_int_equal(peer_links_connect(node.transport, 1, "127.0.0.1", 1), DECREE_INVALID);
     assert_int_equal(peer_links_connect(node.transport, 0, "127.0.0.1", 1), DECREE_INVALID);
     assert_int_equal(peer_links_connect(node.transport, 2, long_host, 1), DECREE_INVALID);
-    for (decree_node_id id = 2; id <= DECREE_MEMBERS_MAX + 1; id++)
+    for (decree_node_id id = 2; id <= PEER_LINKS_MAX + 1; id++)
         loop_node_connect(&node, id, "127.0.0.1", 1);
-    assert_int_equal(peer_links_connect(node.transport, DECREE_MEMBERS_MAX + 2, "127.0.0.1", 1),
+    assert_int_equal(peer_links_connect(node.transport, PEER_LINKS_MAX + 2, "127.0.0.1", 1),
                      DECREE_INVALID);
     loop_node_close(&node);
     loop_end(&loop);

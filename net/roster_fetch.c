@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT */
+/* roster_fetch.c -- see roster_fetch.h. */
+#include "roster_fetch.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "http1_client.h"
+#include "peer_links_parts.h"
+
+struct fetch_call {
+    struct fetch *fetch;
+    struct http1_client *client; /* NULL: closed */
+};
+
+struct fetch {
+    uv_loop_t loop;
+    uv_timer_t timer;
+    roster_fetched *fetched;
+    void *context;
+    uint32_t open; /* clients */
+    struct fetch_call calls[DECREE_MEMBERS_MAX];
+};
+
+static void fetch_on_answer(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    struct fetch_call *call = context;
+
+    if (status == 200)
+        call->fetch->fetched(call->fetch->context, body, size);
+    if (status != 0)
+        http1_client_close(call->client, "answered");
+}
+
+static void fetch_on_closed(void *context, const char *reason)
+{
+    struct fetch_call *call = context;
+
+    (void)reason;
+    assert(call->fetch->open > 0);
+    call->client = NULL;
+    if (--call->fetch->open == 0)
+        uv_stop(&call->fetch->loop);
+}
+
+static void fetch_on_timeout(uv_timer_t *timer)
+{
+    struct fetch *fetch = timer->data;
+
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+        if (fetch->calls[i].client != NULL)
+            http1_client_close(fetch->calls[i].client, "no answer in time");
+}
+
+/* Without memory, the peer counts as one that does not answer. */
+static void fetch_begin_call(struct fetch *fetch, struct fetch_call *call,
+                             const struct peer_address *peer)
+{
+    struct http1_client_options options = {.answer_bytes_max = DECREE_NOTES_MAX};
+    struct http1_client_sink sink = {.context = call, .closed = fetch_on_closed};
+    struct http1_client_request request = {
+        .method = "GET", .path = "/roster", .done = fetch_on_answer, .context = call};
+    struct endpoint endpoint;
+
+    peer_link_fill_endpoint(&endpoint, peer->host, peer->port);
+    call->fetch = fetch;
+    call->client = http1_client_open(&fetch->loop, &endpoint, &options, &sink);
+    if (call->client == NULL)
+        return;
+    fetch->open++;
+    if (http1_client_send(call->client, &request) != 0)
+        http1_client_close(call->client, "not sent");
+}
+
+static void *fetch_drain_and_free(void *argument)
+{
+    struct fetch *fetch = argument;
+
+    (void)uv_run(&fetch->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&fetch->loop);
+    free(fetch);
+    return NULL;
+}
+
+/* The lookup of a name cannot be stopped, and needs its loop. A thread waits for it, so that the caller need not. */
+static void fetch_close(struct fetch *fetch)
+{
+    pthread_t thread;
+
+    uv_close((uv_handle_t *)&fetch->timer, NULL);
+    if (uv_run(&fetch->loop, UV_RUN_NOWAIT) != 0 &&
+        pthread_create(&thread, NULL, fetch_drain_and_free, fetch) == 0)
+        (void)pthread_detach(thread);
+    else
+        (void)fetch_drain_and_free(fetch);
+}
+
+int roster_fetch(const struct peer_address *peers, uint32_t count, uint32_t timeout_ms,
+                 roster_fetched *fetched, void *context)
+{
+    struct fetch *fetch = calloc(1, sizeof(*fetch));
+
+    assert(count <= DECREE_MEMBERS_MAX);
+    if (fetch == NULL)
+        return DECREE_NOMEM;
+    if (uv_loop_init(&fetch->loop) != 0) {
+        free(fetch);
+        return DECREE_IO;
+    }
+    fetch->fetched = fetched;
+    fetch->context = context;
+    (void)uv_timer_init(&fetch->loop, &fetch->timer);
+    fetch->timer.data = fetch;
+    (void)uv_timer_start(&fetch->timer, fetch_on_timeout, timeout_ms, 0);
+    for (uint32_t i = 0; i < count; i++)
+        fetch_begin_call(fetch, &fetch->calls[i], &peers[i]);
+    if (fetch->open > 0)
+        (void)uv_run(&fetch->loop, UV_RUN_DEFAULT);
+    assert(fetch->open == 0);
+    fetch_close(fetch);
+    return 0;
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: MIT */
+/* host_events.c -- explains the events of engine_members.h to the operator. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "admission.h"
+#include "host_inside.h"
+
+#define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
+
+/* Writes the names of a set of members into NAMES_BYTES, and returns them. */
+static const char *names_of_set(const struct host *host, uint32_t set, char *text)
+{
+    const struct roster *roster = host_roster(host);
+    size_t used = 0;
+
+    text[0] = '\0';
+    for (uint32_t i = 0; i < roster->count; i++)
+        if ((set >> i & 1) != 0)
+            used += (size_t)snprintf(text + used, (size_t)NAMES_BYTES - used, "%s%s",
+                                     used == 0 ? "" : ",",
+                                     host_name_of(host, roster->members[i].id));
+    return text;
+}
+
+static void log_roster(const struct host *host)
+{
+    const struct roster *roster = host_roster(host);
+    char voters[NAMES_BYTES], learners[NAMES_BYTES];
+
+    if (roster->epoch == 0)
+        return;
+    log_info(host->logger, "members",
+             "node=%s configuration=%" PRIu64 " identity=%016" PRIx64
+             " state=%s voters=\"%s\" learners=\"%s\"",
+             host->name, roster->epoch, roster->identity,
+             roster_is_at_rest(roster) ? "settled" : "changing",
+             names_of_set(host, roster_set(roster, ROSTER_VOTER), voters),
+             names_of_set(host, ~roster_set(roster, ROSTER_VOTER | ROSTER_REMOVED), learners));
+}
+
+/* witness: the peer that has shown it. */
+static void describe_fate(struct host *host, const char *witness)
+{
+    switch (engine_fate(host->engine)) {
+    case ENGINE_FATE_REMOVED:
+        (void)snprintf(
+            host->fate, sizeof(host->fate),
+            "the member has been permanently removed from the cluster; the data directory of %s"
+            " can be deleted",
+            host->name);
+        break;
+    case ENGINE_FATE_EMPTIED:
+        (void)admission_refuse_emptied(host->name, host->fate);
+        break;
+    case ENGINE_FATE_FOREIGN:
+        (void)snprintf(
+            host->fate, sizeof(host->fate),
+            "the data directory is not that of %s in the running cluster: it is left over from "
+            "another cluster of the same names, or from an earlier member. Start with the right"
+            " directory; or move this one away, run `decree member replace %s` against the "
+            "running members, and start again",
+            host->name, host->name);
+        break;
+    case ENGINE_FATE_SUPERSEDED:
+        (void)snprintf(
+            host->fate, sizeof(host->fate),
+            "%s belongs to a new cluster that was recovered from this one, and %s is not a "
+            "member of it. Move the data directory away, since it may have writes that the new "
+            "cluster lacks; then run `decree member add` against the new cluster, and start "
+            "again",
+            witness, host->name);
+        break;
+    case ENGINE_FATE_OUTDATED:
+        (void)snprintf(
+            host->fate, sizeof(host->fate),
+            "%s knows of records that the data directory of %s lacks: it is an old copy, or has"
+            " lost its end. At its next start the member repairs itself from its peers",
+            witness, host->name);
+        break;
+    case ENGINE_FATE_NONE:
+        break;
+    }
+}
+
+static void note_fate(struct host *host, const char *witness)
+{
+    describe_fate(host, witness);
+    if (engine_fate(host->engine) == ENGINE_FATE_REMOVED)
+        log_warn(host->logger, "removed", "node=%s reason=\"%s\"", host->name, host->fate);
+    else
+        log_error(host->logger, "folder_refused", "node=%s reason=\"%s\"", host->name, host->fate);
+}
+
+static void note_repair_waits(struct host *host, const char *peer)
+{
+    (void)snprintf(
+        host->repair, sizeof(host->repair),
+        "the member has lost records; its repair waits for %s, or for a leader among the "
+        "others",
+        peer);
+    log_warn(host->logger, "repair_waits", "node=%s peer=%s reason=\"%s\"", host->name, peer,
+             host->repair);
+}
+
+static void note_repair_fails(struct host *host, decree_slot slot)
+{
+    (void)snprintf(host->repair, sizeof(host->repair),
+                   "the repair fails, because no member has a copy of slot %" PRIu64
+                   "; restore a backup, or stop all members and run `decree recover` on one",
+                   slot);
+    log_error(host->logger, "repair_fails", "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name,
+              slot, host->repair);
+}
+
+static void note_repaired(struct host *host, decree_slot slot, const char *how)
+{
+    host->repair[0] = '\0';
+    log_info(host->logger, "repaired", "node=%s slot=%" PRIu64 " how=\"%s\"", host->name, slot,
+             how);
+}
+
+static void note_recovered(struct host *host)
+{
+    struct engine_recovery report = engine_recovery(host->engine);
+
+    host->is_recovering = false;
+    host->repair[0] = '\0';
+    log_warn(host->logger, "recovered",
+             "node=%s identity=%016" PRIx64 " decided=%" PRIu64 " kept=%" PRIu64 " missing=%" PRIu64
+             " damaged=%s hint=\"this member is a new cluster now; writes that had not reached "
+             "it are lost\"",
+             host->name, host_roster(host)->identity, report.decided, report.kept, report.missing,
+             report.damaged ? "yes" : "no");
+}
+
+static void log_wrong_folder(const struct host *host, const char *event, const char *peer,
+                             const char *reason)
+{
+    log_warn(host->logger, event,
+             "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"if it should be a member, run"
+             " `decree member replace %s`, and start it with an empty data directory\"",
+             host->name, peer, reason, peer);
+}
+
+void host_on_event(void *context, const struct engine_event *event)
+{
+    struct host *host = context;
+    const char *peer = event->peer == 0 ? "another member" : host_name_of(host, event->peer);
+
+    switch (event->type) {
+    case ENGINE_EVENT_ROSTER:
+        host->roster_due = true;
+        log_roster(host);
+        break;
+    case ENGINE_EVENT_PEERS:
+        host_update_links(host);
+        break;
+    case ENGINE_EVENT_PEER_FOREIGN:
+        log_wrong_folder(host, "peer_foreign", peer, "the peer has the data of another cluster");
+        break;
+    case ENGINE_EVENT_PEER_EMPTIED:
+        log_wrong_folder(host, "peer_emptied", peer,
+                         "the peer has another data directory than before");
+        break;
+    case ENGINE_EVENT_PEER_OLD_RELEASE:
+        log_warn(
+            host->logger, "peer_old_release",
+            "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
+            " is upgraded\"",
+            host->name, peer);
+        break;
+    case ENGINE_EVENT_REPAIR_WAITS:
+        note_repair_waits(host, peer);
+        break;
+    case ENGINE_EVENT_REPAIR_FAILS:
+        note_repair_fails(host, event->slot);
+        break;
+    case ENGINE_EVENT_REPAIRED:
+        note_repaired(host, event->slot, "from the records of all members");
+        break;
+    case ENGINE_EVENT_RENEWED:
+        note_repaired(host, event->slot, "as a learner, until its lost votes could not count");
+        break;
+    case ENGINE_EVENT_RECOVERED:
+        note_recovered(host);
+        break;
+    case ENGINE_EVENT_FATE:
+        note_fate(host, peer);
+        break;
+    }
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+/* host_members.c -- the roster as the owner of a host sees it, and the end of a node; see host_members.h. */
+#include <string.h>
+
+#include "admission.h"
+#include "host_inside.h"
+#include "peer_links.h"
+
+/* ---- the roster ---- */
+
+static void contact_set_address(struct roster_contact *contact, const struct cluster_member *entry)
+{
+    if (entry->port == 0 ||
+        (entry->port == contact->port && strcmp(entry->host, contact->host) == 0))
+        return;
+    memcpy(contact->host, entry->host, sizeof(contact->host));
+    contact->port = entry->port;
+    contact->urls[0] = '\0';
+}
+
+static void cache_roster(const struct host *host, const struct roster *roster)
+{
+    roster_copy(host->roster, roster);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct cluster_member *entry = admission_override(&host->cluster, roster,
+                                                                &roster->members[i]);
+
+        if (entry != NULL)
+            contact_set_address(&host->roster->members[i].contact, entry);
+    }
+}
+
+/* The completion of a change comes before the engine's event, so the cache is checked at each use. */
+const struct roster *host_roster(const struct host *host)
+{
+    if (host->members.can_change && host->engine != NULL) {
+        const struct roster *latest = engine_roster(host->engine);
+
+        if (latest->epoch != host->roster->epoch || latest->identity != host->roster->identity)
+            cache_roster(host, latest);
+    }
+    return host->roster;
+}
+
+void host_take_standing(struct host *host, struct host_start *start)
+{
+    const struct standing *standing = &start->standing;
+    const struct roster_member *self = roster_find(&standing->roster, standing->self);
+
+    host->self = standing->self;
+    host->is_recovering = standing->recovering;
+    cache_roster(host, &standing->roster);
+    if (self != NULL)
+        start->contact = self->contact;
+    memcpy(start->contact.name, host->name, sizeof(host->name));
+    if (start->options.self != 0)
+        contact_set_address(&start->contact, &host->cluster.members[start->options.self - 1]);
+}
+
+decree_node_id host_self(const struct host *host)
+{
+    return host->self;
+}
+
+static const char *contact_name(const struct roster_contact *contact)
+{
+    return contact->name[0] != '\0' ? contact->name : "(unstarted)";
+}
+
+const char *host_name_of(const struct host *host, decree_node_id id)
+{
+    const struct roster_member *member = roster_find(host_roster(host), id);
+    const struct roster_contact *contact;
+    decree_node_id peer;
+
+    if (id == host->self)
+        return host->name;
+    if (member != NULL)
+        return contact_name(&member->contact);
+    for (uint32_t i = 0;
+         host->members.can_change && (peer = engine_peer(host->engine, i, &contact)) != 0; i++)
+        if (peer == id)
+            return contact_name(contact);
+    return "?";
+}
+
+/* Without greetings, only the link shows how a peer is doing. */
+struct engine_progress host_progress(const struct host *host, decree_node_id member)
+{
+    struct peer_traffic traffic = {0};
+
+    if (host->members.can_change)
+        return engine_progress(host->engine, member);
+    if (member == host->self)
+        return (struct engine_progress){
+            .heard = true, .caught_up = true, .applied = engine_applied(host->engine)};
+    if (host->peers != NULL)
+        peer_links_traffic(host->peers, member, &traffic);
+    return (struct engine_progress){.heard = traffic.connected};
+}
+
+/* ---- notifying the owner ---- */
+
+static void end_node(struct host *host)
+{
+    enum engine_fate fate = engine_fate(host->engine);
+
+    host->has_ended = true;
+    host->erases_folder = fate == ENGINE_FATE_EMPTIED && host->data_dir != NULL &&
+                          engine_applied(host->engine) == 0;
+    atomic_store_explicit(&host->closing, true, memory_order_release);
+    uv_mutex_lock(&host->status_lock);
+    host->status.leader = 0;
+    host->status.leading = host->status.quorum_connected = false;
+    uv_mutex_unlock(&host->status_lock);
+    host_update_links(host);
+    engine_abandon(host->engine);
+    host_lose_requests(host);
+    if (host->after_turn != NULL)
+        host->after_turn(host->after_turn_context);
+    if (host->members.on_fate != NULL && host->common.is_running)
+        host->members.on_fate(host->members.context, fate, host->fate);
+}
+
+void host_notify(struct host *host)
+{
+    if (host->roster_due && host->common.is_running) {
+        host->roster_due = false;
+        if (host->members.on_roster != NULL)
+            host->members.on_roster(host->members.context);
+    }
+    if (host->fate[0] != '\0' && !host->has_ended && host->common.is_running)
+        end_node(host);
+}

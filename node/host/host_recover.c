@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: MIT */
+/* host_recover.c -- makes a new cluster of one member; see RECOVERY in engine_repair.h. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "directory.h"
+#include "host_inside.h"
+
+#define BASE_NAME "base.snapshot"
+#define STALL_NS UINT64_C(60000000000)
+
+/* ---- at the start of a host ---- */
+
+/* The founders are unknown, so every id that one may have had counts as one. */
+int host_standing_of_survivor(struct host_start *start, const struct identity *identity,
+                              char *error_text)
+{
+    const struct host_options *options = &start->options;
+    struct roster *roster = &start->standing.roster;
+    struct roster_member *self = &roster->members[0];
+    char token[CLUSTER_IDENTITY_BYTES];
+
+    roster_init(roster, DECREE_MEMBERS_MAX, (struct roster_quorums){0, 0});
+    roster->wire_id = cluster_identity_read(identity->cluster_token, token);
+    if (roster->wire_id == 0 || identity->member_id > DECREE_MEMBERS_MAX)
+        return sentence_fail(error_text, DECREE_CORRUPT,
+                             "%s has never been part of a running cluster; recover another member",
+                             options->data_dir);
+    roster->public_id = options->members.public_id != 0 ? options->members.public_id
+                                                        : roster->wire_id;
+    roster->flags = options->members.has_base ? ROSTER_HAS_BASE : 0;
+    roster->count = 1;
+    self->public_id = self->id = start->standing.self = identity->member_id;
+    if (options->self != 0 && options->members.public_ids[options->self - 1] != 0)
+        self->public_id = options->members.public_ids[options->self - 1];
+    (void)snprintf(self->contact.name, sizeof(self->contact.name), "%.63s", identity->member_name);
+    memcpy(start->token, identity->cluster_token, sizeof(start->token));
+    return 0;
+}
+
+int host_await_recovery(struct host *host, char *error_text)
+{
+    uint64_t progress_ns = uv_hrtime();
+
+    while (host->is_recovering) {
+        decree_slot applied = engine_applied(host->engine);
+        uint64_t now_ns = uv_hrtime();
+
+        engine_set_now(host->engine, now_ns);
+        journal_thread_poll(host->common.journal_thread);
+        if (host->trouble[0] != '\0' || now_ns - progress_ns > STALL_NS)
+            return sentence_fail(
+                error_text, DECREE_IO,
+                "the recovery of %s is incomplete: %s; check the disk, and try again",
+                host->data_dir,
+                host->trouble[0] != '\0' ? host->trouble : "no progress for a minute");
+        if (!engine_turn(host->engine))
+            uv_sleep(1);
+        if (engine_applied(host->engine) != applied)
+            progress_ns = now_ns;
+    }
+    return 0;
+}
+
+/* ---- a machine that ignores everything; it cannot save, so checkpoint and journal stay ---- */
+
+static void *ignore_command(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)context, (void)slot, (void)data, (void)size;
+    return NULL;
+}
+
+static void *ignore_load_begin(void *context)
+{
+    return context;
+}
+
+static int ignore_load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    (void)context, (void)load, (void)data, (void)size;
+    return 0;
+}
+
+static int ignore_load_end(void *context, void *load, bool accept)
+{
+    (void)context, (void)load, (void)accept;
+    return 0;
+}
+
+/* ---- of a stopped member ---- */
+
+static int read_former_roster(const char *data_dir, struct roster *roster, char *error_text)
+{
+    struct standing *standing = calloc(1, sizeof(*standing));
+    int error;
+
+    if (standing == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = host_read_standing(data_dir, standing, error_text);
+    if (error == 0 || error == DECREE_NOT_FOUND)
+        roster_copy(roster, &standing->roster);
+    free(standing);
+    return error == DECREE_NOT_FOUND ? 0 : error;
+}
+
+/* Completes the options from the data directory. */
+static int describe_survivor(struct host_options *options,
+                             uint64_t (*public_id)(const char *token, const char *name),
+                             char *error_text)
+{
+    struct store_error store_error = {0};
+    struct directory directory = {fs_system(), options->data_dir, &store_error};
+    char token[CLUSTER_IDENTITY_BYTES];
+    struct identity identity;
+    int error = identity_read(directory.fs, directory.path, &identity, &store_error);
+
+    if (error == DECREE_NOT_FOUND)
+        return sentence_fail(
+            error_text, error,
+            "%s is not the data directory of a member: it has no file " IDENTITY_NAME,
+            directory.path);
+    if (error == 0)
+        error = directory_has(&directory, BASE_NAME, &options->members.has_base);
+    if (error != 0)
+        return sentence_fail(error_text, error, "%s", store_error.text);
+    (void)snprintf(options->cluster.members[0].name, CLUSTER_NAME_BYTES, "%.63s",
+                   identity.member_name);
+    if (public_id != NULL && cluster_identity_read(identity.cluster_token, token) != 0)
+        options->members.public_ids[0] = public_id(token, identity.member_name);
+    return 0;
+}
+
+static void on_survivor_closed(void *context)
+{
+    (void)context; /* the loop ends by itself */
+}
+
+static int run_survivor(const struct host_options *options, struct host_recovery *recovery,
+                        char *error_text)
+{
+    struct host *host;
+    uv_loop_t loop;
+    int error = uv_loop_init(&loop);
+
+    if (error != 0)
+        return sentence_fail(error_text, DECREE_IO, "cannot make a loop: %s", uv_strerror(error));
+    error = host_open_as(&host, &loop, options, true, error_text);
+    if (error == 0) {
+        recovery->log = engine_recovery(host->engine);
+        roster_copy(&recovery->now, host_roster(host));
+        host_close(host, on_survivor_closed, NULL);
+    }
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&loop);
+    return error;
+}
+
+int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
+                 const struct logger *logger, struct host_recovery *recovery, char *error_text)
+{
+    struct host_options options = {
+        .cluster = {.count = 1},
+        .self = 1,
+        .members = {.can_change = true, .force_new_cluster = true},
+        .data_dir = data_dir,
+        .machine = {.context = recovery,
+                    .apply = ignore_command,
+                    .load_begin = ignore_load_begin,
+                    .load_next = ignore_load_next,
+                    .load_end = ignore_load_end},
+        .logger = logger,
+    };
+    int error = read_former_roster(data_dir, &recovery->before, error_text);
+
+    if (error == 0)
+        error = describe_survivor(&options, public_id, error_text);
+    if (error != 0)
+        return error;
+    if (recovery->before.count != 0)
+        options.members.has_base = (recovery->before.flags & ROSTER_HAS_BASE) != 0;
+    return run_survivor(&options, recovery, error_text);
+}

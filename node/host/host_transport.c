@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: MIT */
+/* host_transport.c -- opens the transport of a host, and keeps its links in step with the engine's peers. */
+#include <assert.h>
+
+#include "host_inside.h"
+#include "memory_hub.h"
+#include "peer_links.h"
+#include "solo_transport.h"
+#include "user_transport.h"
+
+/* ---- links ---- */
+
+/* Like engine_peer(), with the addresses of host_roster(). This node may be among them. */
+static decree_node_id peer_at(const struct host *host, uint32_t index,
+                              const struct roster_contact **ret_contact)
+{
+    const struct roster *roster = host_roster(host);
+    decree_node_id id = index < roster->count ? roster->members[index].id : 0;
+    const struct roster_member *member;
+
+    if (host->members.can_change)
+        id = engine_peer(host->engine, index, ret_contact);
+    member = roster_find(roster, id);
+    if (member != NULL)
+        *ret_contact = &member->contact;
+    return id;
+}
+
+void host_update_links(struct host *host)
+{
+    struct peer_address peers[PEER_LINKS_MAX];
+    const struct roster_contact *contact = NULL;
+    decree_node_id id;
+    uint32_t count = 0;
+
+    if (host->peers == NULL)
+        return;
+    for (uint32_t i = 0; host->fate[0] == '\0' && (id = peer_at(host, i, &contact)) != 0; i++) {
+        assert(contact != NULL && count < PEER_LINKS_MAX);
+        if (id != host->self && contact->port != 0)
+            peers[count++] = (struct peer_address){id, contact->host, contact->port};
+    }
+    host->links_due = peer_links_set(host->peers, peers, count) != 0;
+}
+
+/* ---- input ---- */
+
+static void on_message(void *context, const struct peer_message *message)
+{
+    struct host *host = context;
+    const struct transport_sink *sink = engine_transport_sink(host->engine);
+
+    if (!host->common.is_running || host->has_ended)
+        return;
+    engine_set_now(host->engine, uv_hrtime());
+    sink->message(sink->context, message);
+}
+
+static void on_unreachable(void *context, decree_node_id peer)
+{
+    struct host *host = context;
+    const struct transport_sink *sink = engine_transport_sink(host->engine);
+
+    if (!host->common.is_running || host->has_ended)
+        return;
+    engine_set_now(host->engine, uv_hrtime());
+    sink->unreachable(sink->context, peer);
+}
+
+static struct decree_value *on_roster_request(void *context)
+{
+    struct host *host = context;
+
+    if (!host->common.is_running || host->has_ended)
+        return NULL;
+    decree_value_unref(host->roster_bytes);
+    host->roster_bytes = roster_encode(engine_roster(host->engine));
+    return host->roster_bytes;
+}
+
+/* ---- opening ---- */
+
+static int open_network(struct host *host, const struct host_start *start,
+                        const struct transport_sink *sink, char *sentence)
+{
+    const struct host_options *options = &start->options;
+    struct peer_network_config config = {
+        .network = options->network,
+        .self = host->self,
+        .cluster_id = start->standing.roster.wire_id,
+        .listen_host = options->listen_host != NULL ? options->listen_host : start->contact.host,
+        .listen_port = options->listen_host != NULL ? options->listen_port : start->contact.port,
+        .logger = options->logger,
+        .roster = host->members.can_change ? &host->roster_source : NULL,
+    };
+    int error;
+
+    host->roster_source = (struct value_source){host, on_roster_request};
+    error = peer_network_open(&host->common.transport, host->common.loop, &config, sink, sentence);
+    host->peers = host->common.transport;
+    return error;
+}
+
+static int open_transport(struct host *host, const struct host_start *start, char *sentence)
+{
+    const struct host_options *options = &start->options;
+    struct transport_sink sink = {host, on_message, on_unreachable};
+    struct memory_config memory = {
+        .self = host->self, .wake = host_common_wake, .wake_context = &host->common};
+    struct user_transport_config user = {.self = host->self,
+                                         .member_count = options->cluster.count,
+                                         .cluster_id = start->standing.roster.wire_id,
+                                         .wake = host_common_wake,
+                                         .wake_context = &host->common};
+    int error;
+
+    if (options->failpoints != NULL)
+        sink = failpoints_sink(options->failpoints, &sink);
+    if (options->hub != NULL) {
+        error = memory_transport_open(&host->common.transport, options->hub, &memory, &sink);
+        host->poll_transport = memory_transport_poll;
+    } else if (options->transport != NULL) {
+        error = user_transport_open(&host->common.transport, options->transport, &user, &sink);
+        host->poll_transport = user_transport_poll;
+    } else if (start->contact.port != 0 && !start->is_offline) {
+        error = open_network(host, start, &sink, sentence);
+    } else {
+        error = solo_transport_open(&host->common.transport);
+    }
+    if (error == DECREE_INVALID && options->hub != NULL)
+        return sentence_fail(sentence, error, "a node named %s is on the hub already", host->name);
+    if (error == DECREE_INVALID && options->transport != NULL)
+        return sentence_fail(sentence, error, "the transport serves another node already");
+    if (error == DECREE_NOMEM)
+        return sentence_explain(sentence, error);
+    return error;
+}
+
+static void ask_status(void *context, struct decree_status *ret_status)
+{
+    engine_status(((struct host *)context)->engine, ret_status);
+}
+
+int host_open_transport(struct host *host, const struct host_start *start, char *error_text)
+{
+    int error = open_transport(host, start, error_text);
+
+    if (error != 0 || host->failpoints == NULL)
+        return error;
+    assert(host->poll_transport == NULL);
+    host->common.transport = failpoints_transport(host->failpoints, host->common.transport,
+                                                  ask_status, host);
+    return 0;
+}
