@@ -19,6 +19,7 @@
  *   lease_expire   8 bytes id, varint stamp: revokes the lease if the log had no grant and no renewal
  *                  of it since, and no renewal of all leases; see kv_lease_stamp()
  *   member         8 bytes id, BYTES name, varint urls, for each: BYTES url; what a member tells of itself
+ *                  Without name and urls: the member was removed; deletes its entry and its alarms
  *   lease_renewals  varint leases, for each: 8 bytes id; each renewed, those that are not there passed over
  *   lease_question  varint leases, for each: 8 bytes id; changes nothing: who leads is to write down
  *                  what is left of them, by a lease_checkpoint

@@ -126,6 +126,17 @@ static void end_command(struct kv *kv, struct kv_result *ret_result)
     ret_result->ops = kv->ops;
 }
 
+static void apply_member(struct kv *kv, const struct command_member *member)
+{
+    if (member->name.size > 0 || member->url_count > 0) {
+        members_set(&kv->members, member);
+        return;
+    }
+    members_remove(&kv->members, member->id);
+    (void)kv_set_alarm(kv, &(struct command_alarm){.member = member->id, .type = ALARM_NOSPACE});
+    (void)kv_set_alarm(kv, &(struct command_alarm){.member = member->id, .type = ALARM_CORRUPT});
+}
+
 static enum kv_error perform(struct kv *kv, const struct command *command,
                              struct kv_result *ret_result)
 {
@@ -167,7 +178,7 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
     case COMMAND_LEASE_QUESTION:
         return KV_OK;
     case COMMAND_MEMBER:
-        members_set(&kv->members, &command->u.member);
+        apply_member(kv, &command->u.member);
         return KV_OK;
     case COMMAND_RANGE:
         break;

@@ -96,3 +96,18 @@ void members_set(struct members *members, const struct command_member *report)
     }
     members->all[at] = member;
 }
+
+void members_remove(struct members *members, uint64_t id)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < members->count; i++) {
+        const struct kv_member *member = &members->all[i];
+
+        if (member->id == id)
+            allocator_free(members->allocator, block_of(member), size_of(member));
+        else
+            members->all[kept++] = *member;
+    }
+    members->count = kept;
+}

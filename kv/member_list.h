@@ -19,4 +19,7 @@ void members_release(struct members *members);
 /* Adds the member, or replaces its entry. report comes from command_decode(). */
 void members_set(struct members *members, const struct command_member *report);
 
+/* Does nothing if there is no such member. */
+void members_remove(struct members *members, uint64_t id);
+
 #endif

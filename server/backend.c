@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backend.c -- makes ids of 64 bits from names, so that all members know them; and finds the leases
- * that a command is about. */
+/* backend.c -- makes ids of 64 bits from names, so that all members know them; finds members, and
+ * the leases that a command is about. */
 #include "backend.h"
 
 #include <assert.h>
@@ -24,6 +24,24 @@ uint64_t backend_member_id(const char *cluster_token, const char *member_name)
 {
     assert(member_name != NULL);
     return not_zero(checksum(member_name, strlen(member_name), backend_cluster_id(cluster_token)));
+}
+
+enum backend_role backend_role_of(struct backend *backend, const struct roster_member *member)
+{
+    if ((member->flags & ROSTER_REMOVED) != 0)
+        return BACKEND_GONE;
+    if (backend->ops->progress(backend, member->id).in_doubt)
+        return BACKEND_IN_DOUBT;
+    if ((member->flags & ROSTER_VOTER) != 0)
+        return BACKEND_VOTER;
+    return (member->flags & ROSTER_JOINING) != 0 ? BACKEND_JOINING : BACKEND_LEARNER;
+}
+
+const struct roster_member *backend_find_member(struct backend *backend, uint64_t member_id)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+
+    return roster == NULL ? NULL : roster_find_public(roster, member_id);
 }
 
 static void report_many(const struct backend *backend, const struct command *command)

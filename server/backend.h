@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* backend.h -- the port through which the services of the server reach the replicated store.
  *
- *     kv_service, cluster_service, ...  -- propose, read, kv, status, member -->  backend
+ *     kv_service, cluster_service, ...  -- propose, read, kv, status, roster -->  backend
  *     register_service, paxoskv_service -- ask_register, call_acceptor -------->
  *                                       <-- done -------------------------------
  *
@@ -25,12 +25,24 @@ enum lease_event {
     LEASE_QUESTIONED    /* a member asks for its remaining time */
 };
 
+enum backend_role {
+    BACKEND_VOTER = 1,
+    BACKEND_LEARNER,
+    BACKEND_JOINING,  /* a learner that becomes a voter when it has caught up */
+    BACKEND_IN_DOUBT, /* it has lost records, and is a learner until it is repaired */
+    BACKEND_GONE      /* it was removed */
+};
+
 struct host_metrics;
 
 struct backend {
     const struct backend_ops *ops;
     uint64_t cluster_id; /* see backend_cluster_id(); neither changes */
     uint64_t member_id;
+    enum backend_role role;                 /* of this member, as of the last turn */
+    const char *client_url;                 /* the first one of this member; NULL: it has none */
+    uint64_t repairs;                       /* of this member */
+    uint64_t promotions, promotions_failed; /* that MemberPromote has asked for here */
     /* Called for each lease that a command is about, after it was applied; there may be no such
      * lease. May be NULL. */
     void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
@@ -43,15 +55,9 @@ struct backend {
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };
 
-struct backend_member { /* strings are borrowed until the next turn of the loop */
-    uint64_t id;
-    const char *name;
-    const char *peer_url;   /* such as "http://127.0.0.1:2380" */
-    const char *client_url; /* NULL: not known yet */
-};
-
 struct backend_status {
     uint64_t leader_id;            /* 0: none known */
+    bool expects_leader;           /* one is known, or the voters have just changed and elect one */
     uint64_t term;                 /* the round of the leader's ballot */
     uint64_t decided;              /* slots known to be decided */
     uint64_t applied;              /* slots applied to the store */
@@ -98,9 +104,6 @@ struct backend_ops {
 
     void (*status)(struct backend *backend, struct backend_status *ret_status);
 
-    /* Reads a member; index from 0. Returns false past the last one. */
-    bool (*member)(struct backend *backend, size_t index, struct backend_member *ret_member);
-
     /* Sends a request to the registers. Errors, without a call of done: FULL, INVALID, TOO_LARGE,
      * NOMEM, CLOSED; MISUSE: this member has no registers. */
     int (*ask_register)(struct backend *backend, const struct decree_register_request *request,
@@ -133,7 +136,19 @@ struct backend_ops {
 void backend_report_leases(struct backend *backend, const uint8_t *command, size_t size,
                            const struct kv_result *result);
 
-/* Ids as clients see them: the same on every member and after every restart. Never 0. */
+/* The role of a member of the roster, as far as this member knows. */
+enum backend_role backend_role_of(struct backend *backend, const struct roster_member *member);
+
+static inline bool backend_role_is_learner(enum backend_role role)
+{
+    return role == BACKEND_LEARNER || role == BACKEND_JOINING || role == BACKEND_IN_DOUBT;
+}
+
+/* NULL: no member has this public id. Borrowed until the next turn. */
+const struct roster_member *backend_find_member(struct backend *backend, uint64_t member_id);
+
+/* Ids of a cluster and its founders, as clients see them: the same on every member and after every
+ * restart. Never 0. */
 uint64_t backend_cluster_id(const char *cluster_token);
 uint64_t backend_member_id(const char *cluster_token, const char *member_name);
 

@@ -8,6 +8,7 @@
 #include "election.pb-c.h"
 #include "health.pb-c.h"
 #include "leader_watch.h"
+#include "learner_gate.h"
 #include "lessor.h"
 #include "lock.pb-c.h"
 #include "lock_tasks.h"
@@ -96,7 +97,7 @@ static bool finds_leader(struct grpc_call *call)
     if (grpc_is_stream(call) && !leader_watch_is_over(services->leader_watch))
         return true;
     services->backend->ops->status(services->backend, &status);
-    return status.leader_id != 0;
+    return status.expects_leader;
 }
 
 /* Every call passes here before its handler. */
@@ -106,6 +107,8 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_API_VERSION);
         return false;
     }
+    if (learner_gate_refuses_method(call))
+        return false;
     if (!call->requires_leader || finds_leader(call))
         return true;
     etcd_fail(call, ETCD_NO_LEADER);
@@ -210,6 +213,7 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     uint32_t leaderless_ms = LEADERLESS_ELECTIONS *
                              (options->election_ms > 0 ? options->election_ms : ELECTION_MS);
 
+    services->request_timeout_ms = request_ms;
     services->lock_tasks = &front->lock_tasks;
     services->deferred_calls = &front->deferred_calls;
     services->snapshots = &front->snapshots;

@@ -9,13 +9,14 @@
 #include "kv_backend.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host_metrics.h"
 #include "image.h"
 #include "snapshot_file.h"
+
+#define MS_NS UINT64_C(1000000)
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {
@@ -95,9 +96,9 @@ static uint64_t get_term(struct backend *backend)
 
 static uint64_t public_id(const struct kv_backend *backend, decree_node_id id)
 {
-    return id == 0 ? 0
-                   : backend_member_id(backend->cluster_token,
-                                       cluster_spec_name(&backend->cluster, id));
+    const struct roster_member *member = roster_find(host_roster(backend->host), id);
+
+    return member == NULL ? 0 : member->public_id;
 }
 
 /* Returns NULL if all members are connected: then they are electing. */
@@ -129,6 +130,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     host_disk_bytes(backend->host, &ret_status->journal_bytes, &ret_status->checkpoint_bytes);
     status = host_latest_status(backend->host);
     ret_status->leader_id = public_id(backend, status->leader);
+    ret_status->expects_leader = ret_status->leader_id != 0 ||
+                                 uv_hrtime() < backend->electing_until_ns;
     ret_status->term = status->leader_ballot.round;
     ret_status->decided = status->decided;
     ret_status->applied = status->decided; /* a turn applies all that it decides */
@@ -141,31 +144,30 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
         ret_status->leaderless_reason = find_leaderless_reason(backend);
 }
 
-static void print_url(char *url, const char *host, uint16_t port)
+static const struct roster *get_roster(struct backend *base)
 {
-    snprintf(url, KV_BACKEND_URL_BYTES,
-             strchr(host, ':') == NULL ? "http://%s:%u" : "http://[%s]:%u", host, (unsigned)port);
+    const struct kv_backend *backend = kv_backend_of(base);
+
+    return backend->host == NULL ? NULL : host_roster(backend->host);
 }
 
-static bool get_member(struct backend *base, size_t index, struct backend_member *ret_member)
+static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
 {
-    struct kv_backend *backend = kv_backend_of(base);
-    const struct cluster_member *member;
+    const struct host *host = kv_backend_of(backend)->host;
 
-    if (index >= backend->cluster.count)
-        return false;
-    member = &backend->cluster.members[index];
-    assert(index < DECREE_MEMBERS_MAX);
-    print_url(backend->peer_urls[index], member->host, member->port);
-    *ret_member = (struct backend_member){
-        .id = public_id(backend, (decree_node_id)index + 1),
-        .name = member->name,
-        .peer_url = backend->peer_urls[index],
-        .client_url = index + 1 == backend->self && backend->client_url_count > 0
-                          ? backend->client_urls
-                          : NULL,
-    };
-    return true;
+    return host == NULL ? (struct engine_progress){.heard = false} : host_progress(host, member);
+}
+
+static int change_members(struct backend *backend, struct roster_change *change,
+                          uint64_t timeout_ns, engine_changed *done, void *argument)
+{
+    struct engine *engine = backend_engine(backend);
+
+    if (engine == NULL)
+        return DECREE_CLOSED;
+    change->strict = kv_backend_of(backend)->rules.strict;
+    change->learners_max = kv_backend_of(backend)->rules.learners_max;
+    return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
 static bool room(struct backend *backend, size_t size)
@@ -176,11 +178,10 @@ static bool room(struct backend *backend, size_t size)
 static void hand_over(struct backend *base, uint64_t member_id)
 {
     struct engine *engine = backend_engine(base);
-    const struct kv_backend *backend = kv_backend_of(base);
+    const struct roster_member *member = backend_find_member(base, member_id);
 
-    for (uint32_t id = 1; engine != NULL && id <= backend->cluster.count; id++)
-        if (public_id(backend, id) == member_id)
-            engine_hand_over(engine, id);
+    if (engine != NULL && member != NULL)
+        engine_hand_over(engine, member->id);
 }
 
 static bool get_metrics(struct backend *backend, struct host_metrics *ret_metrics)
@@ -198,7 +199,9 @@ static const struct backend_ops ops = {.propose = propose,
                                        .query = query,
                                        .term = get_term,
                                        .status = get_status,
-                                       .member = get_member,
+                                       .roster = get_roster,
+                                       .progress = get_progress,
+                                       .change_members = change_members,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
                                        .room = room,
@@ -214,27 +217,15 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     return &backend->result;
 }
 
-int kv_backend_init(struct kv_backend *backend, const struct cluster_spec *cluster,
-                    decree_node_id self, const char *cluster_token, const char *data_dir,
-                    const struct logger *logger)
+int kv_backend_init(struct kv_backend *backend, const char *data_dir, const struct logger *logger)
 {
-    assert(self >= 1);
-    assert(self <= cluster->count);
     *backend = (struct kv_backend){
-        .base = {.ops = &ops,
-                 .metrics = get_metrics,
-                 .cluster_id = backend_cluster_id(cluster_token),
-                 .member_id = backend_member_id(cluster_token, cluster_spec_name(cluster, self))},
-        .cluster = *cluster,
-        .self = self,
-        .cluster_token = cluster_token,
-    };
+        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER}};
     kv_backend_set_quota(backend, 0);
     return kv_stores_init(&backend->stores, data_dir, logger);
 }
 
-int kv_backend_load_base(struct kv_backend *backend, const char *data_dir,
-                         const struct logger *logger, char *error_text)
+int kv_backend_load_base(struct kv_backend *backend, const char *data_dir, char *error_text)
 {
     struct kv_options options;
     struct kv_slab_file_port files;
@@ -247,15 +238,44 @@ int kv_backend_load_base(struct kv_backend *backend, const char *data_dir,
     if (error != 0)
         return error;
     kv_begin_cluster(backend->stores.kv, 0);
-    log_info(logger, "restored", "node=%s data=%s revision=%" PRId64,
-             cluster_spec_name(&backend->cluster, backend->self), data_dir,
-             kv_revision(backend->stores.kv));
     return 0;
 }
 
 void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes)
 {
     kv_quota_init(&backend->quota, &backend->base, bytes);
+}
+
+/* ---- the node ---- */
+
+void kv_backend_attach(struct kv_backend *backend, struct host *host, struct kv_backend_rules rules)
+{
+    assert(backend->host == NULL);
+    backend->host = host;
+    backend->rules = rules;
+    backend->era = host_roster(host)->era;
+    backend->base.cluster_id = host_roster(host)->public_id;
+    backend->base.member_id = public_id(backend, host_self(host));
+    kv_backend_follow_roster(backend);
+}
+
+void kv_backend_follow_roster(struct kv_backend *backend)
+{
+    const struct roster *roster;
+    const struct roster_member *self;
+    enum backend_role role;
+
+    if (backend->host == NULL)
+        return;
+    roster = host_roster(backend->host);
+    self = roster_find(roster, host_self(backend->host));
+    role = self == NULL ? BACKEND_GONE : backend_role_of(&backend->base, self);
+    if (backend->base.role == BACKEND_IN_DOUBT && role != BACKEND_IN_DOUBT)
+        backend->base.repairs++;
+    backend->base.role = role;
+    if (backend->era != roster->era)
+        backend->electing_until_ns = uv_hrtime() + backend->rules.election_ms * MS_NS;
+    backend->era = roster->era;
 }
 
 /* ---- saving and loading; see struct decree_machine ---- */
@@ -355,6 +375,7 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)
         return DECREE_TOO_LARGE;
     memcpy(backend->client_urls, urls, size + 1);
     backend->client_url_count = size > 0;
+    backend->base.client_url = size > 0 ? backend->client_urls : NULL;
     for (size_t i = 0; i < size; i++) {
         if (urls[i] != ',')
             continue;

@@ -4,6 +4,9 @@
  *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
  *             LOST --> handles closed --> the loop is empty, serve_run() returns
  *
+ * A member that is removed closes its front at once, so that clients move while their open calls can
+ * still end. Its node goes on until the others do not need it.
+ *
  * Node and front share one loop. The node's turn applies commands and so completes calls; their
  * responses are written right after it, before the loop waits for events. One log has the commands
  * of two machines, the store and the ordered log. Every member keeps both, also if it serves only
@@ -12,6 +15,7 @@
 #include "serve.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,6 +39,7 @@
 #define LOADING_TIMEOUT_USEC 60000000u
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
 #define ELECTION_MS_DEFAULT 1000u
+#define LEARNERS_MAX_DEFAULT 1u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
 
@@ -55,7 +60,10 @@ struct member {
     const struct serve_options *options;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
-    bool stopping;
+    bool stopping, has_signal;
+    bool front_is_closing, front_is_closed;
+    enum engine_fate fate;
+    char fate_text[SENTENCE_BYTES];
     bool begins_with_base; /* the data directory was restored from a snapshot */
     bool has_status;       /* the service manager shows how far the start is */
     char token
@@ -100,7 +108,6 @@ static void on_member_node_closed(void *context)
     struct member *member = context;
 
     member->host = NULL;
-    member->backend.host = NULL;
     member->log_backend.host = NULL;
     close_log_service(member);
 }
@@ -109,10 +116,27 @@ static void on_front_closed(void *context)
 {
     struct member *member = context;
 
+    member->front_is_closed = true;
+    if (!member->stopping)
+        return;
+    member->backend.host = NULL; /* completions must not ask a host that is being freed */
     if (member->host != NULL)
         host_close(member->host, on_member_node_closed, member);
     else
         close_log_service(member);
+}
+
+static bool member_has_front(const struct member *member)
+{
+    return member->front != NULL && !member->front_is_closed;
+}
+
+static void member_close_front(struct member *member)
+{
+    if (member->front_is_closing)
+        return;
+    member->front_is_closing = true;
+    etcd_front_close(member->front, GRACE_MS, on_front_closed, member);
 }
 
 static void stop_member(struct member *member)
@@ -125,8 +149,8 @@ static void stop_member(struct member *member)
         failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
     if (member->log_service != NULL)
         log_service_drain(member->log_service, NULL, NULL);
-    if (member->front != NULL)
-        etcd_front_close(member->front, GRACE_MS, on_front_closed, member);
+    if (member_has_front(member))
+        member_close_front(member);
     else
         on_front_closed(member);
 }
@@ -157,14 +181,37 @@ static void on_member_signal(uv_signal_t *handle, int number)
 {
     struct member *member = handle->data;
 
-    if (member->stopping) {
+    if (member->has_signal) {
         log_warn(member->options->logger, "killed", "signal=%d reason=\"the second one\"", number);
         _exit(128 + number);
     }
     log_info(member->options->logger, "draining", "node=%s signal=%d",
              cluster_spec_name(&member->options->cluster, member->options->self), number);
     notify_service_manager(member, "STOPPING=1");
-    stop_member(member);
+    member->has_signal = true;
+    if (!member->stopping)
+        stop_member(member);
+}
+
+static void on_member_roster(void *context)
+{
+    struct member *member = context;
+
+    kv_backend_follow_roster(&member->backend);
+    if (member->backend.base.role == BACKEND_GONE)
+        member_close_front(member);
+}
+
+static void on_member_fate(void *context, enum engine_fate fate, const char *text)
+{
+    struct member *member = context;
+
+    member->fate = fate;
+    (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
+    if (fate != ENGINE_FATE_OUTDATED)
+        notify_service_manager(member, "STOPPING=1");
+    if (!member->stopping)
+        stop_member(member);
 }
 
 /* ---- starting ---- */
@@ -175,7 +222,7 @@ static void tidy_store(void *context)
 
     if (!loop_part_is_awake(&member->part))
         return;
-    if (member->front != NULL)
+    if (member_has_front(member))
         etcd_front_notify_watches(member->front);
     loop_part_stay_awake(&member->part, kv_backend_tidy(&member->backend));
 }
@@ -184,11 +231,12 @@ static void after_node_turn(void *context)
 {
     struct member *member = context;
 
-    if (member->front != NULL)
+    kv_backend_follow_roster(&member->backend);
+    if (member_has_front(member))
         etcd_front_notify_watches(member->front);
     if (kv_backend_tidy(&member->backend))
         loop_part_stay_awake(&member->part, true);
-    if (member->front != NULL)
+    if (member_has_front(member))
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
@@ -224,6 +272,32 @@ static uint32_t value_bytes_max(const struct serve_options *options)
     return bytes > VALUE_BYTES_DEFAULT ? (uint32_t)bytes : 0;
 }
 
+static struct kv_backend_rules member_rules(const struct serve_options *options)
+{
+    return (struct kv_backend_rules){
+        .strict = !options->lenient_changes,
+        .learners_max = options->learners_max == 0 ? LEARNERS_MAX_DEFAULT : options->learners_max,
+        .election_ms = options->election_ms == 0 ? ELECTION_MS_DEFAULT : options->election_ms};
+}
+
+static struct host_member_options member_roster_options(struct member *member)
+{
+    const struct serve_options *options = member->options;
+    struct host_member_options members = {.can_change = true,
+                                          .join = options->join,
+                                          .join_exactly = options->join_exactly,
+                                          .force_new_cluster = options->force_new_cluster,
+                                          .has_base = member->begins_with_base,
+                                          .public_id = backend_cluster_id(member->token),
+                                          .on_roster = on_member_roster,
+                                          .on_fate = on_member_fate,
+                                          .context = member};
+
+    for (uint32_t i = 0; i < options->cluster.count; i++)
+        members.public_ids[i] = backend_member_id(member->token, options->cluster.members[i].name);
+    return members;
+}
+
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -231,6 +305,7 @@ static int member_open_node(struct member *member, char *error_text)
         .cluster = options->cluster,
         .network = options->network,
         .self = options->self,
+        .members = member_roster_options(member),
         .cluster_token = member->token,
         .data_dir = options->data_dir,
         .listen_host = options->peers.count > 0 ? options->peers.list[0].host : NULL,
@@ -252,15 +327,17 @@ static int member_open_node(struct member *member, char *error_text)
     };
     int error = host_open(&member->host, &member->loop, &host, error_text);
 
-    if (error == 0)
-        member->backend.host = member->log_backend.host = member->host;
-    return error;
+    if (error != 0)
+        return error;
+    kv_backend_attach(&member->backend, member->host, member_rules(options));
+    member->log_backend.host = member->host;
+    return 0;
 }
 
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
-    uint32_t election_ms = options->election_ms == 0 ? ELECTION_MS_DEFAULT : options->election_ms;
+    uint32_t election_ms = member_rules(options).election_ms;
     struct http2_limits limits = {.connection_streams_max = options->connection_streams_max};
     struct etcd_front_options front = {
         .backend = &member->backend.base,
@@ -391,9 +468,23 @@ static int member_run(struct member *member, char *error_text)
             notify_service_manager(member, "STATUS=Ready");
     }
     uv_run(&member->loop, UV_RUN_DEFAULT);
+    if (error == 0 && member->fate != ENGINE_FATE_NONE && member->fate != ENGINE_FATE_REMOVED)
+        return sentence_fail(error_text, DECREE_IDENTITY, "%s", member->fate_text);
     if (error == 0)
         log_info(member->options->logger, "stopped", "node=%s",
                  cluster_spec_name(&member->options->cluster, member->options->self));
+    return error;
+}
+
+static int member_load_base(struct member *member, char *error_text)
+{
+    const struct serve_options *options = member->options;
+    int error = kv_backend_load_base(&member->backend, options->data_dir, error_text);
+
+    if (error == 0)
+        log_info(options->logger, "restored", "node=%s data=%s revision=%" PRId64,
+                 cluster_spec_name(&options->cluster, options->self), options->data_dir,
+                 kv_revision(member->backend.stores.kv));
     return error;
 }
 
@@ -401,15 +492,13 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 {
     const struct serve_options *options = member->options;
     struct decree_machine store;
-    int error = kv_backend_init(&member->backend, &options->cluster, options->self, member->token,
-                                options->data_dir, options->logger);
+    int error = kv_backend_init(&member->backend, options->data_dir, options->logger);
 
     if (error != 0)
         return sentence_explain(error_text, error);
     member->begins_with_base = restored;
     if (restored && !data_files_have_checkpoint(options->data_dir))
-        error = kv_backend_load_base(&member->backend, options->data_dir, options->logger,
-                                     error_text);
+        error = member_load_base(member, error_text);
     if (error != 0)
         return error;
     kv_backend_set_quota(&member->backend, options->quota_bytes);
@@ -431,7 +520,8 @@ static int open_store(struct member *member, char *error_text)
     return error == 0 ? init_machines(member, restored, error_text) : error;
 }
 
-int serve_run(const struct serve_options *options, char *error_text)
+/* *is_outdated: the member has stopped only because its next start repairs it. */
+static int serve_once(const struct serve_options *options, bool *is_outdated, char *error_text)
 {
     struct member *member = calloc(1, sizeof(*member));
     int error;
@@ -449,6 +539,7 @@ int serve_run(const struct serve_options *options, char *error_text)
     error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
+        *is_outdated = member->fate == ENGINE_FATE_OUTDATED && !member->has_signal;
     } else {
         stop_member(member);
         uv_run(&member->loop, UV_RUN_DEFAULT);
@@ -462,4 +553,16 @@ int serve_run(const struct serve_options *options, char *error_text)
 out:
     free(member);
     return error;
+}
+
+int serve_run(const struct serve_options *options, char *error_text)
+{
+    bool is_outdated = false;
+    int error = serve_once(options, &is_outdated, error_text);
+
+    if (!is_outdated)
+        return error;
+    log_info(options->logger, "restarting", "node=%s reason=\"the start repairs the data folder\"",
+             cluster_spec_name(&options->cluster, options->self));
+    return serve_once(options, &is_outdated, error_text);
 }

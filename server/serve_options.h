@@ -23,6 +23,9 @@ struct serve_options { /* borrowed until serve_run() returns; 0 takes the defaul
     decree_node_id self;
     const char *cluster_token;
     const char *data_dir;
+    bool join, join_exactly, force_new_cluster; /* see host_members.h */
+    bool lenient_changes;           /* a change of members may leave too few running voters */
+    uint32_t learners_max;          /* default 1 */
     struct serve_addresses clients; /* one at least */
     /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
     const char *client_urls;

@@ -25,6 +25,7 @@ struct services {
     int64_t lease_seconds_min;
     size_t request_bytes_max; /* of a request that goes into the log */
     size_t txn_ops_max;
+    uint32_t request_timeout_ms;
 };
 
 static inline const struct services *call_services(const struct grpc_call *call)

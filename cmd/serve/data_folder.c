@@ -45,6 +45,41 @@ int data_folder_check(const char *folder, char *error_text)
         folder);
 }
 
+static void folder_members_add(struct folder_members *members, const struct roster_contact *contact)
+{
+    struct cluster_member *member = &members->cluster.members[members->cluster.count++];
+
+    (void)snprintf(member->name, sizeof(member->name), "%s", contact->name);
+    (void)snprintf(member->host, sizeof(member->host), "%s", contact->host);
+    member->port = contact->port;
+}
+
+/* The roster may lack the member's name, or the member if it was removed; the identity has the name. */
+bool data_folder_read_members(const char *folder, struct folder_members *members)
+{
+    char error_text[SENTENCE_BYTES];
+    struct standing standing;
+    struct store_error error;
+    struct identity identity;
+
+    if (identity_read(fs_system(), folder, &identity, &error) != 0 ||
+        host_read_standing(folder, &standing, error_text) != 0)
+        return false;
+    *members = (struct folder_members){.self = 0};
+    for (uint32_t i = 0; i < standing.roster.count; i++) {
+        folder_members_add(members, &standing.roster.members[i].contact);
+        if (standing.roster.members[i].id == standing.self)
+            members->self = i + 1;
+    }
+    if (members->self == 0)
+        *members = (struct folder_members){.cluster.count = 1, .self = 1};
+    members->have_identity = standing.roster.identity != 0;
+    members->have_changed = (standing.roster.flags & ROSTER_CHANGED) != 0;
+    (void)snprintf(members->cluster.members[members->self - 1].name, CLUSTER_NAME_BYTES, "%.63s",
+                   identity.member_name);
+    return true;
+}
+
 /* Whether the member would accept the folder as its own: the journal compares the same. */
 static bool data_folder_is_own(const char *folder, const struct serve_options *options)
 {

@@ -10,6 +10,16 @@
  * program alone, and must not meet an empty store. Otherwise 0. */
 int data_folder_check(const char *folder, char *error_text);
 
+struct folder_members {
+    struct cluster_spec cluster;
+    decree_node_id self; /* the place of the folder's member in it */
+    bool have_identity;  /* so the other members recognise the folder */
+    bool have_changed;   /* the settings of the founders are outdated */
+};
+
+/* Returns false if the folder does not know its members. The start reports a folder that cannot be read. */
+bool data_folder_read_members(const char *folder, struct folder_members *members);
+
 /* If the member's folder is new, and another one holds data that this same member could serve, logs where that is: it
  * may have been started from another working directory. Folders beside it are searched, and those of the same name in
  * the directories above and in $HOME. */

@@ -29,7 +29,7 @@
     X(INITIAL_CLUSTER, "initial-cluster", TEXT, SERVES, "NAME=URL,...", \
       "The same as --cluster, in any order. One URL for each member") \
     X(INITIAL_CLUSTER_STATE, "initial-cluster-state", TEXT, SERVES, "STATE", \
-      "new; or existing, for a member that has data") \
+      "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(INITIAL_CLUSTER_TOKEN, "initial-cluster-token", TEXT, SERVES, "WORD", "The same as --cluster-token") \
     X(HEARTBEAT_INTERVAL, "heartbeat-interval", NUMBER, SERVES, "MS", "The same as --heartbeat-ms") \
     X(ELECTION_TIMEOUT, "election-timeout", NUMBER, SERVES, "MS", "The same as --election-ms") \
@@ -51,7 +51,12 @@
     X(DEBUG, "debug", SWITCH, SERVES, NULL, "The same as --log-level debug") \
     X(CONFIG_FILE, "config-file", TEXT, SERVES, "FILE", \
       "Read etcd's flags from this YAML file. etcd's flags on the command line, and the variables, then have no effect") \
-    X(FORCE_NEW_CLUSTER, "force-new-cluster", SWITCH, REFUSED, NULL, "decree cannot remove members from a cluster") \
+    X(FORCE_NEW_CLUSTER, "force-new-cluster", SWITCH, SERVES, "BOOL", \
+      "Make a new cluster of this member alone, as `decree recover` does. Remove the flag before the next start") \
+    X(STRICT_RECONFIG_CHECK, "strict-reconfig-check", SWITCH, SERVES, "BOOL", \
+      "Refuse changes of members that leave too few running voters (default true)") \
+    X(MAX_LEARNERS, "max-learners", NUMBER, SERVES, "N", "Limit of learners in the cluster (default 1)") \
+    X(EXPERIMENTAL_MAX_LEARNERS, "experimental-max-learners", NUMBER, SERVES, NULL, "The older name of --max-learners") \
     X(UNSAFE_NO_FSYNC, "unsafe-no-fsync", SWITCH, REFUSED, NULL, "decree acknowledges only what is on disk") \
     X(DISCOVERY, "discovery", TEXT, REFUSED, NULL, "--initial-cluster names the members; decree does not discover them") \
     X(DISCOVERY_TOKEN, "discovery-token", TEXT, REFUSED, NULL, \
@@ -190,8 +195,6 @@
       "--initial-cluster names the members; decree does not discover them") \
     X(DISCOVERY_FALLBACK, "discovery-fallback", TEXT, NEEDLESS, NULL, \
       "--initial-cluster names the members; decree does not discover them") \
-    X(STRICT_RECONFIG_CHECK, "strict-reconfig-check", SWITCH, NEEDLESS, NULL, "the members of a cluster cannot change") \
-    X(MAX_LEARNERS, "max-learners", NUMBER, NEEDLESS, NULL, "the members of a cluster cannot change") \
     X(PRE_VOTE, "pre-vote", SWITCH, NEEDLESS, NULL, "a returning member never disturbs the leader") \
     X(ENABLE_V2, "enable-v2", SWITCH, NEEDLESS, NULL, "decree does not support the v2 API") \
     X(V2_DEPRECATION, "v2-deprecation", TEXT, NEEDLESS, NULL, "decree does not support the v2 API") \

@@ -135,17 +135,32 @@ static int strip_member(const char *label, char *entry, char *sentence)
     return error;
 }
 
-/* Behind the entries of the same name after sorting. */
-static int check_names(const char *label, char (*entries)[URL_BYTES], size_t count, char *sentence)
-{
-    for (size_t i = 1; i < count; i++) {
-        size_t size = strcspn(entries[i], "=") + 1;
+struct member_entries { /* each is "name=host:port" */
+    bool is_printed;    /* by etcdctl */
+    size_t count, nameless;
+    char list[DECREE_MEMBERS_MAX][URL_BYTES];
+};
 
-        if (strncmp(entries[i - 1], entries[i], size) == 0)
-            return sentence_fail(sentence, DECREE_INVALID,
-                                 "%s: %.*s has two URLs; decree supports one for each member",
-                                 label, (int)size - 1, entries[i]);
-    }
+static int member_entries_add(struct member_entries *entries, const char *label, const char *entry,
+                              char *sentence)
+{
+    size_t name_size = strcspn(entry, "=");
+
+    for (size_t i = 0; i < entries->count; i++)
+        if (strncmp(entries->list[i], entry, name_size + 1) == 0)
+            return entries->is_printed
+                       ? 0
+                       : sentence_fail(sentence, DECREE_INVALID,
+                                       "%s: %.*s has two URLs; decree supports one for each member",
+                                       label, (int)name_size, entry);
+    if (entries->count == DECREE_MEMBERS_MAX)
+        return sentence_fail(sentence, DECREE_INVALID, "%s has more than %u members", label,
+                             DECREE_MEMBERS_MAX);
+    if (name_size == 0 && entries->is_printed)
+        (void)snprintf(entries->list[entries->count++], URL_BYTES, "unstarted-%zu%.300s",
+                       ++entries->nameless, entry);
+    else
+        memcpy(entries->list[entries->count++], entry, strlen(entry) + 1);
     return 0;
 }
 
@@ -164,28 +179,44 @@ static int etcd_urls_join(const char *label, char (*entries)[URL_BYTES], size_t 
     return error == 0 ? 0 : sentence_fail(sentence, DECREE_INVALID, "%s: %s", label, why);
 }
 
-int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
-                       char *sentence)
+static int member_entries_parse(struct member_entries *entries, const char *label, const char *text,
+                                struct cluster_spec *ret_cluster, char *sentence)
 {
-    char entries[DECREE_MEMBERS_MAX][URL_BYTES];
-    size_t count = 0;
-    int error = 0;
-
     assert(text != NULL);
-    for (; text != NULL; count++) {
-        if (count == DECREE_MEMBERS_MAX)
-            return sentence_fail(sentence, DECREE_INVALID, "%s has more than %u members", label,
-                                 DECREE_MEMBERS_MAX);
-        if (!next_entry(&text, entries[count]))
+    while (text != NULL) {
+        char entry[URL_BYTES];
+        int error;
+
+        if (!next_entry(&text, entry))
             return sentence_fail(sentence, DECREE_INVALID, "%s: a member is longer than %u bytes",
                                  label, URL_BYTES - 1);
-        error = strip_member(label, entries[count], sentence);
+        error = strip_member(label, entry, sentence);
+        if (error == 0)
+            error = member_entries_add(entries, label, entry, sentence);
         if (error != 0)
             return error;
     }
-    qsort(entries, count, sizeof(entries[0]), compare);
-    error = check_names(label, entries, count, sentence);
-    return error == 0 ? etcd_urls_join(label, entries, count, ret_cluster, sentence) : error;
+    qsort(entries->list, entries->count, sizeof(entries->list[0]), compare);
+    return etcd_urls_join(label, entries->list, entries->count, ret_cluster, sentence);
+}
+
+int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
+                       char *sentence)
+{
+    struct member_entries entries = {.is_printed = false};
+
+    return member_entries_parse(&entries, label, text, ret_cluster, sentence);
+}
+
+int etcd_cluster_parse_printed(const char *label, const char *text,
+                               struct cluster_spec *ret_cluster, bool *ret_is_exact, char *sentence)
+{
+    struct member_entries entries = {.is_printed = true};
+    int error = member_entries_parse(&entries, label, text, ret_cluster, sentence);
+
+    if (error == 0)
+        *ret_is_exact = entries.nameless <= 1;
+    return error;
 }
 
 void etcd_urls_print(char *text, size_t size, const struct serve_addresses *addresses)

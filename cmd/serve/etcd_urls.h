@@ -20,6 +20,13 @@ int addresses_parse(const char *text, struct serve_addresses *ret_addresses, cha
 int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
                        char *sentence);
 
+/* The same for the list that `etcdctl member add` prints. Of a member's URLs the first one counts, and
+ * members that have not started get a name. *ret_is_exact is false if several URLs have no name: they may
+ * belong to one member. */
+int etcd_cluster_parse_printed(const char *label, const char *text,
+                               struct cluster_spec *ret_cluster, bool *ret_is_exact,
+                               char *sentence);
+
 /* "http://host:port,..." of the addresses; text holds size bytes, which must be enough. */
 void etcd_urls_print(char *text, size_t size, const struct serve_addresses *addresses);
 

@@ -32,6 +32,7 @@ enum option_key {
     KEY_LOG_LISTEN = 0x180,
     KEY_DATA = 'd',
     KEY_TOKEN = 0x100,
+    KEY_JOIN,
     KEY_TRANSPORT,
     KEY_PREPARE_QUORUM,
     KEY_VOTE_QUORUM,
@@ -54,7 +55,12 @@ static const struct argp_option own_options[] = {
     {"name", KEY_NAME, "NAME", 0, "This member's name in --cluster (default n1)", 1},
     {"cluster", KEY_CLUSTER, "NAME=HOST:PORT,...", 0,
      "All members, with the addresses that they use for each other. The list is the same, in the same order, on "
-     "every member (default: this member alone, on " PEERS_DEFAULT ")",
+     "every member (default: the members that the data folder knows, or this member alone, on " PEERS_DEFAULT
+     ")",
+     1},
+    {"join", KEY_JOIN, NULL, 0,
+     "Join a running cluster that has added this member; see `decree member`. --cluster lists this member and at "
+     "least one running member. It has no effect on a member that has data",
      1},
     {"cluster-token", KEY_TOKEN, "WORD", 0,
      "A word that all members share; others are refused (default " TOKEN_DEFAULT ")", 1},
@@ -130,8 +136,9 @@ static const char doc[] =
     "  ln -s decree etcd\n"
     "  ./etcd --name n1 --auto-compaction-retention 1h\n"
     "\n"
-    "Exit status: 0 stopped by a signal; 64 wrong command line; 74 a port or the disk failed; 75 another process "
-    "uses the data directory; 78 the quorums are unsafe, or the data directory is damaged or belongs to another "
+    "Exit status: 0 stopped by a signal, or removed from the cluster; "
+    "64 wrong command line; 74 a port or the disk failed; 75 another process "
+    "uses the data directory; 78 the quorums are unsafe, or the data directory was emptied, cannot be repaired, or belongs to another "
     "cluster or member.";
 
 static void take_flag(struct argp_state *state, enum etcd_flag flag, const char *value)
@@ -167,6 +174,9 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
         return 0;
     case KEY_TOKEN:
         arguments->token = argument;
+        return 0;
+    case KEY_JOIN:
+        arguments->join = true;
         return 0;
     case KEY_TRANSPORT:
         arguments->network = peer_network_find(argument);

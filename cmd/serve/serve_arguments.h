@@ -14,7 +14,8 @@ struct serve_arguments { /* NULL and 0: not given */
     enum peer_network network;
     struct etcd_flags etcd;  /* has also the options that have the same name and meaning in both */
     const char *config_file; /* that etcd's flags were read from */
-    bool as_etcd;            /* started as etcd is, so that its defaults hold */
+    bool join;
+    bool as_etcd; /* started as etcd is, so that its defaults hold */
 };
 
 /* Ends the process after --help, and when the line makes no sense. `command` is what the user typed, such as

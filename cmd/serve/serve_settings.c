@@ -9,8 +9,8 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "data_folder.h"
 #include "etcd_urls.h"
 #include "go_values.h"
 
@@ -30,7 +30,6 @@
 #define PROGRESS_MS_MIN 100
 #define MS_NS INT64_C(1000000)
 #define HOUR_MS INT64_C(3600000)
-#define PATH_BYTES 4096u
 
 struct reading {
     const struct serve_arguments *arguments;
@@ -38,6 +37,7 @@ struct reading {
     struct serve_settings *settings;
     struct serve_options *options;
     char *sentence;
+    bool prefers_advertised; /* the list may have an earlier address of this member */
     char label[ETCD_FLAG_LABEL_BYTES];
 };
 
@@ -109,6 +109,12 @@ static int serve_settings_read_number(struct reading *reading, enum etcd_flag fl
     return 0;
 }
 
+static bool read_switch(const struct reading *reading, enum etcd_flag flag, bool otherwise)
+{
+    return etcd_flags_given(reading->etcd, flag) ? etcd_flags_switch(reading->etcd, flag)
+                                                 : otherwise;
+}
+
 /* ---- who ---- */
 
 static const char *given_name(const struct reading *reading)
@@ -159,6 +165,11 @@ static int serve_settings_read_cluster(struct reading *reading)
         return cluster_spec_parse(&reading->options->cluster, own, false, reading->sentence);
     if (!etcd_flags_given(reading->etcd, ETCD_FLAG_INITIAL_CLUSTER))
         return read_alone(reading);
+    if (reading->options->join && !reading->arguments->join)
+        return etcd_cluster_parse_printed(label_of(reading, ETCD_FLAG_INITIAL_CLUSTER),
+                                          reading->etcd->values[ETCD_FLAG_INITIAL_CLUSTER],
+                                          &reading->options->cluster,
+                                          &reading->options->join_exactly, reading->sentence);
     return etcd_cluster_parse(label_of(reading, ETCD_FLAG_INITIAL_CLUSTER),
                               reading->etcd->values[ETCD_FLAG_INITIAL_CLUSTER],
                               &reading->options->cluster, reading->sentence);
@@ -183,6 +194,59 @@ static int find_self(struct reading *reading)
         etcd_flags_label(reading->etcd, ETCD_FLAG_NAME, label), list_label(reading));
 }
 
+static int read_listed_members(struct reading *reading)
+{
+    int error = serve_settings_read_cluster(reading);
+
+    return error == 0 ? find_self(reading) : error;
+}
+
+static bool has_list(const struct reading *reading)
+{
+    return reading->arguments->cluster != NULL ||
+           etcd_flags_given(reading->etcd, ETCD_FLAG_INITIAL_CLUSTER);
+}
+
+/* The host compares the name with that of the folder. */
+static void use_folder_members(struct reading *reading, const struct folder_members *known)
+{
+    const char *name = serve_settings_choose(reading, NULL, ETCD_FLAG_NAME, NULL);
+    struct cluster_member *self = &reading->options->cluster.members[known->self - 1];
+
+    reading->options->cluster = known->cluster;
+    reading->options->self = known->self;
+    if (name != NULL)
+        (void)snprintf(self->name, sizeof(self->name), "%s", name);
+    if (self->host[0] == '\0')
+        (void)snprintf(self->host, sizeof(self->host), "localhost");
+}
+
+/* etcd's flags count only at the first start. decree's own options must fit the folder until the members
+ * change, which exposes a start with the wrong folder. */
+static bool folder_is_trusted(const struct serve_arguments *own, const struct folder_members *known)
+{
+    return known->have_changed ||
+           (known->have_identity && own->cluster == NULL && own->token == NULL &&
+            own->prepare_quorum == 0 && own->vote_quorum == 0);
+}
+
+/* The host does not compare the settings of a member that joins with its folder. A usable list still
+ * counts: it may have new addresses of founders. */
+static int read_members(struct reading *reading)
+{
+    struct folder_members known;
+    int error = read_listed_members(reading);
+
+    if (!data_folder_read_members(reading->options->data_dir, &known) ||
+        !folder_is_trusted(reading->arguments, &known))
+        return error;
+    reading->options->join = true;
+    if (error != 0 || !has_list(reading))
+        use_folder_members(reading, &known);
+    reading->prefers_advertised = known.have_changed || !has_list(reading);
+    return 0;
+}
+
 /* Adds the URLs that a flag of etcd has, if it is given. */
 static int read_urls(struct reading *reading, enum etcd_flag flag,
                      struct serve_addresses *addresses)
@@ -197,17 +261,21 @@ static int read_urls(struct reading *reading, enum etcd_flag flag,
 static int read_advertised_peers(struct reading *reading)
 {
     const enum etcd_flag flag = ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS;
-    const struct cluster_member *self;
+    struct cluster_member *self;
     struct serve_addresses advertised = {0};
     int error = read_urls(reading, flag, &advertised);
 
     if (error != 0 || advertised.count == 0)
         return error;
-    if (advertised.count > 1)
+    if (advertised.count > 1 && !reading->options->join)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s has %zu URLs; decree supports one for each member",
                              label_of(reading, flag), advertised.count);
     self = &reading->options->cluster.members[reading->options->self - 1];
+    if (reading->prefers_advertised) {
+        memcpy(self->host, advertised.list[0].host, sizeof(self->host));
+        self->port = advertised.list[0].port;
+    }
     reading->settings->advertised_otherwise = advertised.list[0].port != self->port ||
                                               strcmp(advertised.list[0].host, self->host) != 0;
     return 0;
@@ -263,18 +331,18 @@ static int read_advertised_clients(struct reading *reading)
     return 0;
 }
 
-static void read_data(struct reading *reading)
+static int read_data(struct reading *reading)
 {
     const char *data = serve_settings_choose(reading, reading->arguments->data, ETCD_FLAG_DATA_DIR,
                                              NULL);
     char *by_name = reading->settings->data_dir;
 
     if (data == NULL && reading->arguments->as_etcd) {
-        snprintf(by_name, sizeof(reading->settings->data_dir), "%s.etcd",
-                 cluster_spec_name(&reading->options->cluster, reading->options->self));
+        snprintf(by_name, sizeof(reading->settings->data_dir), "%s.etcd", given_name(reading));
         data = by_name;
     }
     reading->options->data_dir = data == NULL ? DATA_DEFAULT : data;
+    return 0;
 }
 
 /* A member that has data starts whatever this says, as in etcd. */
@@ -282,22 +350,15 @@ static int read_state(struct reading *reading)
 {
     const enum etcd_flag flag = ETCD_FLAG_INITIAL_CLUSTER_STATE;
     const char *state = serve_settings_choose(reading, NULL, flag, "new");
-    char path[PATH_BYTES];
+    bool is_existing = strcmp(state, "existing") == 0;
 
-    if (strcmp(state, "new") == 0)
-        return 0;
-    if (strcmp(state, "existing") != 0)
+    if (!is_existing && strcmp(state, "new") != 0)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s must be new or existing, not '%.100s'", label_of(reading, flag),
                              state);
-    snprintf(path, sizeof(path), "%s/identity", reading->options->data_dir);
-    if (access(path, F_OK) == 0)
-        return 0;
-    return sentence_fail(
-        reading->sentence, DECREE_INVALID,
-        "%s is existing, but %.500s has no data. A new member cannot join a cluster; for a member of a new cluster, "
-        "write new",
-        label_of(reading, flag), reading->options->data_dir);
+    reading->options->join = is_existing || reading->arguments->join;
+    reading->options->force_new_cluster = read_switch(reading, ETCD_FLAG_FORCE_NEW_CLUSTER, false);
+    return 0;
 }
 
 static int read_hosts(struct reading *reading)
@@ -374,6 +435,20 @@ static int read_limits(struct reading *reading)
     return error;
 }
 
+static int read_change_rules(struct reading *reading)
+{
+    enum etcd_flag flag = etcd_flags_given(reading->etcd, ETCD_FLAG_MAX_LEARNERS)
+                              ? ETCD_FLAG_MAX_LEARNERS
+                              : ETCD_FLAG_EXPERIMENTAL_MAX_LEARNERS;
+    int64_t learners = 0;
+    int error = serve_settings_read_number(reading, flag, 0, INT32_MAX, &learners);
+
+    reading->options->learners_max = (uint32_t)learners;
+    reading->options->lenient_changes = !read_switch(reading, ETCD_FLAG_STRICT_RECONFIG_CHECK,
+                                                     true);
+    return error;
+}
+
 /* A bare number means hours, or revisions; anything else is a time. */
 static int read_compaction(struct reading *reading)
 {
@@ -412,7 +487,6 @@ static int read_compaction(struct reading *reading)
 static int read_level(struct reading *reading)
 {
     const char *level = serve_settings_choose(reading, NULL, ETCD_FLAG_LOG_LEVEL, "info");
-    const enum etcd_flag debug = ETCD_FLAG_DEBUG;
 
     if (strcmp(level, "panic") == 0 || strcmp(level, "dpanic") == 0 || strcmp(level, "fatal") == 0)
         level = "error"; /* nothing is worse in decree */
@@ -421,7 +495,7 @@ static int read_level(struct reading *reading)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s must be debug, info, warn or error, not '%.100s'",
                              label_of(reading, ETCD_FLAG_LOG_LEVEL), level);
-    if (etcd_flags_given(reading->etcd, debug) && etcd_flags_switch(reading->etcd, debug))
+    if (read_switch(reading, ETCD_FLAG_DEBUG, false))
         reading->settings->level = DECREE_LOG_DEBUG;
     return 0;
 }
@@ -444,8 +518,9 @@ static int (*const STEPS[])(struct reading *) = {check_conflicts,
                                                  read_level,
                                                  read_format,
                                                  check_name,
-                                                 serve_settings_read_cluster,
-                                                 find_self,
+                                                 read_data,
+                                                 read_state,
+                                                 read_members,
                                                  read_clients,
                                                  read_metrics,
                                                  read_peers,
@@ -454,6 +529,7 @@ static int (*const STEPS[])(struct reading *) = {check_conflicts,
                                                  read_hosts,
                                                  serve_settings_read_times,
                                                  read_limits,
+                                                 read_change_rules,
                                                  read_compaction};
 
 int serve_settings_read(struct serve_settings *ret_settings,
@@ -474,7 +550,6 @@ int serve_settings_read(struct serve_settings *ret_settings,
             return error;
     }
     read_progress(&reading);
-    read_data(&reading);
     options->cluster_token = serve_settings_choose(
         &reading, arguments->token, ETCD_FLAG_INITIAL_CLUSTER_TOKEN,
         arguments->as_etcd ? ETCD_TOKEN_DEFAULT : TOKEN_DEFAULT);
@@ -485,5 +560,5 @@ int serve_settings_read(struct serve_settings *ret_settings,
     options->vote_quorum = arguments->vote_quorum;
     options->register_versions = arguments->register_versions;
     options->journal_bytes = arguments->journal_bytes;
-    return read_state(&reading);
+    return 0;
 }

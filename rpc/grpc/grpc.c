@@ -136,6 +136,7 @@ static void grpc_on_begin(struct http2_stream *stream)
     call->bad_timeout = false;
     call->has_timeout = false;
     call->requires_leader = false;
+    call->is_own = false;
     call->bad_version = false;
     call->version = 0;
     assert(!call->counted);
@@ -343,6 +344,11 @@ static void grpc_on_stream_closed(struct http2_stream *stream)
 }
 
 /* ---- for handlers ---- */
+
+const char *grpc_call_path(const struct grpc_call *call)
+{
+    return call->method->path;
+}
 
 void *grpc_context(const struct grpc_call *call)
 {

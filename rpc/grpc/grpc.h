@@ -54,6 +54,7 @@ struct grpc_call {
     bool bad_timeout;
     bool has_timeout;
     bool requires_leader;
+    bool is_own;                  /* the server makes it for itself, not for a client */
     bool bad_version;             /* what the client says of his version is no text */
     bool counted;                 /* as started, and not yet as handled */
     uint8_t version;              /* that the client says he speaks, see grpc_counters.h */
@@ -131,6 +132,9 @@ void grpc_free(struct grpc_server *server);
 
 void grpc_counters(const struct grpc_server *server, struct http2_counters *ret_counters);
 
+/* "/package.Service/Method", of a call that has reached admit(). */
+const char *grpc_call_path(const struct grpc_call *call);
+
 /* Is its method a stream, and not one that answers once? */
 bool grpc_is_stream(const struct grpc_call *call);
 
@@ -147,7 +151,7 @@ struct grpc_local_request {
     const char *path;    /* borrowed for the call */
     const void *message; /* likewise */
     size_t size;
-    bool requires_leader;
+    bool requires_leader, is_own;
     grpc_local_done *done;      /* of a call that is no stream */
     void *context;              /* of done, or of the events */
     struct byte_buffer *answer; /* not NULL: done() finds the message there, and may keep it */

@@ -173,6 +173,7 @@ struct grpc_local *grpc_local_new(struct grpc_server *server,
     call->server = server;
     call->local = local;
     call->requires_leader = request->requires_leader;
+    call->is_own = request->is_own;
     call->stream.refs = 1;
     list_init(&call->deadline.link);
     list_init(&call->stream_link);

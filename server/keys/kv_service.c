@@ -16,6 +16,7 @@
 #include "kv_checks.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
+#include "learner_gate.h"
 #include "service_routes.h"
 
 /* ---- Put and DeleteRange ---- */
@@ -148,7 +149,7 @@ static int range(struct grpc_call *call, const uint8_t *message, size_t size)
         reply_range(call);
         return 0;
     }
-    return kept_call_read(call, range_done);
+    return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
 }
 
 const struct grpc_route kv_routes[] = {

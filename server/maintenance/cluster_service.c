@@ -1,85 +1,53 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_service.c -- etcdserverpb.Cluster: the list of members.
+/* cluster_service.c -- etcdserverpb.Cluster: lists and changes the members.
  *
- * The backend has the members. Their addresses for clients come from what they have published
- * (publisher.h); until a member has done so, only the member itself knows them.
+ *     request -> backend.change_members -> refusal: etcd's error for it, or else our text
+ *                                       -> in effect here -> a leader is known -> response
+ *
+ * New voters elect a leader first. The response waits briefly for it, so that a script can go on
+ * with a call that needs one.
  */
-#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
 
+#include "cluster_listing.h"
+#include "deferred_calls.h"
 #include "kept_call.h"
 #include "kv_propose.h"
-#include "publisher.h"
+#include "learner_gate.h"
 #include "service_routes.h"
 
-#define URLS_MAX 64u /* of all members together, at least 2 for each */
-_Static_assert(URLS_MAX >= 2 * DECREE_MEMBERS_MAX, "there is room for each member");
+#define LEADER_STEPS_MAX 30u  /* of 10 ms */
+#define ANSWER_MARGIN_MS 100u /* a change ends so long before its call, for the reason to arrive */
+#define MS_NS UINT64_C(1000000)
 
-struct member_message {
-    Etcdserverpb__Member message;
-    char *peer_urls[1];
-};
-
-struct answer { /* the parts of one response */
-    struct member_message places[DECREE_MEMBERS_MAX];
-    Etcdserverpb__Member *members[DECREE_MEMBERS_MAX];
-    char *urls[URLS_MAX];
-    size_t url_count;
-};
-
-static void add_url(struct answer *answer, Etcdserverpb__Member *message, const void *url,
-                    size_t left_for_others)
-{
-    if (answer->url_count + left_for_others >= URLS_MAX)
-        return;
-    answer->urls[answer->url_count++] = (char *)(uintptr_t)url;
-    message->n_clienturls++;
-}
-
-static void fill_client_urls(struct answer *answer, Etcdserverpb__Member *message,
-                             const struct backend_member *member, const struct kv *kv)
-{
-    const struct kv_member *published = publisher_find(kv, member->id);
-    size_t others = DECREE_MEMBERS_MAX;
-
-    message->clienturls = &answer->urls[answer->url_count];
-    if (published == NULL && member->client_url != NULL)
-        add_url(answer, message, member->client_url, 0);
-    for (size_t i = 0; published != NULL && i < published->url_count; i++)
-        add_url(answer, message, published->urls[i].data, i == 0 ? 0 : others);
-}
-
-static void fill_member(struct answer *answer, size_t at, const struct backend_member *member,
-                        const struct kv *kv)
-{
-    struct member_message *place = &answer->places[at];
-
-    etcdserverpb__member__init(&place->message);
-    place->message.id = member->id;
-    place->message.name = (char *)(uintptr_t)member->name;
-    place->peer_urls[0] = (char *)(uintptr_t)member->peer_url;
-    place->message.peerurls = place->peer_urls;
-    place->message.n_peerurls = 1;
-    fill_client_urls(answer, &place->message, member, kv);
-    answer->members[at] = &place->message;
-}
-
+/* The responses to remove, update and promote have the same fields as this one. */
 static void reply_members(struct grpc_call *call)
 {
-    struct backend *backend = call_backend(call);
-    struct answer answer;
     Etcdserverpb__ResponseHeader header = kv_header_message(call, 0); /* as in etcd */
     Etcdserverpb__MemberListResponse response = ETCDSERVERPB__MEMBER_LIST_RESPONSE__INIT;
-    struct backend_member member;
-    size_t count = 0;
+    struct cluster_listing listing;
 
-    answer.url_count = 0;
-    for (; backend->ops->member(backend, count, &member); count++) {
-        assert(count < DECREE_MEMBERS_MAX);
-        fill_member(&answer, count, &member, backend->ops->kv(backend));
-    }
+    cluster_listing_init(&listing, call_backend(call));
     response.header = &header;
-    response.members = answer.members;
-    response.n_members = count;
+    response.members = listing.messages;
+    response.n_members = listing.count;
+    grpc_reply(call, &response.base);
+}
+
+static void reply_added(struct grpc_call *call, const struct roster_member *member)
+{
+    Etcdserverpb__ResponseHeader header = kv_header_message(call, 0);
+    Etcdserverpb__MemberAddResponse response = ETCDSERVERPB__MEMBER_ADD_RESPONSE__INIT;
+    struct cluster_listing listing;
+    struct listed_member added;
+
+    cluster_listing_init(&listing, call_backend(call));
+    listed_member_init(&added, call_backend(call), member);
+    response.header = &header;
+    response.member = &added.message;
+    response.members = listing.messages;
+    response.n_members = listing.count;
     grpc_reply(call, &response.base);
 }
 
@@ -99,27 +67,207 @@ static int member_list(struct grpc_call *call, const uint8_t *message, size_t si
     if (request == NULL)
         return 0;
     if (request->linearizable)
-        return kept_call_read(call, member_list_done);
+        return learner_gate_refuses(call) ? 0 : kept_call_read(call, member_list_done);
     reply_members(call);
     return 0;
 }
 
 /* ---- changes ---- */
 
-static int refuse_change(struct grpc_call *call, const uint8_t *message, size_t size)
+struct change_call {
+    struct deferred_call deferred;
+    const struct services *services;
+    enum roster_change_kind kind;
+    uint64_t target;
+    unsigned steps;
+    struct roster_member added;
+};
+
+/* ETCD_OK: etcd has no such refusal. */
+static enum etcd_error etcd_error_of_refusal(enum roster_refusal refusal)
 {
-    (void)message;
-    (void)size;
-    grpc_fail(call, GRPC_UNIMPLEMENTED,
-              "decree: the members of a cluster cannot be added, removed or changed");
-    return 0;
+    static const enum etcd_error errors[] = {
+        [ROSTER_REFUSED_INVALID] = ETCD_MEMBER_URLS,
+        [ROSTER_REFUSED_NOT_FOUND] = ETCD_MEMBER_NOT_FOUND,
+        [ROSTER_REFUSED_ADDRESS_EXISTS] = ETCD_PEER_URLS_EXIST,
+        [ROSTER_REFUSED_TOO_MANY_LEARNERS] = ETCD_TOO_MANY_LEARNERS,
+        [ROSTER_REFUSED_NOT_A_LEARNER] = ETCD_NOT_A_LEARNER,
+        [ROSTER_REFUSED_BEHIND] = ETCD_LEARNER_BEHIND,
+        [ROSTER_REFUSED_LAST_VOTER] = ETCD_NOT_ENOUGH_STARTED,
+        [ROSTER_REFUSED_NOT_STARTED] = ETCD_NOT_ENOUGH_STARTED,
+        [ROSTER_REFUSED_UNHEALTHY] = ETCD_UNHEALTHY,
+    };
+
+    return refusal < sizeof(errors) / sizeof(errors[0]) ? errors[refusal] : ETCD_OK;
+}
+
+/* outcome NULL: it is unknown. */
+static void change_fail(struct grpc_call *call, const struct roster_outcome *outcome)
+{
+    char text[ROSTER_TEXT_BYTES + 16];
+
+    if (outcome == NULL) {
+        etcd_fail(call, call_backend(call)->role == BACKEND_GONE ? ETCD_STOPPED : ETCD_TIMEOUT);
+    } else if (etcd_error_of_refusal(outcome->refusal) != ETCD_OK) {
+        etcd_fail(call, etcd_error_of_refusal(outcome->refusal));
+    } else {
+        (void)snprintf(text, sizeof(text), "decree: %s", outcome->text);
+        grpc_fail(call,
+                  outcome->refusal == ROSTER_REFUSED_BUSY ? GRPC_UNAVAILABLE
+                                                          : GRPC_FAILED_PRECONDITION,
+                  text);
+    }
+}
+
+static enum deferred_state change_await_leader(struct deferred_call *deferred, bool stop)
+{
+    struct change_call *pending = list_owner(deferred, struct change_call, deferred);
+    struct backend *backend = pending->services->backend;
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    if (!stop && status.leader_id == 0 && status.expects_leader &&
+        pending->steps++ < LEADER_STEPS_MAX)
+        return DEFERRED_WAITS;
+    if (deferred_call_resume(deferred, false)) {
+        if (pending->kind == ROSTER_ADD)
+            reply_added(deferred->call, &pending->added);
+        else
+            reply_members(deferred->call);
+    }
+    free(pending);
+    return DEFERRED_DONE;
+}
+
+/* A member may hear of its removal from a peer, and stop before it has applied it. */
+static bool change_has_removed_self(const struct change_call *pending)
+{
+    struct backend *backend = pending->services->backend;
+
+    return pending->kind == ROSTER_REMOVE && pending->target == backend->member_id &&
+           backend->ops->roster(backend) != NULL &&
+           backend_find_member(backend, pending->target) == NULL;
+}
+
+static void on_members_changed(void *argument, int error, const struct roster_outcome *outcome)
+{
+    struct change_call *pending = argument;
+    struct backend *backend = pending->services->backend;
+    bool is_done = error == 0 ? outcome->refusal == ROSTER_ACCEPTED
+                              : change_has_removed_self(pending);
+
+    backend->promotions += pending->kind == ROSTER_PROMOTE && is_done;
+    backend->promotions_failed += pending->kind == ROSTER_PROMOTE && !is_done;
+    if (error == 0)
+        pending->added = outcome->added;
+    if (is_done) {
+        deferred_calls_add(pending->services->deferred_calls, &pending->deferred);
+        return;
+    }
+    if (grpc_resume(pending->deferred.call))
+        change_fail(pending->deferred.call, outcome);
+    free(pending);
+}
+
+static uint64_t change_timeout_ns(const struct grpc_call *call)
+{
+    uint64_t ms = call_services(call)->request_timeout_ms;
+
+    if (call->has_timeout && call->timeout_ms < ms)
+        ms = call->timeout_ms;
+    return (ms / 2 > ANSWER_MARGIN_MS ? ms - ANSWER_MARGIN_MS : ms) * MS_NS;
+}
+
+static int change_begin(struct grpc_call *call, struct roster_change *change)
+{
+    struct backend *backend = call_backend(call);
+    struct change_call *pending = malloc(sizeof(*pending));
+    int error;
+
+    if (pending == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return 0;
+    }
+    *pending = (struct change_call){.deferred = {.call = call, .step = change_await_leader},
+                                    .services = call_services(call),
+                                    .kind = change->kind,
+                                    .target = change->target};
+    grpc_keep(call);
+    error = backend->ops->change_members(backend, change, change_timeout_ns(call),
+                                         on_members_changed, pending);
+    if (error != 0)
+        free(pending);
+    return kept_call_offered(call, error);
+}
+
+/* Returns false if the call is answered with an error. */
+static bool change_read_urls(struct grpc_call *call, char *const *urls, size_t count,
+                             struct roster_change *change)
+{
+    enum peer_urls_verdict verdict = peer_urls_parse(urls, count, &change->contacts[0]);
+
+    change->count = 1;
+    if (verdict == PEER_URLS_INVALID)
+        etcd_fail(call, ETCD_MEMBER_URLS);
+    else if (verdict == PEER_URLS_UNSUPPORTED)
+        grpc_fail(call, GRPC_INVALID_ARGUMENT,
+                  "decree: members use neither TLS nor unix sockets; write http://host:port");
+    return verdict == PEER_URLS_VALID;
+}
+
+static int member_add(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__MemberAddRequest *request = grpc_decode(
+        call, &etcdserverpb__member_add_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_ADD};
+
+    if (request == NULL || !change_read_urls(call, request->peerurls, request->n_peerurls, &change))
+        return 0;
+    change.learner = request->islearner;
+    return change_begin(call, &change);
+}
+
+static int member_remove(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__MemberRemoveRequest *request = grpc_decode(
+        call, &etcdserverpb__member_remove_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_REMOVE};
+
+    if (request == NULL)
+        return 0;
+    change.target = request->id;
+    return change_begin(call, &change);
+}
+
+static int member_update(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__MemberUpdateRequest *request = grpc_decode(
+        call, &etcdserverpb__member_update_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_UPDATE};
+
+    if (request == NULL || !change_read_urls(call, request->peerurls, request->n_peerurls, &change))
+        return 0;
+    change.target = request->id;
+    return change_begin(call, &change);
+}
+
+static int member_promote(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__MemberPromoteRequest *request = grpc_decode(
+        call, &etcdserverpb__member_promote_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_PROMOTE};
+
+    if (request == NULL)
+        return 0;
+    change.target = request->id;
+    return change_begin(call, &change);
 }
 
 const struct grpc_route cluster_routes[] = {
     {"/etcdserverpb.Cluster/MemberList", member_list},
-    {"/etcdserverpb.Cluster/MemberAdd", refuse_change},
-    {"/etcdserverpb.Cluster/MemberRemove", refuse_change},
-    {"/etcdserverpb.Cluster/MemberUpdate", refuse_change},
-    {"/etcdserverpb.Cluster/MemberPromote", refuse_change},
+    {"/etcdserverpb.Cluster/MemberAdd", member_add},
+    {"/etcdserverpb.Cluster/MemberRemove", member_remove},
+    {"/etcdserverpb.Cluster/MemberUpdate", member_update},
+    {"/etcdserverpb.Cluster/MemberPromote", member_promote},
     {NULL, NULL},
 };

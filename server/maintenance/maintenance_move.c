@@ -68,14 +68,11 @@ static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
     return DEFERRED_DONE;
 }
 
-static bool is_member(struct backend *backend, uint64_t id)
+static bool is_voter(struct backend *backend, uint64_t id)
 {
-    struct backend_member member;
+    const struct roster_member *member = backend_find_member(backend, id);
 
-    for (size_t i = 0; backend->ops->member(backend, i, &member); i++)
-        if (member.id == id)
-            return true;
-    return false;
+    return member != NULL && backend_role_of(backend, member) == BACKEND_VOTER;
 }
 
 static void move_begin(struct grpc_call *call, uint64_t target)
@@ -105,7 +102,7 @@ int maintenance_move_leader(struct grpc_call *call, const uint8_t *message, size
         return 0;
     if (leader_of(backend) != backend->member_id)
         etcd_fail(call, ETCD_NOT_LEADING);
-    else if (!is_member(backend, request->targetid))
+    else if (!is_voter(backend, request->targetid))
         etcd_fail(call, ETCD_BAD_TRANSFEREE);
     else if (request->targetid == backend->member_id)
         move_reply(call);

@@ -74,6 +74,7 @@ static int status(struct grpc_call *call, const uint8_t *message, size_t size)
     response.header = &header;
     response.downgradeinfo = &downgrade;
     response.errors = errors;
+    response.islearner = backend_role_is_learner(backend->role);
     fill_status(&response, &now);
     if (now.leader_id == 0)
         errors[response.n_errors++] = (char *)(uintptr_t) "etcdserver: no leader";

@@ -92,6 +92,27 @@ static void on_store_read(void *argument, int error, decree_slot slot, void *res
         log_serving(publisher);
 }
 
+/* A member publishes only after the log has added it, so an id that the roster lacks was removed. Without
+ * an identity the cluster may have members of a release that cannot forget. */
+static void forget_removed_member(struct publisher *publisher)
+{
+    struct backend *backend = publisher->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+    size_t count;
+    const struct kv_member *members = kv_members(backend->ops->kv(backend), &count);
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    if (status.leader_id != backend->member_id || roster == NULL || roster->identity == 0)
+        return;
+    for (size_t i = 0; i < count && !publisher->under_way; i++) {
+        struct command command = {.op = COMMAND_MEMBER, .u.member = {.id = members[i].id}};
+
+        if (roster_find_public(roster, members[i].id) == NULL)
+            publisher->under_way = kv_offer(backend, &command, on_published, publisher) == 0;
+    }
+}
+
 static void check_published(void *context)
 {
     struct publisher *publisher = context;
@@ -104,7 +125,7 @@ static void check_published(void *context)
                                            .url_count = publisher->url_count}};
     const char *at = publisher->urls;
 
-    if (publisher->under_way)
+    if (publisher->under_way || backend->role == BACKEND_GONE)
         return;
     for (size_t i = 0; i < publisher->url_count; i++, at += strlen(at) + 1)
         urls[i] = text_bytes(at);
@@ -112,6 +133,8 @@ static void check_published(void *context)
         publisher->under_way = kv_offer(backend, &command, on_published, publisher) == 0;
     else if (!publisher->is_serving)
         publisher->under_way = backend->ops->read(backend, on_store_read, publisher) == 0;
+    else
+        forget_removed_member(publisher);
 }
 
 void publisher_open(struct publisher *publisher, uv_loop_t *loop, struct backend *backend,

@@ -7,6 +7,8 @@
  * with what it should have, and proposes a command only if they differ. So a restart with the same
  * addresses adds nothing to the log, and commands that an earlier run had under way are corrected.
  *
+ * The leader also has the store forget the addresses and alarms of members that were removed.
+ *
  * It also logs when the member serves requests: the store has its values, and a linearizable read
  * has returned.
  */

@@ -163,6 +163,7 @@ static bool read_as_client(struct examination *examination, bool serializable)
         .path = "/etcdserverpb.KV/Range",
         .message = MESSAGE,
         .size = serializable ? sizeof(MESSAGE) : sizeof(MESSAGE) - 2,
+        .is_own = true,
         .done = on_read,
         .context = examination,
     };
@@ -227,7 +228,9 @@ static void go_on(struct examination *examination)
             note(examination, is_corrupt(examination) ? "alarm activated: CORRUPT" : NULL);
             break;
         case NON_LEARNER:
-            note(examination, NULL);
+            note(examination, backend_role_is_learner(examination->web->backend->role)
+                                  ? "not supported for learner"
+                                  : NULL);
             break;
         }
     }
@@ -285,7 +288,7 @@ void health(struct http1_call *call)
     examination->as_json = true;
     examination->checks[0] = serializable ? SERIALIZABLE_READ : LINEARIZABLE_READ;
     examination->web->backend->ops->status(examination->web->backend, &status);
-    if (reason == NULL && !serializable && status.leader_id == 0)
+    if (reason == NULL && !serializable && !status.expects_leader)
         reason = "RAFT NO LEADER";
     if (reason != NULL)
         finish_failed(examination, reason);

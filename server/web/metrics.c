@@ -38,8 +38,16 @@ struct sample {
     X(etcd_server_has_leader, gauge, sample->status.leader_id != 0,                                \
       "1 if this member knows a leader, otherwise 0.")                                             \
     X(etcd_server_is_leader, gauge, sample->leads, "1 if this member is the leader, otherwise 0.") \
-    X(etcd_server_is_learner, gauge, 0,                                                            \
-      "1 if this member is a learner, otherwise 0. decree has no learners.")                       \
+    X(etcd_server_is_learner, gauge, backend_role_is_learner(backend->role),                       \
+      "1 if this member is a learner, otherwise 0.")                                               \
+    X(etcd_server_learner_promote_successes, counter, backend->promotions,                         \
+      "Total number of successful MemberPromote calls at this member.")                            \
+    X(etcd_server_learner_promote_failures, counter, backend->promotions_failed,                   \
+      "Total number of failed MemberPromote calls at this member.")                                \
+    X(decree_repairing, gauge, backend->role == BACKEND_IN_DOUBT,                                  \
+      "1 if this member has lost records and does not vote yet, otherwise 0.")                     \
+    X(decree_repairs_total, counter, backend->repairs,                                             \
+      "Total number of completed repairs of this member's data.")                                  \
     X(etcd_server_proposals_committed_total, gauge, sample->status.decided,                        \
       "Total number of committed proposals: slots of the log that are decided.")                   \
     X(etcd_server_proposals_applied_total, gauge, sample->status.applied,                          \
@@ -211,6 +219,7 @@ void metrics(struct http1_call *call)
     }
     put_numbers(web, &out);
     put_version_metrics(&out, web->backend->member_id);
+    metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, &out);
     metrics_grpc_put(&web->calls, web->grpc, &out);
     metrics_process_put(&out);

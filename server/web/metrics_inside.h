@@ -26,4 +26,6 @@ void metrics_grpc_sum(const struct grpc_server *grpc, const char *const *paths,
 void metrics_node_put(struct backend *backend, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
+void metrics_members_put(struct backend *backend, struct byte_buffer *out);
+
 #endif

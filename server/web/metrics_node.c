@@ -144,19 +144,18 @@ struct peer {
 static size_t list_peers(struct backend *backend, const struct host_metrics *node,
                          struct peer *ret_peers)
 {
-    struct backend_member member;
     size_t count = 0;
 
-    for (size_t i = 0; i < node->member_count && backend->ops->member(backend, i, &member); i++) {
+    for (size_t i = 0; i < node->member_count; i++) {
+        uint64_t id = node->public_ids[i];
         struct peer *peer = &ret_peers[count];
 
-        if (member.id == backend->member_id)
+        if (id == backend->member_id)
             continue;
-        (void)snprintf(peer->to, sizeof(peer->to), "To=\"%" PRIx64 "\"", member.id);
-        (void)snprintf(peer->from, sizeof(peer->from), "From=\"%" PRIx64 "\"", member.id);
+        (void)snprintf(peer->to, sizeof(peer->to), "To=\"%" PRIx64 "\"", id);
+        (void)snprintf(peer->from, sizeof(peer->from), "From=\"%" PRIx64 "\"", id);
         (void)snprintf(peer->both, sizeof(peer->both),
-                       "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", backend->member_id,
-                       member.id);
+                       "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", backend->member_id, id);
         peer->traffic = &node->traffic[i];
         peer->round_trips = &node->round_trips[i];
         count++;

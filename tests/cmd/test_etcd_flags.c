@@ -341,12 +341,22 @@ static void what_is_advertised_otherwise_is_noticed(void **state)
     assert_refused("decree supports one for each member");
 }
 
-static void a_member_without_data_joins_nothing_yet(void **state)
+static void a_new_member_takes_the_list_that_etcdctl_prints(void **state)
 {
     (void)state;
     give(ETCD_FLAG_DATA_DIR, "/nonexistent");
     give(ETCD_FLAG_INITIAL_CLUSTER_STATE, "existing");
-    assert_refused("/nonexistent has no data");
+    give(ETCD_FLAG_NAME, "b");
+    give(ETCD_FLAG_INITIAL_CLUSTER, "=http://h:4,b=http://h:3,b=http://h:2,a=http://h:1");
+    give(ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, "http://h:3,http://h:2");
+    give(ETCD_FLAG_EXPERIMENTAL_MAX_LEARNERS, "3");
+    give(ETCD_FLAG_STRICT_RECONFIG_CHECK, "false");
+    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), 0);
+    assert_true(settings.options.join && settings.options.join_exactly);
+    assert_true(settings.options.lenient_changes);
+    assert_int_equal(settings.options.learners_max, 3);
+    assert_int_equal(settings.options.cluster.count, 3);
+    assert_int_equal(settings.options.cluster.members[settings.options.self - 1].port, 3);
     give(ETCD_FLAG_INITIAL_CLUSTER_STATE, "old");
     assert_refused("must be new or existing");
 }
@@ -516,7 +526,7 @@ static void what_is_wrong_in_a_file_is_told_with_its_line(void **state)
         {"log-outputs:\n  - stderr", "a list must be on one line"},
         {"max-txn-ops: many", "must be a number"},
         {"config-file: b.yml", "cannot name another"},
-        {"force-new-cluster: true", "is not supported"},
+        {"unsafe-no-fsync: true", "is not supported"},
         {"client-transport-security:\n  cert-file: a.pem", "line 2: 'cert-file' is not supported"},
         {"peer-transport-security:\n  auto-tls: true", "'auto-tls' is not supported"}};
 
@@ -550,7 +560,7 @@ int main(void)
         cmocka_unit_test_setup(a_cluster_that_makes_no_sense_is_an_error, begin),
         cmocka_unit_test_setup(a_bad_name_is_told_as_it_was_given, begin),
         cmocka_unit_test_setup(what_is_advertised_otherwise_is_noticed, begin),
-        cmocka_unit_test_setup(a_member_without_data_joins_nothing_yet, begin),
+        cmocka_unit_test_setup(a_new_member_takes_the_list_that_etcdctl_prints, begin),
         cmocka_unit_test_setup(limits_and_times_are_taken_in, begin),
         cmocka_unit_test_setup(limits_out_of_bounds_are_errors, begin),
         cmocka_unit_test_setup(compaction_is_by_hours_by_times_or_by_revisions, begin),

@@ -34,11 +34,14 @@ class Node:
         self.client = rpc.Client(self.endpoint)
 
     def start(self, cluster, arguments=()):
+        self.serve("--name", self.name, "--cluster", cluster, *arguments)
+
+    def serve(self, *arguments, **variables):
         assert self.process is None
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [*WITH_PARENT, *self.prefix, self.program, "serve", "--name", self.name, "--cluster", cluster,
-                 "--listen", self.endpoint, "--data", self.data, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [*WITH_PARENT, *self.prefix, self.program, "serve", "--listen", self.endpoint, "--data", self.data, *arguments],
+                env=dict(os.environ, **variables), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def is_running(self):
         return self.process is not None and self.process.poll() is None
@@ -86,6 +89,11 @@ class Cluster:
     def start(self, *nodes):
         for node in nodes or self.nodes:
             node.start(self.spec, self.arguments)
+
+    def spare(self):
+        """A further node, which is no member and does not run."""
+        self.nodes.append(Node(f"n{len(self.nodes) + 1}", os.path.dirname(self.nodes[0].data), *free_ports(2)))
+        return self.nodes[-1]
 
     def started(self, seconds=60):
         self.start()

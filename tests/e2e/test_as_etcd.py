@@ -139,9 +139,9 @@ def test_each_flag_of_a_newer_etcd_is_known(etcd):
 
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
     for flag, words in {"--cert-file=a.pem": "TLS", "--peer-auto-tls": "TLS", "--unsafe-no-fsync": "on disk",
-                        "--force-new-cluster": "cannot remove members", "--discovery-srv=example.com": "--initial-cluster",
+                        "--discovery-srv=example.com": "--initial-cluster",
                         "--listen-client-urls=https://127.0.0.1:2379": "TLS", "--proxy=on": "proxy",
-                        "--initial-cluster-state=existing": "no data"}.items():
+                        "--initial-cluster-state=old": "new or existing"}.items():
         said = refusal(etcd, *flag.split("=", 1)) if "=" in flag else refusal(etcd, flag)
         assert flag.split("=")[0] in said and words in said, said
     assert "ETCD_KEY_FILE" in refusal(etcd, ETCD_KEY_FILE="a.key")

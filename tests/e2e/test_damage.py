@@ -1,101 +1,182 @@
 # SPDX-License-Identifier: MIT
-"""test_damage.py -- journals cut short and with a bit flipped: nothing damaged is served, nothing is lost."""
-import glob
+"""test_damage.py -- damaged folders are repaired, lost and foreign ones are refused, and no write is lost."""
 import os
+import pathlib
+import shutil
 
-import rpc
+import pytest
+
+from concurrency import failure
+from etcd_operator import join, metric, remove, restore
+from load import Load, brought_up_to_date
+from registers import Registers
 from wait import wait_until
 
-
-def journal_files(node):
-    files = [path for path in glob.glob(os.path.join(node.data, "**"), recursive=True) if os.path.isfile(path)]
-    return sorted(files, key=os.path.getsize)
-
-
-def written_end(path):
-    """Where a file, written in advance with zeros, ends to hold anything else."""
-    with open(path, "rb") as file:
-        return len(file.read().rstrip(b"\0"))
+KEYS = 30
+EX_CONFIG = 78
+SMALL_JOURNAL = ["--journal-bytes", str(1 << 20)]
 
 
-def segment_with_data(node):
-    return max(journal_files(node), key=written_end)
+def value_of(number):
+    return b"value %04d " % number + b"v" * 200
 
 
-def filled(cluster, count=300):
-    """The last member, whose disk will be damaged, is killed once all is applied everywhere; the others write what they have
-    before they end. A write that the victim and only one other had voted for could be lost with the victim's disk."""
-    for number in range(count):
-        cluster.nodes[0].client.put(f"k{number:04}".encode(), b"v" * 200)
-    wait_until(lambda: len({node.client.status().raftAppliedIndex for node in cluster.nodes}) == 1, 60, "all have applied all")
-    *others, victim = cluster.nodes
-    victim.kill()
-    for node in others:
+def fill(cluster):
+    """Returns when all members have all keys, and know each other's folders."""
+    wait_until(lambda: all(" identity=" in node.text_of_log() for node in cluster.nodes), 60, "the identity is known")
+    Registers(cluster.nodes[0]).set(b"register", b"kept")
+    for number in range(KEYS):
+        cluster.nodes[0].client.put(b"k%04d" % number, value_of(number))
+    for node in cluster.nodes:
+        brought_up_to_date(node)
+    return cluster.nodes
+
+
+def assert_whole(*nodes):
+    revision = min(brought_up_to_date(node) for node in nodes)
+    for node in nodes:
+        assert [pair.value for pair in node.client.range(b"k", b"l").kvs] == [value_of(number) for number in range(KEYS)]
+        assert Registers(node).get(b"register") == (0, b"kept")
+    Load.check_hashes(nodes, revision)
+
+
+def wait_for_repair(node):
+    wait_until(lambda: not node.is_running() or metric(node, "decree_repairs_total"), 60, f"{node.name} is repaired")
+    assert not node.client.status().isLearner
+
+
+def find_value(node, number, files="*.journal"):
+    """The newest file with this value, and its position there."""
+    for path in sorted(pathlib.Path(node.data).glob(files), reverse=True):
+        position = path.read_bytes().find(value_of(number))
+        if position >= 0:
+            return path, position
+    raise AssertionError(f"{node.name} lacks value {number} in {files}")
+
+
+def overwrite(path, position, data):
+    with open(path, "r+b") as file:
+        file.seek(position)
+        file.write(data)
+
+
+DAMAGES = {
+    "rot": lambda path, position: overwrite(path, position, b"V"),
+    "end overwritten": lambda path, position: overwrite(path, position - position % 4096, bytes(1 << 16)),
+    "truncated": os.truncate,
+    "newest segment deleted": lambda path, _: path.unlink(),
+}
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_a_damaged_journal_is_repaired_and_its_member_votes_again(cluster, damage):
+    """All members restart, so none remembers how far the damaged one was."""
+    one, other, victim = fill(cluster)
+    for node in cluster.nodes:
         node.terminate()
-
-
-def test_a_damaged_tail_is_dropped_or_refused(make_cluster):
-    """The end of the last frame is zeros. Whether that is a torn write, to be dropped, or rot, to be refused, depends on
-    what is known to be synced; the unit tests of store/ tell them apart. Here: the cluster loses nothing either way."""
-    cluster = make_cluster(3).started()
-    filled(cluster)
-    victim = cluster.nodes[2]
-    path = segment_with_data(victim)
-    with open(path, "r+b") as file:
-        file.seek(written_end(path) - 20)
-        file.write(bytes(20))
+    DAMAGES[damage](*find_value(victim, 20))
     cluster.start()
-    wait_until(lambda: leads(cluster.nodes[:2]), 60, "the two others lead")
-    for node in cluster.nodes[:2]:
-        assert node.client.range(b"k", b"l", count_only=True, timeout=10).count == 300
-    wait_until(lambda: not victim.is_running() or leads([victim]), 60, "the damaged node serves, or ends")
-    if victim.is_running():
-        assert victim.client.range(b"k", b"l", count_only=True, timeout=10).count == 300
+    wait_for_repair(victim)
+    one.kill()
+    assert_whole(other, victim)
+
+
+def test_rot_in_different_records_of_all_members_is_repaired(cluster):
+    for node in fill(cluster):
+        node.terminate()
+    for node, number in zip(cluster.nodes, (3, 12, 21)):
+        DAMAGES["rot"](*find_value(node, number))
+    cluster.start()
+    for node in cluster.nodes:
+        wait_for_repair(node)
+    assert_whole(*cluster.nodes)
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_a_rotten_checkpoint_is_replaced(make_cluster, tmp_path, is_restored):
+    """The log of a restored cluster lacks the keys of the snapshot, so it cannot replace the checkpoint."""
+    cluster = make_cluster(3)
+    if is_restored:
+        source = make_cluster(1).started().nodes[0]
+        source.client.put(b"before", b"the snapshot")
+        restore(cluster, source, tmp_path / "saved")
     else:
-        assert victim.process.poll() > 0, "ended by a signal"
-        assert "damaged" in victim.text_of_log()
+        cluster.started()
+    one, _, victim = fill(cluster)
+    victim.terminate()
+    victim.start(cluster.spec, SMALL_JOURNAL)
+    wait_until(lambda: one.client.put(b"padding", bytes(1 << 17)) and " checkpoint node=" in victim.text_of_log(), 60,
+               "a checkpoint is written")
+    victim.terminate()
+    DAMAGES["rot"](*find_value(victim, 20, "*checkpoint"))
+    cluster.start(victim)
+    wait_for_repair(victim)
+    assert_whole(*cluster.nodes)
 
 
-def test_a_truncated_journal_is_no_crash(make_cluster):
-    """A journal cut in the middle has lost votes: the node may refuse to run, or start with what is left; it may not
-    make the cluster lose anything."""
-    cluster = make_cluster(3).started()
-    filled(cluster)
-    victim = cluster.nodes[2]
-    path = segment_with_data(victim)
-    os.truncate(path, written_end(path) // 2)
-    cluster.start()
-    others = cluster.nodes[:2]
-    wait_until(lambda: leads(others), 60, "the two others lead")
-    wait_until(lambda: not victim.is_running() or leads([victim]), 60, "the damaged node serves, or ends")
+def test_an_old_copy_of_a_folder_is_repaired(cluster):
+    one, _, victim = cluster.nodes
+    wait_until(lambda: " identity=" in victim.text_of_log(), 60, "the identity is known")
+    victim.terminate()
+    shutil.copytree(victim.data, victim.data + ".copy")
+    cluster.start(victim)
+    brought_up_to_date(victim)
+    fill(cluster)
+    one.terminate()  # the greetings after a start show how far each member is
+    cluster.start(one)
+    cluster.wait_for_leader()
+    victim.terminate()
+    shutil.rmtree(victim.data)
+    os.rename(victim.data + ".copy", victim.data)
+    cluster.start(victim)
+    wait_for_repair(victim)
+    assert_whole(*cluster.nodes)
+
+
+def test_the_only_member_does_not_serve_a_damaged_journal(single):
+    node, = fill(single)
+    node.terminate()
+    DAMAGES["rot"](*find_value(node, 10))
+    single.start()
+    assert node.wait() == EX_CONFIG
+    assert "damaged" in node.text_of_log()
+
+
+def test_an_emptied_member_never_votes_and_is_replaced(cluster):
+    """With the lagging member it would be a majority that lacks a write."""
+    keeper, emptied, lagging = fill(cluster)
+    lagging.terminate()
+    keeper.client.put(b"late", b"write")
+    keeper.kill()
+    emptied.kill()
+    shutil.rmtree(emptied.data)
+    cluster.start(emptied, lagging)
+    assert emptied.wait() == EX_CONFIG
+    assert "decree member replace" in emptied.text_of_log()
+    failure(lambda: lagging.client.range(b"late", timeout=0.3))
+    cluster.start(keeper)
+    brought_up_to_date(keeper)
+    shutil.rmtree(emptied.data, ignore_errors=True)
+    emptied.start(cluster.spec, ["--initial-cluster-state", "existing"])
+    assert emptied.wait() == EX_CONFIG
+    remove(keeper, emptied)
+    assert join(cluster, keeper, emptied).client.range(b"late").count == 1
+    assert_whole(*cluster.nodes)
+
+
+def test_a_folder_of_an_earlier_cluster_with_the_same_names_is_refused(cluster):
+    *others, stale = fill(cluster)
+    for node in cluster.nodes:
+        node.terminate()
+    os.rename(stale.data, stale.data + ".earlier")
     for node in others:
-        assert node.client.range(b"k", b"l", count_only=True, timeout=10).count == 300
-    if victim.is_running():
-        assert victim.client.range(b"k", b"l", count_only=True, timeout=10).count == 300
-    else:
-        assert victim.process.poll() > 0, "ended by a signal"
-
-
-def leads(nodes):
-    try:
-        return all(node.client.status(timeout=5).leader for node in nodes)
-    except rpc.Failure:
-        return False
-
-
-def test_a_flipped_bit_in_the_middle_is_found(make_cluster):
-    cluster = make_cluster(3).started()
-    filled(cluster)
-    victim = cluster.nodes[2]
-    path = segment_with_data(victim)
-    with open(path, "r+b") as file:
-        file.seek(written_end(path) // 2)
-        byte = file.read(1)[0]
-        file.seek(-1, os.SEEK_CUR)
-        file.write(bytes([byte ^ 0x10]))
-    cluster.start()
-    status = victim.wait()
-    assert status > 0, f"a damaged journal ended the node with {status}"
-    assert "damaged" in victim.text_of_log(), victim.text_of_log()[-500:]
-    wait_until(lambda: leads(cluster.nodes[:2]), 60, "the two others lead")
-    assert cluster.nodes[0].client.range(b"k", b"l", count_only=True, timeout=10).count == 300
+        shutil.rmtree(node.data)
+        os.remove(node.log)
+    cluster.started()
+    wait_until(lambda: all(" identity=" in node.text_of_log() for node in others), 60, "the identity is known")
+    stale.terminate()
+    shutil.rmtree(stale.data)
+    os.rename(stale.data + ".earlier", stale.data)
+    cluster.start(stale)
+    assert stale.wait() == EX_CONFIG
+    assert brought_up_to_date(others[0]) == 1

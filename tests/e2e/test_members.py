@@ -64,24 +64,6 @@ def test_a_member_alone_names_the_others(tmp_path):
         cluster.close()
 
 
-def change_members(node, method, request, response):
-    try:
-        node.client.call("/etcdserverpb.Cluster/" + method, request, response, 10)
-    except rpc.Failure as failure:
-        return failure.code.name, failure.text
-    return None
-
-
-def test_changes_are_refused_with_a_reason(cluster):
-    for method, request, response in (
-            ("MemberAdd", messages.MemberAddRequest(peerURLs=["http://192.0.2.1:2380"]), messages.MemberAddResponse),
-            ("MemberRemove", messages.MemberRemoveRequest(ID=1), messages.MemberRemoveResponse),
-            ("MemberUpdate", messages.MemberUpdateRequest(ID=1), messages.MemberUpdateResponse),
-            ("MemberPromote", messages.MemberPromoteRequest(ID=1), messages.MemberPromoteResponse)):
-        code, text = change_members(cluster.nodes[0], method, request, response)
-        assert code == "UNIMPLEMENTED" and "cannot be added, removed or changed" in text, text
-
-
 # ---- the leader is moved ----
 
 def move(node, target, timeout=20):

@@ -103,6 +103,25 @@ static void no_alarm_forbids_a_member_to_tell(void **state)
     assert_string_equal(shown_members(*state), "7=n7 http://a:1; ");
 }
 
+static void a_removed_member_leaves_neither_entry_nor_alarm(void **state)
+{
+    struct command alarm = {.op = COMMAND_ALARM,
+                            .u.alarm = {.type = ALARM_CORRUPT, .activate = true}};
+    const struct command removal = {.op = COMMAND_MEMBER, .u.member = {.id = 1}};
+    size_t count;
+
+    for (uint64_t id = 1; id <= 2; id++) {
+        tell(*state, id, "n", "u", "");
+        alarm.u.alarm.member = id;
+        apply(*state, &alarm);
+    }
+    apply(*state, &removal);
+    apply(*state, &removal);
+    assert_string_equal(shown_members(*state), "2=n u; ");
+    assert_int_equal(kv_alarms(*state, &count)[0].member, 2);
+    assert_int_equal(count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +130,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(members_are_no_part_of_the_hash_and_make_no_revision,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_alarm_forbids_a_member_to_tell, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_removed_member_leaves_neither_entry_nor_alarm, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

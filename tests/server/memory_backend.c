@@ -3,6 +3,7 @@
 #include "memory_backend.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define RING_OPERATIONS 16384u
@@ -99,6 +100,7 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
         .leader_id = memory->leaderless       ? 0
                      : memory->leader_id != 0 ? memory->leader_id
                                               : backend->member_id,
+        .expects_leader = !memory->leaderless,
         .term = 7,
         .decided = memory->applied,
         .applied = memory->applied,
@@ -109,20 +111,90 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
     };
 }
 
-static bool get_member(struct backend *backend, size_t index, struct backend_member *ret_member)
+static const struct roster *get_roster(struct backend *backend)
 {
-    static const struct backend_member MEMBERS[] = {
-        {0, "n1", "http://127.0.0.1:2380", "http://127.0.0.1:2379"},
-        {MEMBER_READY, "n2", "http://127.0.0.1:2382", NULL},
-        {3, "n3", "http://127.0.0.1:2384", NULL},
-    };
+    return &memory_of(backend)->roster;
+}
 
-    if (index >= sizeof(MEMBERS) / sizeof(MEMBERS[0]))
-        return false;
-    *ret_member = MEMBERS[index];
-    if (index == 0)
-        ret_member->id = backend->member_id;
-    return true;
+/* The founders run, and no other member ever starts. */
+static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
+{
+    bool runs = roster_added_in(member) == 0;
+
+    return (struct engine_progress){
+        .heard = runs, .caught_up = runs, .applied = runs ? memory_of(backend)->applied : 0};
+}
+
+struct memory_change {
+    struct memory_backend *backend;
+    struct roster_change change;
+    engine_changed *done;
+    void *argument;
+};
+
+static void apply_change(struct memory_backend *backend, const struct roster_change *change,
+                         struct roster_outcome *outcome)
+{
+    struct roster next = backend->roster;
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < next.count; i++)
+        if (get_progress(&backend->base, next.members[i].id).heard)
+            seats |= 1u << roster_seat(next.members[i].id);
+    next.epoch++;
+    if (!roster_change_apply(&next, change, (struct roster_health){seats, seats}, &backend->prng,
+                             outcome))
+        return;
+    if ((next.flags & ROSTER_MOVING) != 0)
+        roster_settle(&next);
+    backend->roster = next;
+}
+
+static void on_change_due(void *argument, int error, decree_slot slot, void *result)
+{
+    struct memory_change *pending = argument;
+    struct roster_outcome outcome;
+
+    (void)slot;
+    (void)result;
+    if (error == 0)
+        apply_change(pending->backend, &pending->change, &outcome);
+    pending->done(pending->argument, error, error == 0 ? &outcome : NULL);
+    free(pending);
+}
+
+static int change_members(struct backend *backend, struct roster_change *change,
+                          uint64_t timeout_ns, engine_changed *done, void *argument)
+{
+    struct memory_change *pending = malloc(sizeof(*pending));
+    int error;
+
+    (void)timeout_ns;
+    if (pending == NULL)
+        return DECREE_NOMEM;
+    change->strict = true;
+    change->learners_max = 1;
+    *pending = (struct memory_change){memory_of(backend), *change, done, argument};
+    error = read_now(backend, on_change_due, pending);
+    if (error != 0)
+        free(pending);
+    return error;
+}
+
+static void init_roster(struct memory_backend *backend)
+{
+    prng_init(&backend->prng, 1);
+    roster_init(&backend->roster, 3, (struct roster_quorums){0, 0});
+    backend->roster.public_id = backend->base.cluster_id;
+    for (uint32_t i = 0; i < backend->roster.count; i++) {
+        struct roster_member *member = &backend->roster.members[i];
+
+        member->flags |= ROSTER_STARTED;
+        member->public_id = i == 0 ? backend->base.member_id : i + 1;
+        member->contact = (struct roster_contact){.host = "127.0.0.1",
+                                                  .port = (uint16_t)(2380 + 2 * i)};
+        (void)snprintf(member->contact.name, sizeof(member->contact.name), "n%u", i + 1);
+    }
 }
 
 static bool room(struct backend *backend, size_t size)
@@ -143,7 +215,9 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .query = query,
                                        .term = get_term,
                                        .status = get_status,
-                                       .member = get_member,
+                                       .roster = get_roster,
+                                       .progress = get_progress,
+                                       .change_members = change_members,
                                        .room = room,
                                        .hand_over = hand_over};
 
@@ -152,12 +226,15 @@ void memory_backend_init(struct memory_backend *backend, uv_loop_t *loop,
 {
     *backend = (struct memory_backend){
         .base = {.ops = &OPS,
+                 .role = BACKEND_VOTER,
+                 .client_url = "http://127.0.0.1:2379",
                  .cluster_id = backend_cluster_id("decree"),
                  .member_id = backend_member_id("decree", "n1")},
         .kv = kv_new(store),
         .operations = calloc(RING_OPERATIONS, sizeof(struct memory_operation)),
         .room = RING_OPERATIONS,
     };
+    init_roster(backend);
     kv_quota_init(&backend->quota, &backend->base, 0);
     assert(backend->kv != NULL);
     assert(backend->operations != NULL);

@@ -29,8 +29,10 @@ struct memory_backend {
     unsigned long refused; /* how often it was */
     bool held;             /* nothing is done */
     bool leaderless;
-    bool receiving;     /* a checkpoint */
-    uint64_t leader_id; /* 0: this member */
+    bool receiving;       /* a checkpoint */
+    uint64_t leader_id;   /* 0: this member */
+    struct roster roster; /* n1, which is this member, n2 and n3 at first */
+    struct prng prng;
     struct kv_quota quota;
     uint64_t applied;
     struct kv_result result; /* of the last query */

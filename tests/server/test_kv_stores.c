@@ -49,12 +49,8 @@ struct bytes {
 
 static void open_member(struct member *member, const char *directory)
 {
-    struct cluster_spec cluster;
-    char sentence[SENTENCE_BYTES];
-
     memset(member, 0, sizeof(*member));
-    assert_int_equal(cluster_spec_parse(&cluster, "n1,n2", true, sentence), 0);
-    assert_int_equal(kv_backend_init(&member->backend, &cluster, 1, "token", directory, NULL), 0);
+    assert_int_equal(kv_backend_init(&member->backend, directory, NULL), 0);
     member->machine = kv_backend_machine(&member->backend);
 }
 
