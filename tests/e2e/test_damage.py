@@ -42,7 +42,7 @@ def assert_whole(*nodes):
 
 def wait_for_repair(node):
     wait_until(lambda: not node.is_running() or metric(node, "decree_repairs_total"), 60, f"{node.name} is repaired")
-    assert not node.client.status().isLearner
+    assert metric(node, "etcd_server_is_learner") == 0
 
 
 def find_value(node, number, files="*.journal"):
