@@ -65,6 +65,7 @@ struct member {
     enum engine_fate fate;
     char fate_text[SENTENCE_BYTES];
     bool begins_with_base; /* the data directory was restored from a snapshot */
+    bool lacks_base;       /* ... which a checkpoint has replaced */
     bool has_status;       /* the service manager shows how far the start is */
     char token
         [SNAPSHOT_TOKEN_BYTES]; /* the cluster's, which depends on the base that it began with */
@@ -288,6 +289,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .join_exactly = options->join_exactly,
                                           .force_new_cluster = options->force_new_cluster,
                                           .has_base = member->begins_with_base,
+                                          .lacks_base = member->lacks_base,
                                           .public_id = backend_cluster_id(member->token),
                                           .on_roster = on_member_roster,
                                           .on_fate = on_member_fate,
@@ -476,6 +478,17 @@ static int member_run(struct member *member, char *error_text)
     return error;
 }
 
+/* A repair that has not ended may have set the checkpoint aside. */
+static bool base_is_replaced(const char *data_dir)
+{
+    char error_text[SENTENCE_BYTES];
+    struct standing standing;
+
+    return data_files_have_checkpoint(data_dir) ||
+           (snapshot_base_is_shrunk(data_dir) &&
+            host_read_standing(data_dir, &standing, error_text) == 0 && standing.doubt != 0);
+}
+
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -497,7 +510,8 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     if (error != 0)
         return sentence_explain(error_text, error);
     member->begins_with_base = restored;
-    if (restored && !data_files_have_checkpoint(options->data_dir))
+    member->lacks_base = restored && base_is_replaced(options->data_dir);
+    if (restored && !member->lacks_base)
         error = member_load_base(member, error_text);
     if (error != 0)
         return error;

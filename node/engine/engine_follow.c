@@ -11,15 +11,22 @@
 
 bool follow_lacks_base(const struct engine_members *members, decree_node_id id, decree_slot slot)
 {
-    return slot == 1 && roster_added_in(id) != 0 &&
-           (members->standing.roster.flags & ROSTER_HAS_BASE) != 0;
+    if (slot != 1 || (members->standing.roster.flags & ROSTER_HAS_BASE) == 0)
+        return false;
+    if (roster_added_in(id) != 0)
+        return true;
+    for (uint32_t i = 0; i < members->peer_count; i++)
+        if (members->peers[i].id == id)
+            return (members->peers[i].greeting.flags & GREETING_LACKS_BASE) != 0;
+    return members->config.lacks_base;
 }
 
 void follow_on_decision(struct engine *engine, const struct decree_message *message)
 {
     struct decree_event event = {.type = DECREE_EVENT_LEARN};
 
-    if (message->pvalue_count == 0)
+    if (message->pvalue_count == 0 ||
+        follow_lacks_base(engine->members, engine->self, engine->applied + 1))
         return;
     event.u.fetched.count = message->pvalue_count;
     event.u.fetched.pvalues = message->pvalues;

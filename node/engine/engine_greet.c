@@ -25,6 +25,7 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
     *ret_greeting = (struct greeting){
         .flags = (engine_can_load(engine) ? GREETING_LOADS : 0u) |
                  (engine->registers != NULL ? GREETING_REGISTERS : 0u) |
+                 (members->config.lacks_base ? GREETING_LACKS_BASE : 0u) |
                  (standing->fresh ? GREETING_FRESH : 0u) |
                  (repair_wants_renewal(engine) ? GREETING_RENEW : 0u),
         .identity = standing->roster.identity,

@@ -58,6 +58,9 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     uint64_t folder;                      /* disk_journal_folder_id(); 0: the node has no folder */
     /* The machine has applied the slots up to this one already, before damage ended a first attempt. */
     decree_slot machine_slot;
+    /* A founder's machine is empty instead of at the base (ROSTER_HAS_BASE), because a checkpoint has replaced
+     * that. If the checkpoint is lost, the node needs a peer's. */
+    bool lacks_base;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     void *context;

@@ -105,6 +105,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? 0 : disk_journal_folder_id(host->common.disk),
         .machine_slot = start->machine_slot,
+        .lacks_base = options->members.lacks_base,
         .on_event = host_on_event,
         .context = host,
     };

@@ -22,6 +22,8 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     const char *name;
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     bool has_base; /* of a founder: its machine begins with a state that is not in the log */
+    bool
+        lacks_base; /* with has_base: the machine is empty, since a checkpoint has replaced that state */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */

@@ -17,7 +17,8 @@ enum greeting_flag {
     GREETING_LOADS = 1 << 1,     /* the sender can load a checkpoint */
     GREETING_REGISTERS = 1 << 2, /* it serves registers */
     GREETING_FRESH = 1 << 3,     /* see standing.h */
-    GREETING_RENEW = 1 << 4      /* it is in doubt, and asks the leader for a move */
+    GREETING_RENEW = 1 << 4,     /* it is in doubt, and asks the leader for a move */
+    GREETING_LACKS_BASE = 1 << 5 /* see engine_members.h */
 };
 
 struct greeting_mark {    /* how far a node's journal has come */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <decree/error.h>
 
@@ -309,4 +310,13 @@ int snapshot_base_shrink(const char *data_dir)
         error = data_files_replace(data_dir, SNAPSHOT_BASE_NAME, sum, sizeof(sum));
     close_file(&file);
     return error;
+}
+
+bool snapshot_base_is_shrunk(const char *data_dir)
+{
+    char path[PATH_BYTES], error_text[SENTENCE_BYTES];
+    struct stat status;
+
+    return base_path(data_dir, path, error_text) == 0 && stat(path, &status) == 0 &&
+           status.st_size == SHA256_BYTES;
 }

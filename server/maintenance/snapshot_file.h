@@ -45,6 +45,7 @@ int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
 /* Keeps only the sum of a base that was replaced, because the cluster's token still needs it. Errors:
  * IO; then the base stays. */
 int snapshot_base_shrink(const char *data_dir);
+bool snapshot_base_is_shrunk(const char *data_dir);
 
 /* The store that it begins with. Errors as snapshot_file_load(). */
 int snapshot_base_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
