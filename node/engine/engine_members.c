@@ -110,6 +110,31 @@ void members_on_load(struct engine *engine)
     members_apply(engine, &configuration);
 }
 
+/* Returns true while the folder may be an emptied one: neither the roster nor a peer has accepted it. */
+static bool members_is_unconfirmed(const struct engine_members *members)
+{
+    const struct standing *standing = &members->standing;
+    const struct roster_member *self = roster_find(&standing->roster, standing->self);
+
+    if (self == NULL || self->folder == members->config.folder || !standing->fresh ||
+        standing->roster.count == 1)
+        return false;
+    for (uint32_t i = 0; i < members->peer_count; i++)
+        if (peers_is_partner(members, &members->peers[i]))
+            return false;
+    return true;
+}
+
+/* The registers need no peer to promise, to vote for an outside proposer, or to read with a quorum of one. */
+static void members_update_registers(struct engine *engine)
+{
+    struct engine_members *members = engine->members;
+    const struct roster *roster = &members->standing.roster;
+
+    members->registers_wait = members_is_unconfirmed(members);
+    engine_registers_set_members(engine, members->registers_wait ? NULL : roster);
+}
+
 /* Passes the latest roster on to all that depend on it. */
 static void members_spread_roster(struct engine *engine)
 {
@@ -118,7 +143,7 @@ static void members_spread_roster(struct engine *engine)
     const struct roster_member *self = roster_find(roster, engine->self);
 
     members->new_roster = false;
-    engine_registers_set_members(engine, roster);
+    members_update_registers(engine);
     peers_follow_roster(engine);
     members_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
     if (members->standing.recovering)
@@ -245,6 +270,8 @@ void members_turn(struct engine *engine)
     members->due = false;
     if (members->new_roster)
         members_spread_roster(engine);
+    if (members->registers_wait)
+        members_update_registers(engine);
     if (engine->now_ns >= members->tick_ns) {
         members->tick_ns = engine->now_ns + members->heartbeat_ns;
         peers_tick(engine);

@@ -271,6 +271,8 @@ int engine_register_call(struct engine *engine, const struct decree_register_mes
     assert(done != NULL);
     if (registers == NULL)
         return DECREE_MISUSE;
+    if (engine->members != NULL && engine->members->registers_wait)
+        return DECREE_FULL;
     place = &registers->calls[(registers->calls_numbered + 1) & (CALLS_MAX - 1)];
     lost = *place;
     if (lost.done != NULL && engine->now_ns < lost.asked_ns + CALL_LOST_AFTER_NS)
@@ -300,13 +302,14 @@ uint32_t engine_registers_open_count(const struct engine *engine)
 
 void engine_registers_set_members(struct engine *engine, const struct roster *roster)
 {
-    struct register_members members = {.era = roster->era};
+    struct register_members members = {.era = roster == NULL ? 0 : roster->era};
 
     if (engine->registers == NULL)
         return;
     assert(!engine->busy);
-    roster_membership(roster, engine->self, &members.now);
-    if ((roster->flags & ROSTER_MOVING) != 0) {
+    if (roster != NULL)
+        roster_membership(roster, engine->self, &members.now);
+    if (roster != NULL && (roster->flags & ROSTER_MOVING) != 0) {
         members.voters_before = roster_set(roster, ROSTER_WAS_VOTER);
         members.prepare_quorum_before = roster->quorums_before.prepare;
         members.vote_quorum_before = roster->quorums_before.vote;

@@ -53,7 +53,7 @@ void engine_registers_on_message(struct engine *engine,
                                  const struct decree_register_message *message);
 
 /* See register_members.h. Without registers, all that could be waited for is true. repair begins the repair,
- * and returns true when it is complete. */
+ * and returns true when it is complete. While the roster is NULL, requests wait. */
 void engine_registers_set_members(struct engine *engine, const struct roster *roster);
 bool engine_registers_have_moved(const struct engine *engine);
 void engine_registers_doubt(struct engine *engine, uint64_t incarnation);
