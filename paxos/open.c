@@ -64,6 +64,13 @@ static void *core_allocate(const struct decree_config *config, size_t count, siz
     return memory;
 }
 
+/* Without zeros, for queues: their entries are written before they are read. */
+static void *core_reserve(const struct decree_config *config, size_t count, size_t size)
+{
+    return config->alloc == NULL ? malloc(count * size)
+                                 : config->alloc(config->context, count * size);
+}
+
 static void core_deallocate(const struct decree_config *config, void *memory)
 {
     if (config->dealloc == NULL)
@@ -87,13 +94,13 @@ static bool core_allocate_requests(struct requests *requests, const struct decre
 static bool core_allocate_outbox(struct outbox *outbox, const struct decree_config *config)
 {
     outbox->records_max = config->log_slots_max + OUTBOX_STEP_RECORDS;
-    outbox->records = core_allocate(config, outbox->records_max, sizeof(*outbox->records));
-    outbox->messages = core_allocate(config, OUTBOX_MESSAGES_MAX, sizeof(*outbox->messages));
-    outbox->scratch = core_allocate(config, OUTBOX_SCRATCH_MAX, sizeof(*outbox->scratch));
-    outbox->decisions = core_allocate(config, OUTBOX_DECISIONS_MAX, sizeof(*outbox->decisions));
+    outbox->records = core_reserve(config, outbox->records_max, sizeof(*outbox->records));
+    outbox->messages = core_reserve(config, OUTBOX_MESSAGES_MAX, sizeof(*outbox->messages));
+    outbox->scratch = core_reserve(config, OUTBOX_SCRATCH_MAX, sizeof(*outbox->scratch));
+    outbox->decisions = core_reserve(config, OUTBOX_DECISIONS_MAX, sizeof(*outbox->decisions));
     outbox->reads = core_allocate(config, config->reads_max, sizeof(*outbox->reads));
     outbox->fetches = core_allocate(config, DECREE_MEMBERS_MAX, sizeof(*outbox->fetches));
-    outbox->held = core_allocate(config, OUTBOX_HELD_MAX, sizeof(*outbox->held));
+    outbox->held = core_reserve(config, OUTBOX_HELD_MAX, sizeof(*outbox->held));
     return outbox->records != NULL && outbox->messages != NULL && outbox->scratch != NULL &&
            outbox->decisions != NULL && outbox->reads != NULL && outbox->fetches != NULL &&
            outbox->held != NULL;
