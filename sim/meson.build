@@ -13,7 +13,7 @@ sim_sources = files(
   'cluster/workload.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'members/admin.c', 'members/admin_risk.c', 'members/fault_changes.c', 'members/fault_folders.c', 'members/folder_damage.c',
-  'members/sim_member.c', 'members/sim_member_witness.c',
+  'members/damage_scenario.c', 'members/member_scenarios.c', 'members/sim_member.c', 'members/sim_member_witness.c',
   'registers/register_clients.c', 'registers/register_liveness.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/sim_wire.c', 'world/world.c',
 )

@@ -131,6 +131,7 @@ void sim_options_calm(struct sim_options *ret_options, uint64_t seed)
         .heartbeat = 50 * MS,
         .election = 500 * MS,
         .clients = 5,
+        .operations = 1500,
         .think = 20 * MS,
         .timeout = 2 * SIM_SECOND,
         .keys = 4,
@@ -328,6 +329,8 @@ const char *sim_options_check(const struct sim_options *options)
     if (options->clients > SIM_CLIENTS_MAX || options->register_clients > SIM_CLIENTS_MAX ||
         options->clients + options->register_clients == 0)
         return "clients and register-clients must be at most 16, and not both 0";
+    if (options->operations > 20000)
+        return "operations must be at most 20000";
     if (options->keys < 1 || options->keys > 100)
         return "keys must be 1 to 100";
     if (!is_power_of_two(options->proposals_max) || options->proposals_max < 64)

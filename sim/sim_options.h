@@ -26,6 +26,7 @@
     X(election, DURATION, "election timeout")                                                     \
     X(clients, COUNT, "number of clients of the log; with --registers, of the registers")         \
     X(register_clients, COUNT, "number of clients of the registers, beside those of the log")     \
+    X(operations, COUNT, "number of operations of all clients in the first phase, about")         \
     X(think, DURATION, "mean pause of a client between operations")                               \
     X(timeout, DURATION, "time after which a client stops waiting for an answer")                 \
     X(keys, COUNT, "number of keys in use at a time")                                             \

@@ -10,9 +10,9 @@
 
 #include "random_range.h"
 
-#define RUN_STEADY_ELECTIONS 4u  /* how long a leader must stay */
-#define RUN_LIMIT_ELECTIONS 80u  /* in which everything must come right */
-#define RUN_OPERATIONS_MAX 1500u /* of the safety phase, by all clients: keeps a run short */
+#define RUN_STEADY_ELECTIONS 4u /* how long a leader must stay */
+#define RUN_LIMIT_ELECTIONS 80u /* in which everything must come right */
+#define RUN_BURST_OPERATIONS 3u /* of each client */
 
 void sim_run_for(struct sim_run *run, uint64_t ns)
 {
@@ -33,8 +33,7 @@ void sim_run_expect(struct sim_run *run, bool condition, const char *format, ...
     world_stop(&run->world);
 }
 
-static void run_open(struct sim_run *run, const struct sim_options *options,
-                     struct sim_trace *trace)
+void sim_run_open(struct sim_run *run, const struct sim_options *options, struct sim_trace *trace)
 {
     memset(run, 0, sizeof(*run));
     run->options = *options;
@@ -50,7 +49,7 @@ static void run_open(struct sim_run *run, const struct sim_options *options,
     faults_init(&run->faults, &run->cluster);
 }
 
-static void run_close(struct sim_run *run)
+void sim_run_close(struct sim_run *run)
 {
     sim_cluster_release(&run->cluster);
     workload_release(&run->workload);
@@ -138,13 +137,44 @@ static void run_begin(struct sim_run *run)
 {
     const struct sim_options *options = &run->options;
     unsigned everyone = sim_cluster_everyone(&run->cluster);
-    uint64_t each = RUN_OPERATIONS_MAX / (options->clients + options->register_clients);
+    uint64_t each = options->operations / (options->clients + options->register_clients);
 
     run->workload.operations_limit = each * options->clients;
     run->registers.calls_limit = each * options->register_clients;
     workload_start(&run->workload, everyone);
     register_clients_start(&run->registers, everyone);
     faults_start(&run->faults);
+}
+
+static bool run_is_changing(const struct sim_run *run)
+{
+    for (unsigned id = 1; id <= run->cluster.node_count; id++)
+        if (run->cluster.nodes[id].member.in_doubt)
+            return true;
+    return !roster_is_at_rest(&run->cluster.roster) || admin_waits(&run->faults.admin);
+}
+
+/* The safety phase with a roster. Operations come in bursts, so that they last for the whole phase and still
+ * compete. Bursts are four times as frequent during changes and repairs. Later phases have a light load. */
+static void run_in_bursts(struct sim_run *run)
+{
+    struct sim_options *options = &run->options;
+    uint64_t clients = options->clients + options->register_clients,
+             burst = RUN_BURST_OPERATIONS * clients;
+    uint64_t every_ns = options->seconds * burst / (options->operations + 1), earned_ns = every_ns;
+    struct broadcasts *broadcasts = &run->cluster.broadcasts;
+
+    while (!run->world.stopped && run->world.now_ns < options->seconds) {
+        if (earned_ns >= every_ns) {
+            earned_ns -= every_ns;
+            workload_allow(&run->workload, RUN_BURST_OPERATIONS);
+            register_clients_allow(&run->registers, RUN_BURST_OPERATIONS);
+            broadcasts->limit = broadcasts->numbers + burst * BROADCASTS_PERCENT / 100;
+        }
+        sim_run_for(run, options->heartbeat);
+        earned_ns += run_is_changing(run) ? 2 * options->heartbeat : options->heartbeat / 2;
+    }
+    options->think = options->heartbeat * (1 + clients / 2);
 }
 
 static uint64_t latest_epoch(const struct sim_run *run)
@@ -224,7 +254,10 @@ static void run_phases(struct sim_run *run)
 
     prng_init(&prng, world_seed(&run->world, "survivors", 0));
     run_begin(run);
-    sim_run_for(run, run->options.seconds);
+    if (run->options.roster != 0)
+        run_in_bursts(run);
+    else
+        sim_run_for(run, run->options.seconds);
     if (run->options.members != 0)
         run_restore_members(run);
     if (run->options.roster != 0)
@@ -273,7 +306,7 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
     struct sim_run *run = malloc(sizeof(*run));
 
     assert(run != NULL);
-    run_open(run, options, trace);
+    sim_run_open(run, options, trace);
     if (scenario == NULL) {
         run_phases(run);
     } else {
@@ -285,6 +318,6 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
     }
     run_result(run, ret_result);
     sim_trace_flush(trace);
-    run_close(run);
+    sim_run_close(run);
     free(run);
 }

@@ -41,7 +41,7 @@ struct sim_result {
 struct sim_scenario {
     const char *name, *text;
     void (*prepare)(struct sim_options *options); /* over the calm ones */
-    void (*script)(struct sim_run *run);          /* fails run->verdict */
+    void (*script)(struct sim_run *run); /* fails run->verdict; a stopped world is not judged */
 };
 
 /* A table that ends with a NULL name. */
@@ -57,6 +57,10 @@ const struct sim_scenario *sim_register_scenario(void);
  * is borrowed. */
 void sim_run(const struct sim_options *options, const struct sim_scenario *scenario,
              struct sim_trace *trace, struct sim_result *ret_result);
+
+/* For scripts that need a second cluster. */
+void sim_run_open(struct sim_run *run, const struct sim_options *options, struct sim_trace *trace);
+void sim_run_close(struct sim_run *run);
 
 /* For scripts: virtual time goes on. */
 void sim_run_for(struct sim_run *run, uint64_t ns);

@@ -8,4 +8,19 @@
 void scenario_prepare_busy_disk(struct sim_options *options);
 void scenario_script_busy_disk(struct sim_run *run);
 
+/* With a roster, in members/. */
+void scenario_prepare_roster(struct sim_options *options);
+void scenario_prepare_wiped_alone(struct sim_options *options);
+void scenario_prepare_six(struct sim_options *options);
+void scenario_prepare_damaged_records(struct sim_options *options);
+void scenario_script_wiped_disk(struct sim_run *run);
+void scenario_script_wiped_alone(struct sim_run *run);
+void scenario_script_foreign_folder(struct sim_run *run);
+void scenario_script_old_folder(struct sim_run *run);
+void scenario_script_removed_returns(struct sim_run *run);
+void scenario_script_all_others_replaced(struct sim_run *run);
+void scenario_script_recovery(struct sim_run *run);
+void scenario_script_last_member(struct sim_run *run);
+void scenario_script_damaged_records(struct sim_run *run);
+
 #endif

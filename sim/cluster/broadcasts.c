@@ -11,7 +11,6 @@
 #include "random_range.h"
 #include "sim_cluster.h"
 
-#define BROADCASTS_MAX 600u /* of a run: keeps it short */
 #define BURST_MAX 6u
 #define FIRST_NUMBER (UINT64_C(1) << 40) /* past all operations of clients */
 
@@ -21,6 +20,7 @@ void broadcasts_init(struct broadcasts *broadcasts, struct sim_cluster *cluster)
 
     memset(broadcasts, 0, sizeof(*broadcasts));
     broadcasts->cluster = cluster;
+    broadcasts->limit = cluster->options->operations * BROADCASTS_PERCENT / 100;
     prng_init(&broadcasts->prng, world_seed(cluster->world, "broadcasts", 0));
     for (unsigned node = 0; node <= SIM_NODES_MAX; node++)
         holdback_init(&broadcasts->holdbacks[node]);
@@ -120,7 +120,7 @@ static void node_broadcast(struct broadcasts *broadcasts, struct sim_node *node)
         sender_init(sender, roster_seat(node->member.id),
                     (uint64_t)roster_added_in(node->member.id) << 32 |
                         sim_node_status(node).incarnation);
-    while (count > 0 && broadcasts->numbers < BROADCASTS_MAX && broadcast_one(broadcasts, node))
+    while (count > 0 && broadcasts->numbers < broadcasts->limit && broadcast_one(broadcasts, node))
         count--;
 }
 
@@ -196,9 +196,8 @@ uint64_t broadcasts_number(const uint8_t *data, uint32_t size)
         return 0;
     reader_init(&reader, message.message, message.size);
     number = read_u64(&reader);
-    while (!reader.failed && reader_left(&reader) > 0)
-        if (read_u8(&reader) != (uint8_t)number)
-            return 0;
+    if (!sim_machine_is_padding(reader.at, reader_left(&reader), (uint8_t)number))
+        return 0;
     return reader.failed || number <= FIRST_NUMBER ? 0 : number;
 }
 

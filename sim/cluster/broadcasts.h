@@ -23,6 +23,7 @@
 
 struct sim_cluster;
 
+#define BROADCASTS_PERCENT 40u                     /* of the number of operations */
 #define BROADCASTS_BYTES (ENVELOPE_BYTES_MAX + 8u) /* of a command, beside the padding */
 
 struct broadcasts {
@@ -31,6 +32,7 @@ struct broadcasts {
     uint64_t turn; /* events of an earlier start are void */
     unsigned nodes;
     uint64_t numbers; /* of messages so far */
+    uint64_t limit;   /* of numbers; keeps a run short */
     uint64_t held;    /* messages that had to wait at a node */
     struct holdback holdbacks[SIM_NODES_MAX + 1];
     struct sender senders[SIM_NODES_MAX + 1];

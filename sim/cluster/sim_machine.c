@@ -38,6 +38,11 @@ struct decree_value *sim_machine_encode(const struct sim_machine_command *comman
     return value;
 }
 
+bool sim_machine_is_padding(const uint8_t *data, size_t size, uint8_t byte)
+{
+    return size == 0 || (data[0] == byte && memcmp(data, data + 1, size - 1) == 0);
+}
+
 bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *data, uint32_t size)
 {
     struct sim_machine_command command;
@@ -55,9 +60,8 @@ bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *
         command.key >= SIM_MACHINE_KEY_MAX)
         return false;
     command.kind = (enum operation_kind)kind;
-    while (reader_left(&reader) > 0)
-        if (read_u8(&reader) != (uint8_t)command.operation)
-            return false;
+    if (!sim_machine_is_padding(reader.at, reader_left(&reader), (uint8_t)command.operation))
+        return false;
     *ret_command = command;
     return true;
 }

@@ -35,6 +35,9 @@ void sim_machine_release(struct sim_machine *machine);
 struct decree_value *sim_machine_encode(const struct sim_machine_command *command,
                                         uint32_t padding);
 
+/* Returns true if all bytes have this value. */
+bool sim_machine_is_padding(const uint8_t *data, size_t size, uint8_t byte);
+
 /* Returns false if these bytes are no command. */
 bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *data,
                         uint32_t size);

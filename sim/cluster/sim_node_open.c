@@ -9,6 +9,7 @@
 #include "salvage.h"
 #include "sim_witness.h"
 
+#define REGISTER_REQUESTS_MAX 512u
 #define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
 
@@ -48,6 +49,7 @@ static struct decree_registers_config registers_config(const struct sim_node *no
         .prepare_quorum = (uint32_t)options->prepare_quorum,
         .vote_quorum = (uint32_t)options->vote_quorum,
         .value_bytes_max = (uint32_t)options->value_bytes + SIM_REGISTER_BYTES,
+        .requests_max = options->roster != 0 ? REGISTER_REQUESTS_MAX : 0,
         .keep_versions = options->keep_versions,
         .retry_after_ns = sim_cluster_retry_ns(node->cluster),
         .seed = world_seed(node->cluster->world, "registers", node->id * 100000 + node->life)};

@@ -102,6 +102,7 @@ static void client_think(struct workload_client *client)
     uint64_t think_ns = workload->cluster->options->think;
 
     client->waiting = NULL;
+    client->rests = false;
     client->turn++;
     world_at(workload->cluster->world,
              now_of(workload) + random_between(&workload->prng, 0, 2 * think_ns), client_next,
@@ -233,7 +234,10 @@ static void client_next(void *context, uint64_t turn, void *memory)
     struct workload_operation *one;
 
     (void)memory;
-    if (turn != client->turn || workload->stopped || workload->count >= workload->operations_limit)
+    if (turn != client->turn || workload->stopped)
+        return;
+    client->rests = workload->count >= workload->operations_limit;
+    if (client->rests)
         return;
     one = workload_add(workload);
     one->key = workload_pick_key(workload);
@@ -267,6 +271,14 @@ void workload_pin(struct workload *workload, unsigned client, unsigned node)
     assert(client >= 1 && client <= workload->client_count);
     assert(node <= workload->cluster->node_count);
     workload->clients[client].pinned = node;
+}
+
+void workload_allow(struct workload *workload, uint64_t each)
+{
+    workload->operations_limit = workload->count + each * workload->client_count;
+    for (unsigned id = 1; id <= workload->client_count; id++)
+        if (workload->clients[id].rests)
+            client_think(&workload->clients[id]);
 }
 
 void workload_stop(struct workload *workload)

@@ -24,6 +24,7 @@ struct workload_client {
     unsigned node;   /* the one it talks to now */
     struct workload_operation *waiting;
     uint64_t turn; /* events of an earlier operation are void */
+    bool rests;    /* at the limit of operations */
     uint64_t completed;
     uint64_t longest_wait_ns; /* of a completed operation, or between two of them */
     uint64_t last_completed_ns;
@@ -52,6 +53,9 @@ void workload_release(struct workload *workload);
 
 /* Clients begin, on these nodes; again after workload_stop(). */
 void workload_start(struct workload *workload, unsigned nodes);
+
+/* Sets the limit to so many more operations for each client, and wakes clients that rest. */
+void workload_allow(struct workload *workload, uint64_t each);
 
 /* This client talks to this node only. */
 void workload_pin(struct workload *workload, unsigned client, unsigned node);

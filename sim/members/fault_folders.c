@@ -28,11 +28,7 @@ void fault_wipe(struct faults *faults)
         !admin_survives_loss(&faults->admin, node))
         return;
     faults_crash_node(faults, node, cluster->options->heartbeat);
-    disk_wipe(node->disk);
-    node->member.folder = SIM_FOLDER_EMPTIED;
-    node->member.kept_epoch = 0;
-    cluster->counts.wipes++;
-    sim_trace_put(cluster->trace, faults_now(faults), node->id, "WIPED");
+    sim_member_wipe(node);
 }
 
 /* A lost end is noticed only if the end mark was written (store/format.h). So the power stays on, and a node

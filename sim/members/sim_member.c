@@ -41,6 +41,18 @@ void sim_member_assign(struct sim_node *node, decree_node_id id)
                   id == 0 ? "unused" : "is member %u", id);
 }
 
+void sim_member_wipe(struct sim_node *node)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    assert(node->state == SIM_NODE_DOWN);
+    disk_wipe(node->disk);
+    node->member.folder = SIM_FOLDER_EMPTIED;
+    node->member.kept_epoch = 0;
+    cluster->counts.wipes++;
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "WIPED");
+}
+
 bool sim_member_is_lost(const struct sim_member *member)
 {
     return member->folder == SIM_FOLDER_EMPTIED || member->folder == SIM_FOLDER_FOREIGN;

@@ -49,6 +49,9 @@ void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_r
 /* Stops the node, wipes its disk, and gives it the settings of this member; 0: of no member. */
 void sim_member_assign(struct sim_node *node, decree_node_id id);
 
+/* Wipes the disk of a node that is down. Its settings stay. */
+void sim_member_wipe(struct sim_node *node);
+
 /* Returns true if the member's folder is gone for ever. */
 bool sim_member_is_lost(const struct sim_member *member);
 

@@ -80,7 +80,7 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
     case ENGINE_FATE_EMPTIED:
         return node->member.folder == SIM_FOLDER_EMPTIED || (is_dismissed && own->epoch == 0);
     case ENGINE_FATE_FOREIGN:
-        return sim_member_is_lost(&node->member);
+        return node->member.folder == SIM_FOLDER_FOREIGN;
     case ENGINE_FATE_SUPERSEDED:
         return latest->former != 0 && own->identity == latest->former;
     case ENGINE_FATE_OUTDATED:
@@ -152,6 +152,14 @@ void sim_member_on_event(void *context, const struct engine_event *event)
 
 /* ---- messages ---- */
 
+/* A node may send heartbeats, and pass on the commands of others, before its start is durable. */
+static bool member_uses_incarnation(const struct decree_message *message)
+{
+    if (message->type == DECREE_PROPOSE)
+        return message->pvalue_count > 0 && message->pvalues[0].command.origin == message->from;
+    return message->type == DECREE_P1A || (message->type == DECREE_P2B && message->count > 0);
+}
+
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message)
 {
     struct sim_cluster *cluster = node->cluster;
@@ -163,7 +171,8 @@ void sim_member_on_send(struct sim_node *node, const struct peer_message *messag
         member_fail(node, "folders", "takes part with a wrong folder", "greetings only");
     if (member->in_doubt && (type == DECREE_P1B || type == DECREE_P2B))
         member_fail(node, "folders", "promises or votes", "that it is repaired first");
-    if (member->has_spoken || (type != DECREE_HEARTBEAT && type != DECREE_PROPOSE))
+    if (member->has_spoken || type == DECREE_MESSAGE_NONE ||
+        !member_uses_incarnation(message->u.paxos))
         return;
     member->has_spoken = true;
     configurations_on_run(&cluster->configurations, cluster->world->now_ns, member->id,

@@ -164,6 +164,7 @@ static void client_think(struct register_client *client)
     uint64_t think_ns = clients->cluster->options->think;
 
     client->call = 0;
+    client->rests = false;
     client->turn++;
     world_at(clients->cluster->world,
              now_of(clients) + random_between(&clients->prng, 0, 2 * think_ns), client_next, client,
@@ -387,7 +388,10 @@ static void client_next(void *context, uint64_t turn, void *memory)
     struct register_clients *clients = client->clients;
 
     (void)memory;
-    if (turn != client->turn || clients->stopped || clients->count >= clients->calls_limit)
+    if (turn != client->turn || clients->stopped)
+        return;
+    client->rests = clients->count >= clients->calls_limit;
+    if (client->rests)
         return;
     call_out(client);
 }
@@ -400,6 +404,14 @@ void register_clients_start(struct register_clients *clients, unsigned nodes)
     clients->last_return_ns = now_of(clients);
     for (unsigned id = 1; id <= clients->client_count; id++)
         if (clients->client[id].call == 0)
+            client_think(&clients->client[id]);
+}
+
+void register_clients_allow(struct register_clients *clients, uint64_t each)
+{
+    clients->calls_limit = clients->count + each * clients->client_count;
+    for (unsigned id = 1; id <= clients->client_count; id++)
+        if (clients->client[id].rests)
             client_think(&clients->client[id]);
 }
 

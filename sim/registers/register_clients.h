@@ -33,6 +33,7 @@ struct register_client {
     unsigned id, node;
     uint64_t call; /* waits for it; 0: for none */
     uint64_t turn; /* events of an earlier operation are void */
+    bool rests;    /* at the limit of operations */
     uint64_t completed;
     uint64_t served_from; /* completed when the check of liveness began */
 };
@@ -69,6 +70,9 @@ void register_clients_release(struct register_clients *clients);
 
 /* Clients begin, on these nodes; again after a stop. */
 void register_clients_start(struct register_clients *clients, unsigned nodes);
+
+/* Sets the limit to so many more operations for each client, and wakes clients that rest. */
+void register_clients_allow(struct register_clients *clients, uint64_t each);
 
 /* Clients that wait for this node give up: it hangs. */
 void register_clients_leave(struct register_clients *clients, unsigned node);

@@ -64,11 +64,18 @@ void disk_file_put(struct disk_file *file, const void *data, size_t size, uint64
         file->size = offset + size;
 }
 
+/* The first dirty sector from this one on; or the number of sectors. */
+static uint64_t file_next_dirty(const struct disk_file *file, uint64_t sector)
+{
+    uint64_t count = file_sectors(file);
+    const bool *found = sector < count ? memchr(file->dirty + sector, true, count - sector) : NULL;
+
+    return found == NULL ? count : (uint64_t)(found - file->dirty);
+}
+
 void disk_file_sync(struct disk_file *file)
 {
-    for (uint64_t sector = 0; sector < file_sectors(file); sector++) {
-        if (!file->dirty[sector])
-            continue;
+    for (uint64_t sector = 0; (sector = file_next_dirty(file, sector)) < file_sectors(file);) {
         memcpy(file->platter + sector * FS_SECTOR_BYTES, file->cache + sector * FS_SECTOR_BYTES,
                FS_SECTOR_BYTES);
         file->dirty[sector] = false;

@@ -22,7 +22,9 @@ test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args:
 
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',
-    'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk']
+    'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
+    'wiped_disk', 'wiped_alone', 'foreign_folder', 'old_folder', 'removed_returns', 'all_others_replaced', 'recovery',
+    'last_member']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..3'], suite: unsanitized, timeout: 120)
 endforeach
 
@@ -30,6 +32,11 @@ foreach wire : ['1', '2']
   test('sim-wire-' + wire, simulate, args: ['--wire', wire, '--seeds', '1..60'], suite: unsanitized, timeout: 180)
 endforeach
 
+# All subsets of damaged pairs: three records at three nodes, two at four and at five.
+foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
+  test('sim-damaged-records-' + nodes, simulate, args: ['--scenario', 'damaged_records', '--nodes', nodes, '--seeds', seeds],
+    suite: unsanitized, timeout: 120)
+endforeach
 test('sim-svg', import('python').find_installation(), suite: unsanitized, timeout: 180, args: [files('test_svg.py'), simulate])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180)

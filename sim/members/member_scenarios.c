@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: MIT */
+/* member_scenarios.c -- scripts in which members leave, return, or come with a wrong folder. After each one, the
+ * operator makes all nodes voters again. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "folder_damage.h"
+#include "sim_scenario_inside.h"
+
+#define LIMIT_ELECTIONS 20u
+#define NODE(id) (1u << (id))
+#define FIRST_THREE (NODE(1) | NODE(2) | NODE(3))
+
+void scenario_prepare_roster(struct sim_options *options)
+{
+    options->roster = 1;
+    options->clients = options->register_clients = 2;
+    options->think = options->heartbeat;
+    options->timeout = options->election;
+}
+
+void scenario_prepare_six(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->nodes = 6;
+    options->founders = 3;
+    options->checkpoint_bytes = options->segment_bytes = UINT64_C(16) * 1024;
+}
+
+/* ---- steps ---- */
+
+static uint64_t script_limit(const struct sim_run *run)
+{
+    return LIMIT_ELECTIONS * run->options.election;
+}
+
+/* The nodes of the set serve all clients under one leader. The clients go on. */
+static void script_serve(struct sim_run *run, unsigned set)
+{
+    workload_start(&run->workload, set);
+    register_liveness_settle(&run->registers, set);
+    liveness_settle(&run->workload, set, run->options.election, script_limit(run));
+}
+
+static void script_drain(struct sim_run *run, unsigned set)
+{
+    workload_stop(&run->workload);
+    register_liveness_drain(&run->registers);
+    liveness_drain(&run->workload, set, 0, script_limit(run));
+    sim_run_for(run, run->options.election);
+}
+
+/* Runs until the change is complete or refused. */
+static void script_change(struct sim_run *run, unsigned asked, const struct roster_change *change,
+                          enum roster_refusal expected)
+{
+    struct admin *admin = &run->faults.admin;
+    uint64_t until_ns = run->world.now_ns + script_limit(run);
+
+    admin->refusal = ROSTER_REFUSED_BUSY;
+    admin_ask(admin, sim_cluster_node(&run->cluster, asked), change);
+    while (!run->world.stopped &&
+           (admin_waits(admin) || !roster_is_at_rest(&run->cluster.roster))) {
+        admin_start_newcomers(admin);
+        sim_run_for(run, run->options.heartbeat);
+        sim_run_expect(run, run->world.now_ns < until_ns, "that the change is completed");
+    }
+    sim_run_expect(run, admin->refusal == expected, "answer %u to the change, not %u", expected,
+                   admin->refusal);
+}
+
+static void script_set(struct sim_run *run, unsigned asked, unsigned set)
+{
+    struct roster_change change;
+
+    admin_draft_set(set, (struct roster_quorums){0, 0}, &change);
+    script_change(run, asked, &change, ROSTER_ACCEPTED);
+    if (!run->world.stopped)
+        script_serve(run, set);
+}
+
+static void script_begin(struct sim_run *run)
+{
+    script_serve(run, ((1u << run->cluster.roster.founders) - 1) << 1);
+    if (run->cluster.roster.founders != 3)
+        script_set(run, 1, FIRST_THREE);
+}
+
+static void script_expect_fate(struct sim_run *run, const struct sim_node *node,
+                               enum engine_fate fate)
+{
+    sim_run_for(run, 2 * run->options.election);
+    sim_run_expect(run, node->member.fate == fate, "fate %u at node %u, not %u", fate, node->id,
+                   node->member.fate);
+}
+
+/* ---- wrong folders ---- */
+
+void scenario_script_wiped_disk(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    struct sim_node *wiped = &cluster->nodes[2];
+    decree_slot decided;
+
+    script_begin(run);
+    network_cut_both(&cluster->network, 3, 1, NETWORK_CUT_SCRIPT);
+    network_cut_both(&cluster->network, 3, 2, NETWORK_CUT_SCRIPT);
+    script_serve(run, NODE(1) | NODE(2));
+    sim_node_crash(&cluster->nodes[1], false);
+    sim_node_crash(wiped, false);
+    sim_run_for(run, run->options.heartbeat);
+    decided = cluster->agreement.highest;
+    sim_member_wipe(wiped);
+    sim_node_restart(wiped);
+    network_mend_all(&cluster->network, NETWORK_CUT_SCRIPT);
+    workload_start(&run->workload, FIRST_THREE);
+    register_clients_start(&run->registers, FIRST_THREE);
+    script_expect_fate(run, wiped, ENGINE_FATE_EMPTIED);
+    sim_run_expect(run, cluster->agreement.highest == decided, "no decision without node 1");
+    sim_run_restore_roster(run);
+    script_serve(run, FIRST_THREE);
+}
+
+/* Each node is a prepare quorum, so a read of a register needs no peer. */
+void scenario_prepare_wiped_alone(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->prepare_quorum = 1;
+    options->vote_quorum = 3;
+    options->register_clients = 6;
+}
+
+void scenario_script_wiped_alone(struct sim_run *run)
+{
+    struct sim_node *wiped = &run->cluster.nodes[2];
+
+    script_begin(run);
+    script_set(run, 1, FIRST_THREE); /* with majorities, which the founders' settings do not know */
+    sim_node_crash(wiped, false);
+    sim_member_wipe(wiped);
+    network_cut_both(&run->cluster.network, 2, 1, NETWORK_CUT_SCRIPT);
+    network_cut_both(&run->cluster.network, 2, 3, NETWORK_CUT_SCRIPT);
+    sim_node_restart(wiped);
+    register_clients_start(&run->registers, NODE(2));
+    sim_run_for(run, 4 * run->options.election);
+    register_clients_start(&run->registers, FIRST_THREE);
+}
+
+/* Gives the node its folder from another cluster with the same settings. */
+static void script_take_foreign_folder(const struct sim_run *run, struct sim_node *node)
+{
+    struct sim_run *other = malloc(sizeof(*other));
+    struct sim_options options = run->options;
+    struct sim_trace silent;
+
+    assert(other != NULL);
+    options.seed = ~options.seed;
+    options.broadcast = 0;
+    sim_trace_init(&silent, NULL, SIM_TRACE_NOTHING, (unsigned)options.nodes);
+    sim_run_open(other, &options, &silent);
+    script_begin(other);
+    disk_copy(node->disk, other->cluster.nodes[node->id].disk);
+    node->member.folder = SIM_FOLDER_FOREIGN;
+    sim_run_close(other);
+    free(other);
+}
+
+void scenario_script_foreign_folder(struct sim_run *run)
+{
+    struct sim_node *node = &run->cluster.nodes[3];
+
+    script_begin(run);
+    sim_node_crash(node, false);
+    script_take_foreign_folder(run, node);
+    sim_node_restart(node);
+    script_expect_fate(run, node, ENGINE_FATE_FOREIGN);
+    script_serve(run, NODE(1) | NODE(2));
+}
+
+void scenario_script_old_folder(struct sim_run *run)
+{
+    struct sim_node *node = &run->cluster.nodes[3];
+    struct disk *backup;
+    int error = disk_new(&backup, 0);
+
+    assert(error == 0);
+    script_begin(run);
+    disk_copy(backup, node->disk);
+    sim_run_for(run, 3 * run->options.election);
+    sim_node_crash(node, false);
+    disk_copy(node->disk, backup);
+    disk_free(backup);
+    node->member.folder = SIM_FOLDER_OUTDATED;
+    sim_node_restart(node);
+    script_expect_fate(run, node, ENGINE_FATE_OUTDATED);
+    sim_node_restart(node);
+    script_serve(run, FIRST_THREE);
+    sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
+}
+
+/* ---- members that return ---- */
+
+void scenario_script_removed_returns(struct sim_run *run)
+{
+    struct sim_node *node = &run->cluster.nodes[3];
+    uint64_t leaders;
+
+    script_begin(run);
+    sim_node_crash(node, true);
+    script_set(run, 1, NODE(1) | NODE(2));
+    leaders = run->cluster.ballots.adopted;
+    for (unsigned starts = 0; starts < 2; starts++) {
+        sim_node_restart(node);
+        script_expect_fate(run, node, ENGINE_FATE_REMOVED);
+    }
+    sim_run_expect(run, run->cluster.ballots.adopted == leaders, "that the leader stays");
+}
+
+void scenario_script_all_others_replaced(struct sim_run *run)
+{
+    unsigned others = NODE(4) | NODE(5) | NODE(6);
+    struct sim_cluster *cluster = &run->cluster;
+    struct roster_change change;
+
+    script_begin(run);
+    sim_node_crash(&cluster->nodes[3], true);
+    admin_draft_set(NODE(3) | others, (struct roster_quorums){0, 0}, &change);
+    script_change(run, 1, &change, ROSTER_ACCEPTED);
+    if (run->world.stopped)
+        return;
+    script_serve(run, others);
+    script_expect_fate(run, &cluster->nodes[1], ENGINE_FATE_REMOVED);
+    sim_node_crash(&cluster->nodes[6], true); /* so the cluster needs node 3 */
+    sim_node_restart(&cluster->nodes[3]);
+    script_serve(run, NODE(3) | NODE(4) | NODE(5));
+}
+
+/* The survivor has all decisions, so the checkers can demand that nothing is lost. */
+void scenario_script_recovery(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+
+    script_begin(run);
+    script_drain(run, FIRST_THREE);
+    for (unsigned id = 1; id <= 3; id++)
+        sim_node_crash(&cluster->nodes[id], true);
+    cluster->nodes[1].member.recovers = cluster->configurations.is_forced = true;
+    sim_node_restart(&cluster->nodes[1]);
+    script_serve(run, NODE(1));
+    sim_node_restart(&cluster->nodes[2]);
+    sim_node_restart(&cluster->nodes[3]);
+    script_expect_fate(run, &cluster->nodes[2], ENGINE_FATE_SUPERSEDED);
+    script_expect_fate(run, &cluster->nodes[3], ENGINE_FATE_SUPERSEDED);
+}
+
+void scenario_script_last_member(struct sim_run *run)
+{
+    struct roster_change change = {.kind = ROSTER_REMOVE, .strict = true};
+    struct sim_node *node = &run->cluster.nodes[2];
+    unsigned leader, last;
+
+    script_begin(run);
+    script_set(run, 1, NODE(1) | NODE(2));
+    sim_node_crash(node, false);
+    folder_damage(node->disk, FOLDER_SEGMENT_DELETED, &run->faults.prng);
+    node->member.folder = SIM_FOLDER_DAMAGED;
+    sim_node_restart(node);
+    script_serve(run, NODE(1) | NODE(2));
+    sim_run_expect(run, run->cluster.counts.repairs == 1, "a repair from the other member");
+    if (run->world.stopped)
+        return;
+    leader = sim_cluster_top_leader(&run->cluster);
+    last = leader == 1 ? 2 : 1;
+    change.target = leader;
+    script_change(run, last, &change, ROSTER_ACCEPTED);
+    script_expect_fate(run, &run->cluster.nodes[leader], ENGINE_FATE_REMOVED);
+    script_serve(run, NODE(last));
+    change.target = last;
+    script_change(run, last, &change, ROSTER_REFUSED_LAST_VOTER);
+}
