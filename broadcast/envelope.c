@@ -6,6 +6,12 @@
 
 #include "bytes.h"
 
+decree_node_id envelope_member(const struct envelope *envelope)
+{
+    return (uint32_t)(envelope->incarnation >> ENVELOPE_EPOCH_SHIFT) * ENVELOPE_SEATS +
+           envelope->origin;
+}
+
 uint32_t envelope_write(const struct envelope *envelope, uint8_t *data)
 {
     struct writer writer;

@@ -2,10 +2,13 @@
 /* envelope.h -- a broadcast message as a command of the log: its bytes behind its name.
  *
  *    1       0x42: a command for the broadcast machine
- *    varint  origin: the member that broadcast it, 1 to DECREE_MEMBERS_MAX
- *    varint  incarnation of that member: grows with each of its starts, from 1
+ *    varint  origin: the seat of the member that broadcast it, 1 to DECREE_MEMBERS_MAX
+ *    varint  incarnation: 2^32 * the epoch of that member + a number that grows with its starts, from 1
  *    varint  sequence: 1 for the first message of the incarnation, then without holes
  *    ...     the message
+ *
+ * A member's id is 32 * epoch + seat (roster.h). A later holder of a seat has a higher epoch, so it
+ * follows the earlier one as a restart would.
  *
  * The core has such a name of its own for every command, but a machine sees bytes alone, and the
  * numbers differ: the core numbers whatever a node proposes, this one broadcasts only.
@@ -17,6 +20,8 @@
 
 #define ENVELOPE_MACHINE 0x42u
 #define ENVELOPE_BYTES_MAX 26u /* in front of the message */
+#define ENVELOPE_SEATS 32u
+#define ENVELOPE_EPOCH_SHIFT 32u
 
 struct envelope {
     decree_node_id origin;
@@ -24,6 +29,9 @@ struct envelope {
     const uint8_t *message; /* borrowed */
     uint32_t size;          /* of the message */
 };
+
+/* Returns the id of the member that broadcast the message. */
+decree_node_id envelope_member(const struct envelope *envelope);
 
 /* Writes what goes in front of the message; returns its size. data holds ENVELOPE_BYTES_MAX. */
 uint32_t envelope_write(const struct envelope *envelope, uint8_t *data);

@@ -51,7 +51,7 @@ struct holdback_origin {
 };
 
 struct holdback {
-    struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* by id */
+    struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* by seat */
     struct envelope ready;       /* what came last, if it is due; origin 0: it is not */
     decree_node_id current;      /* whose early ones may be due now; 0: nobody's */
     struct early_message *given; /* borrowed by the caller until the next call */

@@ -8,8 +8,11 @@
 
 void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnation)
 {
-    assert(self >= 1 && self <= DECREE_MEMBERS_MAX);
-    *sender = (struct sender){.self = self, .incarnation = incarnation, .first = 1, .next = 1};
+    assert(self % ENVELOPE_SEATS != 0);
+    if (incarnation != 0)
+        incarnation += (uint64_t)(self / ENVELOPE_SEATS) << ENVELOPE_EPOCH_SHIFT;
+    *sender = (struct sender){
+        .self = self % ENVELOPE_SEATS, .incarnation = incarnation, .first = 1, .next = 1};
 }
 
 int sender_name(const struct sender *sender, uint32_t size, struct envelope *ret_envelope)
@@ -42,4 +45,10 @@ bool sender_delivered(struct sender *sender, const struct envelope *message)
     sender->first++;
     sender->bytes -= message->size;
     return true;
+}
+
+void sender_give_up(struct sender *sender)
+{
+    sender->first = sender->next;
+    sender->bytes = 0;
 }

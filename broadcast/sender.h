@@ -18,13 +18,13 @@
 #define SENDER_BYTES_MAX (UINT64_C(64) << 20) /* a single message may be larger */
 
 struct sender {
-    decree_node_id self;
+    decree_node_id self;  /* the seat */
     uint64_t incarnation; /* 0: not known yet, nothing can be sent */
     uint64_t first, next; /* sequences: oldest under way, first unused */
     uint64_t bytes;       /* of what is under way */
 };
 
-/* incarnation: higher than in every earlier start of this node. */
+/* self: the member's id. incarnation: higher than in every earlier start of this node. */
 void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnation);
 
 /* Names the next message of size bytes. The name is used up by sender_sent(), once the message was
@@ -34,5 +34,8 @@ void sender_sent(struct sender *sender, uint32_t size);
 
 /* A message is delivered at this node. True: it is the oldest of those under way. */
 bool sender_delivered(struct sender *sender, const struct envelope *message);
+
+/* Forgets the messages under way. */
+void sender_give_up(struct sender *sender);
 
 #endif

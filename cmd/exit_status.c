@@ -32,6 +32,7 @@ int exit_status(int error)
     case DECREE_NOT_FOUND:
     case DECREE_COMPACTED:
     case DECREE_CONFLICT:
+    case DECREE_REFUSED:
         return EX_IOERR;
     }
     return EX_IOERR;

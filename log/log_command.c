@@ -35,7 +35,7 @@ void log_command_encode(const struct log_command *command, const struct decree_l
     struct writer writer;
 
     assert(command->origin >= 1);
-    assert(command->origin <= DECREE_MEMBERS_MAX);
+    assert(command->origin <= LOG_ORIGIN_MAX);
     writer_init(&writer, data, size);
     write_u8(&writer, LOG_MACHINE);
     write_u8(&writer, OP_ENTER);
@@ -65,7 +65,7 @@ bool log_command_decode(const uint8_t *data, size_t size, struct log_command *re
     request_id = read_varint(&reader);
     count = read_varint(&reader);
     if (reader.failed || machine != LOG_MACHINE || op != OP_ENTER || origin < 1 ||
-        origin > DECREE_MEMBERS_MAX || count < 1 || count > DECREE_LOG_VALUES_MAX)
+        origin > LOG_ORIGIN_MAX || count < 1 || count > DECREE_LOG_VALUES_MAX)
         return false;
     values = reader;
     for (uint64_t i = 0; i < count; i++)

@@ -3,13 +3,14 @@
  *
  *    1       LOG_MACHINE: for the log
  *    1       1: enter an item
- *    varint  origin: the member that proposed it, 1 to DECREE_MEMBERS_MAX
+ *    varint  origin: the id of the member that proposed it, 1 to LOG_ORIGIN_MAX
  *    varint  request id; 0: none
  *    varint  number of values, 1 to DECREE_LOG_VALUES_MAX; for each:
  *      varint  size
  *      ...     the value
  *
- * Nothing may follow. The index is not in it: the log itself counts.
+ * Nothing may follow. The index is not in it: the log itself counts. Releases with fixed members
+ * accept only origins up to 31, but a cluster has higher ids only when none of them is left.
  *
  * Another command limits the items that all members keep:
  *
@@ -26,6 +27,7 @@
 #include "bytes.h"
 
 #define LOG_MACHINE 0x4cu
+#define LOG_ORIGIN_MAX INT32_MAX
 #define LOG_COMMAND_BYTES_MAX (UINT32_C(1) << 30) /* of a whole command; more is malformed */
 
 struct log_command {

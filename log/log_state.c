@@ -204,7 +204,7 @@ static int load_dropped(struct log_load *load, struct reader *input)
     uint64_t origin = read_varint(input);
     struct log_remembered item = {0};
 
-    if (!input->failed && origin > DECREE_MEMBERS_MAX)
+    if (!input->failed && origin > LOG_ORIGIN_MAX)
         return DECREE_CORRUPT;
     if (origin != 0) {
         item.origin = (decree_node_id)origin;

@@ -14,6 +14,7 @@ engine_dep = declare_dependency(link_with: engine_lib, include_directories: [pub
 node_rooms = include_directories('api', 'failpoints', 'host', 'members', 'synod', 'system')
 node_lib = static_library('node',
   'api/broadcast.c', 'api/log.c', 'api/log_board.c', 'api/log_board_state.c', 'api/log_subscription.c', 'api/machines.c', 'api/machines_state.c', 'api/node.c', 'api/open_released.c',
+  'api/member_forms.c', 'api/node_members.c', 'api/open_v2.c',
   'failpoints/failpoints.c', 'failpoints/failpoints_fs.c',
   'host/host.c', 'host/host_common.c', 'host/host_engine.c', 'host/host_metrics.c', 'host/host_observe.c',
   'host/host_open.c', 'host/request_queue.c', 'host/solo_transport.c', 'host/volatile_journal.c',

@@ -109,7 +109,6 @@ static void on_member_node_closed(void *context)
     struct member *member = context;
 
     member->host = NULL;
-    member->log_backend.host = NULL;
     close_log_service(member);
 }
 
@@ -121,6 +120,7 @@ static void on_front_closed(void *context)
     if (!member->stopping)
         return;
     member->backend.host = NULL; /* completions must not ask a host that is being freed */
+    log_backend_detach(&member->log_backend);
     if (member->host != NULL)
         host_close(member->host, on_member_node_closed, member);
     else
@@ -332,7 +332,7 @@ static int member_open_node(struct member *member, char *error_text)
     if (error != 0)
         return error;
     kv_backend_attach(&member->backend, member->host, member_rules(options));
-    member->log_backend.host = member->host;
+    log_backend_attach(&member->log_backend, member->host);
     return 0;
 }
 

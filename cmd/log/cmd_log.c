@@ -23,11 +23,16 @@ struct log_arguments {
     enum decree_log_level level;
     enum log_format format;
     uint64_t keep_items, keep_bytes;
+    bool join;
 };
 
-enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES };
+enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES, KEY_JOIN };
 
 static const struct argp_option options[] = {
+    {"join", KEY_JOIN, NULL, 0,
+     "Join a running cluster, after the request CHANGE has added this member. groups lists this member and at least "
+     "one that runs. Ignored once the data directory belongs to a member",
+     0},
     {"keep-items", KEY_KEEP_ITEMS, "N|all", 0,
      "Keep only the last N items. All members drop the same ones: the limits are a part of the log, and those of the "
      "member that started last count (default: as the log has it; a new log keeps all)",
@@ -66,7 +71,11 @@ static const char doc[] =
     "HELP lists the requests; docs/log-protocol.md defines them. All times are in milliseconds. A leader is "
     "replaced when it has been silent for instimeoutbase + instimeoutrange, and for at least five heartbeats.\n"
     "\n"
-    "Exit status: 0 stopped by a signal; 64 wrong command line or configuration; 74 a port or the disk failed; 75 "
+    "MEMBERS lists the members, and CHANGE changes them. If n2 has lost its disk, send CHANGE REPLACE n2 to another "
+    "member, and start n2 with --join.\n"
+    "\n"
+    "Exit status: 0 stopped by a signal, or removed from the cluster; "
+    "64 wrong command line or configuration; 74 a port or the disk failed; 75 "
     "another process uses the data directory; 78 the data directory is damaged, or belongs to another cluster or "
     "member.";
 
@@ -84,6 +93,9 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
     struct log_arguments *arguments = state->input;
 
     switch (key) {
+    case KEY_JOIN:
+        arguments->join = true;
+        return 0;
     case KEY_KEEP_ITEMS:
         arguments->keep_items = parse_limit(state, "--keep-items", argument);
         return 0;
@@ -137,7 +149,7 @@ int cmd_log(int argc, char **argv)
     struct log_config config;
     struct logger_stderr logger;
     const struct cluster_member *self;
-    char sentence[SENTENCE_BYTES], host[CLUSTER_HOST_BYTES];
+    char sentence[SENTENCE_BYTES] = "", host[CLUSTER_HOST_BYTES];
     int error, status;
 
     command_line_parse(&argp, "decree log", argc, argv, &arguments);
@@ -149,6 +161,7 @@ int cmd_log(int argc, char **argv)
     logger_stderr_init(&logger, arguments.level, arguments.format);
     member.cluster = config.cluster;
     member.self = config.self;
+    member.join = arguments.join;
     member.data_dir = config.path;
     member.listen_host = host;
     member.heartbeat_ms = config.heartbeat_ms;

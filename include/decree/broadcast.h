@@ -44,14 +44,14 @@
 struct decree_broadcast;
 
 /* Called once for each message, in the common order, on the loop thread. It must not block, and may
- * call decree_broadcast_send(). origin is the id of the member that broadcast the message: its
- * place in the cluster, from 1. message is valid during the call. */
+ * call decree_broadcast_send(). origin is the id of the member that broadcast the message; see
+ * decree_node_self(). message is valid during the call. */
 typedef void decree_deliver(void *context, decree_node_id origin, const uint8_t *message,
                             uint32_t size);
 
 /* Called once for each message of this member, on the loop thread, after this member has delivered
- * it. error is 0, or LOST if decree_broadcast_close() came first: the others may still deliver the
- * message. */
+ * it. error is 0, or LOST if decree_broadcast_close() or the end of the member came first: the others
+ * may still deliver the message. */
 typedef void decree_delivered(void *argument, int error);
 
 struct decree_broadcast_options {
@@ -72,7 +72,7 @@ struct decree_broadcast_options {
  * ret_error_text are those of decree_node_open(). */
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text)
-    DECREE_SYMBOL("decree_broadcast_open_v2");
+    DECREE_SYMBOL("decree_broadcast_open_v3");
 
 /* Broadcasts a message, which it copies. delivered may be NULL. Any thread may call this; messages
  * of one thread keep their order. After an error, delivered is not called:
@@ -89,6 +89,10 @@ int decree_broadcast_read(struct decree_broadcast *broadcast, decree_done *done,
 
 /* Returns this member's id, the origin of its messages. Any thread may call this. */
 decree_node_id decree_broadcast_self(const struct decree_broadcast *broadcast);
+
+/* Returns the node, for decree_node_members() and decree_node_change(). Do not propose to it or close
+ * it. */
+struct decree_node *decree_broadcast_node(struct decree_broadcast *broadcast);
 
 /* Works as decree_node_status(). Any thread may call this. */
 void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_status *ret_status);

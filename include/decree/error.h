@@ -25,7 +25,8 @@
     X(LOST, -13, "outcome unknown: the node restarted or gave up before the command was decided")  \
     X(NOT_FOUND, -14, "no such thing")                                                             \
     X(COMPACTED, -15, "compacted: so old a version is not kept any more")                          \
-    X(CONFLICT, -16, "something else is there already")
+    X(CONFLICT, -16, "something else is there already")                                            \
+    X(REFUSED, -17, "the change of members is refused")
 
 enum decree_error {
     DECREE_OK = 0,

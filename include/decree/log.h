@@ -20,7 +20,7 @@
  * request again because it does not know the outcome, the item is not entered twice: the completion
  * receives the existing index, or CONFLICT and that index if the values differ. The log remembers
  * the request ids of its last DECREE_LOG_WINDOW items. A request with an older id would be entered
- * again.
+ * again. A member that replaces another one is a new origin, with request ids of its own.
  *
  * Every member keeps all items in memory. An item takes its size and about 24 bytes. The options
  * keep_items and keep_bytes limit the log: then all members drop the same oldest items, and indexes
@@ -48,7 +48,7 @@ struct decree_log_value {
 
 struct decree_log_item {
     uint64_t index;        /* from 1, without gaps */
-    decree_node_id origin; /* the member where it was proposed: its place in the cluster, from 1 */
+    decree_node_id origin; /* the id of the member where it was proposed */
     uint64_t request_id;   /* 0 if it has none */
     uint32_t value_count;
     const struct decree_log_value *values;
@@ -82,7 +82,7 @@ struct decree_log_options {
 /* Opens the node and replays its journal. When this returns, the log has all items that this member
  * knew to be decided before. Errors and ret_error_text are those of decree_node_open(). */
 int decree_log_open(struct decree_log **ret_log, const struct decree_log_options *options,
-                    char **ret_error_text) DECREE_SYMBOL("decree_log_open_v2");
+                    char **ret_error_text) DECREE_SYMBOL("decree_log_open_v3");
 
 /* Ends the subscriptions, completes open requests with LOST, closes the node and frees the memory.
  * Do not call this from a completion or from the callback of a subscription. No other call may run
@@ -151,6 +151,10 @@ void decree_log_unsubscribe(struct decree_log_subscription *subscription);
 
 /* Returns this member's id, the origin of its items. */
 decree_node_id decree_log_self(const struct decree_log *log);
+
+/* Returns the node, for decree_node_members() and decree_node_change(). Do not propose to it or close
+ * it. */
+struct decree_node *decree_log_node(struct decree_log *log);
 
 /* Works as decree_node_status(). */
 void decree_log_status(struct decree_log *log, struct decree_status *ret_status);

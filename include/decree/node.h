@@ -12,6 +12,11 @@
  *
  * A node runs a loop thread and a journal thread. Any thread may call decree_node_propose() and
  * decree_node_read(). apply and the completions are called on the loop thread and must not block.
+ *
+ * The option cluster names the first members, the founders. decree_node_change() changes the members
+ * while the cluster runs; the data directories remember them, so the options of a member stay as they
+ * are. A damaged directory is repaired from the other members. A member whose directory is lost must
+ * be replaced.
  */
 #ifndef DECREE_NODE_H
 #define DECREE_NODE_H
@@ -36,7 +41,8 @@
 struct decree_machine {
     void *context;
     /* Called once for each decided command, in the order of slots, on the loop thread; not for
-     * no-ops. The outcome must depend on the commands alone, not on a clock or random numbers. data
+     * no-ops and the cluster's own entries, so slots have gaps.
+     * The outcome must depend on the commands alone, not on a clock or random numbers. data
      * is valid during the call. If the command was proposed on this node, its completion is called
      * next and receives the returned pointer as result. The node does not use the pointer
      * otherwise; it may be NULL. */
@@ -77,6 +83,64 @@ struct decree_hub;
 /* A network of your own, see transport.h. */
 struct decree_transport;
 
+enum decree_role {
+    DECREE_ROLE_VOTER = 1,
+    DECREE_ROLE_LEARNER, /* has all commands and takes requests, but counts in no quorum */
+    DECREE_ROLE_JOINING, /* a learner that becomes a voter when it has caught up */
+    DECREE_ROLE_LEAVING  /* it leaves when the others have taken over, and should run until then */
+};
+
+/* Of a member, as this node sees it. */
+enum decree_progress {
+    DECREE_PROGRESS_CURRENT = 1,
+    DECREE_PROGRESS_BEHIND,
+    DECREE_PROGRESS_SILENT,    /* not heard within an election timeout */
+    DECREE_PROGRESS_REPAIRING, /* its directory was damaged; it does not vote meanwhile */
+    DECREE_PROGRESS_EMPTIED,   /* it has lost its directory, and must be replaced */
+};
+
+struct decree_member {
+    decree_node_id id;
+    enum decree_role role;
+    enum decree_progress progress;
+    decree_slot applied; /* as it has last reported */
+    char name[64];
+    char address[264]; /* "host:port"; empty if it has none */
+};
+
+struct decree_member_list {
+    bool changing; /* a change is not complete yet */
+    uint32_t prepare_quorum, vote_quorum;
+    uint32_t count;
+    struct decree_member members[DECREE_MEMBERS_MAX];
+};
+
+/* Why a node takes no further part in its cluster. */
+enum decree_fate {
+    DECREE_FATE_REMOVED = 1,
+    DECREE_FATE_EMPTIED,    /* the member had another directory: replace it, and join */
+    DECREE_FATE_FOREIGN,    /* the directory is of another cluster or member */
+    DECREE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
+    DECREE_FATE_OUTDATED    /* the directory has lost records; the next open repairs it */
+};
+
+struct decree_member_options {
+    /* A change has added this node to a running cluster. The option cluster lists it and at least one
+     * running member. Ignored once the data directory belongs to a member. */
+    bool join;
+    /* The same on a hub or your own transport: the id that the change gave to this node. cluster and
+     * the quorums are those of the founders, and name is required. Give it at every start. */
+    decree_node_id join_as;
+    /* Both may be NULL. They are called on the loop thread, possibly before decree_node_open() has
+     * returned, and must not block. Their arguments are valid during the call.
+     * changed: with the members at the start, and when anything but their progress has changed. */
+    void (*changed)(void *context, const struct decree_member_list *list);
+    /* Called once; text says why, and what to do. Open requests end with LOST, and new ones fail
+     * with CLOSED. Close the node from another thread. */
+    void (*ended)(void *context, enum decree_fate fate, const char *text);
+    void *context;
+};
+
 struct decree_node_options {   /* strings and structs are copied; 0 and NULL mean the default */
     const char *name;          /* this node's name in cluster; default: the first */
     const char *cluster;       /* "name=host:port,...", the same on all; ids are 1, 2, ... */
@@ -97,15 +161,18 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
     uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 192 MiB */
+    struct decree_member_options members;
 };
 
 struct decree_node;
 
 /* Opens the data directory, replays it into the machine, starts the threads and returns. Elections
- * follow later. On failure ret_error_text, unless it is NULL, receives a sentence that the caller
+ * follow later. A node with a new directory first asks its peers whether the cluster runs
+ * already; one that joins waits some seconds for them.
+ * On failure ret_error_text, unless it is NULL, receives a sentence that the caller
  * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v2");
+                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v3");
 
 /* Called once, on the loop thread. error is 0, or LOST if the node was closed before the outcome
  * was known. result is the pointer that apply returned; for a read it is NULL. */
@@ -121,7 +188,8 @@ int decree_node_propose(struct decree_node *node, const void *data, size_t size,
  * those of decree_node_propose(). */
 int decree_node_read(struct decree_node *node, decree_done *done, void *argument);
 
-/* Returns this node's id: its place in the cluster, from 1. Any thread may call this. */
+/* Returns this node's id. That of a founder is its place in the cluster, from 1. Later members have
+ * ids from 33 to 2^31 - 1, and no id is used twice. Any thread may call this. */
 decree_node_id decree_node_self(const struct decree_node *node);
 
 /* Called once, on the loop thread. answer is valid during the call. */
@@ -136,6 +204,57 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 
 /* Copies the core's status after the last turn of the loop. Any thread may call this. */
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status);
+
+/* Copies the members as this node knows them. Any thread may call this. */
+void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list);
+
+enum decree_change_kind {
+    DECREE_CHANGE_ADD = 1,     /* to: "name=host:port". It votes when it has caught up */
+    DECREE_CHANGE_ADD_LEARNER, /* likewise, but it waits for PROMOTE */
+    DECREE_CHANGE_ADD_VOTER,   /* likewise, but quorums count it even before it runs */
+    DECREE_CHANGE_PROMOTE,     /* member */
+    DECREE_CHANGE_REMOVE,      /* member */
+    DECREE_CHANGE_UPDATE,      /* member; to: its new "host:port" */
+    DECREE_CHANGE_REPLACE,     /* member; to: as for ADD, or NULL for the same name and address */
+    DECREE_CHANGE_SET /* to: all voters, with commas; a present member needs only its name */
+};
+
+struct decree_change {
+    enum decree_change_kind kind;
+    decree_node_id member;
+    const char *to;                       /* names alone if the founders have no addresses */
+    uint32_t prepare_quorum, vote_quorum; /* SET only; default: majorities */
+    uint32_t timeout_ms;                  /* default 30000 */
+    bool force;                           /* even if too few running voters are left */
+};
+
+/* Called once, on the loop thread. text explains an error, and is valid during the call.
+ *   0         decree_node_members() shows the change. added is the new member of ADD or REPLACE, and
+ *             otherwise 0. Start the new members now; the list is changing until they have taken over
+ *   INVALID   the change is malformed
+ *   REFUSED   it is impossible or unsafe; nothing has changed
+ *   LOST      the time is up, or the node has ended or closes; the change may still happen
+ *   NOMEM */
+typedef void decree_change_done(void *argument, int error, decree_node_id added, const char *text);
+
+/* Asks for a change of the members, at any member. Copies change and its string. Any thread may call
+ * this. After an error, done is not called: FULL, CLOSED, NOMEM. */
+int decree_node_change(struct decree_node *node, const struct decree_change *change,
+                       decree_change_done *done, void *argument);
+
+struct decree_recovery {
+    decree_slot decided; /* the member knew all slots up to this one as decided */
+    uint64_t kept;       /* later commands that it had voted for; they are decided now */
+    uint64_t missing;    /* slots between these that it lacks; they stay empty */
+    bool damaged;        /* the directory had lost records */
+};
+
+/* For a cluster whose majority is lost for ever: makes a new cluster of the closed member with this
+ * directory. Commands and register versions that only the others had are lost. Then open the node with
+ * its usual options, and add members. Blocks. ret_recovery may be NULL; ret_error_text is that of
+ * decree_node_open(). Errors: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. */
+int decree_node_recover(const char *data_dir, struct decree_recovery *ret_recovery,
+                        char **ret_error_text);
 
 /* Stops the node, syncs its journal, completes open requests with LOST, joins the threads and frees
  * the memory. Do not call this from a completion. The caller ensures that no other call for this

@@ -23,6 +23,8 @@
  * a frame for its node. So a program may deliver any bytes, even from strangers. But a frame does
  * not prove its sender: on a medium that attackers can reach, your program has to keep them out.
  *
+ * The members of the cluster can change (node.h) only after decree_transport_allow_any_id().
+ *
  * A transport serves one node at a time. Free it after the node is closed.
  */
 #ifndef DECREE_TRANSPORT_H
@@ -47,7 +49,8 @@ struct decree_transport_options {
 struct decree_transport_counters {
     uint64_t frames_sent, frames_received;
     uint64_t garbage; /* received bytes that are not a frame, or a damaged or incomplete one */
-    /* Frames of another cluster, not from a member, for another node, or before a node is open. */
+    /* Frames of another cluster, from an id that is not allowed, for another node, or before a
+     * node is open. */
     uint64_t foreign;
     /* Frames without room or memory, oldest first; messages too long to send, or incomplete. */
     uint64_t dropped;
@@ -56,6 +59,12 @@ struct decree_transport_counters {
 /* Creates a transport and copies options. Errors: INVALID, NOMEM. */
 int decree_transport_new(struct decree_transport **ret_transport,
                          const struct decree_transport_options *options);
+
+/* Lets the transport carry frames of members that were added later. Call this at all members, before
+ * the node opens. send then receives any id up to 2^31 - 1, even one that only a stray frame has
+ * named, because a node answers strangers: it drops frames for ids that the program does not know.
+ * Without this call, send receives only the ids of the option cluster. */
+void decree_transport_allow_any_id(struct decree_transport *transport);
 
 /* Passes a received frame to the node, and copies it. Any thread may call this at any time between
  * decree_transport_new() and decree_transport_free(), even from send. */

@@ -114,20 +114,7 @@ static void hub_wake(const struct memory_transport *memory)
         memory->config.wake(memory->config.wake_context);
 }
 
-/* The next poll reports the peer as unreachable, once until it is back. */
-static void hub_note_absent(struct memory_transport *memory, decree_node_id peer)
-{
-    for (uint32_t i = 0; i < memory->absent_count; i++) {
-        if (memory->absent[i] == peer)
-            return;
-    }
-    if (memory->absent_count == DECREE_MEMBERS_MAX)
-        return;
-    memory->absent[memory->absent_count++] = peer;
-    hub_wake(memory);
-}
-
-static void hub_note_present(struct memory_transport *memory, decree_node_id peer)
+static void hub_forget_absent(struct memory_transport *memory, decree_node_id peer)
 {
     for (uint32_t i = 0; i < memory->absent_count; i++) {
         if (memory->absent[i] != peer)
@@ -139,6 +126,19 @@ static void hub_note_present(struct memory_transport *memory, decree_node_id pee
             memory->told_count--;
         return;
     }
+}
+
+/* The next poll reports the peer as unreachable, once until it is back. */
+static void hub_note_absent(struct memory_transport *memory, decree_node_id peer)
+{
+    for (uint32_t i = 0; i < memory->absent_count; i++) {
+        if (memory->absent[i] == peer)
+            return;
+    }
+    if (memory->absent_count == DECREE_MEMBERS_MAX) /* members that have left never come back */
+        hub_forget_absent(memory, memory->absent[0]);
+    memory->absent[memory->absent_count++] = peer;
+    hub_wake(memory);
 }
 
 static void memory_flush(struct transport *transport)
@@ -157,7 +157,7 @@ static void memory_flush(struct transport *transport)
             encoded_message_free(encoded);
             continue;
         }
-        hub_note_present(memory, encoded->to);
+        hub_forget_absent(memory, encoded->to);
         if (receiver->inbox.first == NULL)
             hub_wake(receiver);
         encoded_queue_push(&receiver->inbox, encoded);

@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,9 +18,22 @@
 #define INBOX_BYTES_DEFAULT (64u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
+#define PEERS_MAX 48u /* at a time: all members, and some strangers */
 
 struct outgoing { /* message frames for one peer, until the flush */
+    decree_node_id to;
     struct frame *first, **last;
+};
+
+struct incoming { /* free while the batch has no bytes */
+    decree_node_id from;
+    uint64_t used_at; /* in frames taken */
+    struct user_batch batch;
+};
+
+struct hints { /* peers that are unreachable */
+    uint32_t count;
+    decree_node_id ids[PEERS_MAX];
 };
 
 struct decree_transport {
@@ -28,15 +42,17 @@ struct decree_transport {
     struct transport_sink sink;
     struct encoder encoder;
     struct decoder decoder;
-    uint64_t batches;
-    struct outgoing outgoing[DECREE_MEMBERS_MAX + 1]; /* by id */
-    struct user_batch incoming[DECREE_MEMBERS_MAX + 1];
+    uint64_t batches, frames_taken;
+    uint32_t outgoing_count;
+    struct outgoing outgoing[PEERS_MAX];
+    struct incoming incoming[PEERS_MAX];
+    atomic_bool allows_any_id;
     bool polling;
     pthread_mutex_t lock;
     /* Under the lock: */
     struct user_transport_config config; /* self is 0: no node is on it */
     struct encoded_queue inbox;
-    uint32_t unreachable; /* members, as bits */
+    struct hints unreachable;
     struct decree_transport_counters counters;
 };
 
@@ -63,7 +79,29 @@ static void user_count(struct decree_transport *user, uint64_t *counter, uint64_
     user_unlock(user);
 }
 
+/* Under the lock, or on the loop thread. */
+static bool user_is_peer(const struct decree_transport *user, decree_node_id id)
+{
+    return user->config.self != 0 && id != user->config.self && id >= 1 &&
+           id <= (user->allows_any_id ? INT32_MAX : user->config.member_count);
+}
+
 /* ---- sending ---- */
+
+/* Returns NULL if there is no room for another peer. */
+static struct outgoing *user_outgoing_to(struct decree_transport *user, decree_node_id to)
+{
+    struct outgoing *outgoing;
+
+    for (uint32_t i = 0; i < user->outgoing_count; i++)
+        if (user->outgoing[i].to == to)
+            return &user->outgoing[i];
+    if (user->outgoing_count == PEERS_MAX)
+        return NULL;
+    outgoing = &user->outgoing[user->outgoing_count++];
+    *outgoing = (struct outgoing){.to = to, .last = &outgoing->first};
+    return outgoing;
+}
 
 static void user_send(struct transport *transport, const struct peer_message *message)
 {
@@ -72,10 +110,9 @@ static void user_send(struct transport *transport, const struct peer_message *me
     struct outgoing *outgoing;
     struct frame *frame;
 
-    assert(to >= 1 && to <= DECREE_MEMBERS_MAX);
     assert(to != user->config.self);
-    outgoing = &user->outgoing[to];
-    if (encoder_encode(&user->encoder, message, &frame) != 0) {
+    outgoing = user_is_peer(user, to) ? user_outgoing_to(user, to) : NULL;
+    if (outgoing == NULL || encoder_encode(&user->encoder, message, &frame) != 0) {
         user_count(user, &user->counters.dropped, 1);
         return;
     }
@@ -129,9 +166,8 @@ static uint32_t user_send_pieces(struct decree_transport *user, decree_node_id t
     return pieces;
 }
 
-static void user_send_batch(struct decree_transport *user, decree_node_id to)
+static void user_send_batch(struct decree_transport *user, struct outgoing *outgoing)
 {
-    struct outgoing *outgoing = &user->outgoing[to];
     uint32_t size = batch_size_of(outgoing, user->options.frame_bytes_max - HEAD_BYTES);
     uint8_t *bytes = malloc(HEAD_BYTES + (size_t)size);
     uint32_t messages = 0;
@@ -147,7 +183,8 @@ static void user_send_batch(struct decree_transport *user, decree_node_id to)
     if (bytes == NULL)
         user_count(user, &user->counters.dropped, messages);
     else
-        user_count(user, &user->counters.frames_sent, user_send_pieces(user, to, bytes, size));
+        user_count(user, &user->counters.frames_sent,
+                   user_send_pieces(user, outgoing->to, bytes, size));
     free(bytes);
 }
 
@@ -155,9 +192,10 @@ static void user_flush(struct transport *transport)
 {
     struct decree_transport *user = (struct decree_transport *)transport;
 
-    for (decree_node_id to = 1; to <= DECREE_MEMBERS_MAX; to++)
-        while (user->outgoing[to].first != NULL)
-            user_send_batch(user, to);
+    for (uint32_t i = 0; i < user->outgoing_count; i++)
+        while (user->outgoing[i].first != NULL)
+            user_send_batch(user, &user->outgoing[i]);
+    user->outgoing_count = 0;
 }
 
 /* ---- receiving ---- */
@@ -167,8 +205,7 @@ static bool is_for_us(const struct decree_transport *user, const struct user_fra
 {
     const struct user_transport_config *config = &user->config;
 
-    return config->self != 0 && head->to == config->self && head->from != config->self &&
-           head->from >= 1 && head->from <= config->member_count &&
+    return user_is_peer(user, head->from) && head->to == config->self &&
            head->cluster_id == config->cluster_id;
 }
 
@@ -219,12 +256,20 @@ void decree_transport_deliver(struct decree_transport *user, const uint8_t *fram
     user_unlock(user);
 }
 
+static void hints_add(struct hints *hints, decree_node_id id)
+{
+    for (uint32_t i = 0; i < hints->count; i++)
+        if (hints->ids[i] == id)
+            return;
+    if (hints->count < PEERS_MAX)
+        hints->ids[hints->count++] = id;
+}
+
 void decree_transport_unreachable(struct decree_transport *user, decree_node_id member)
 {
     user_lock(user);
-    if (user->config.self != 0 && member >= 1 && member <= user->config.member_count &&
-        member != user->config.self) {
-        user->unreachable |= UINT32_C(1) << member;
+    if (user_is_peer(user, member)) {
+        hints_add(&user->unreachable, member);
         user_wake(user);
     }
     user_unlock(user);
@@ -257,9 +302,9 @@ static size_t user_take_message(struct decree_transport *user, struct chunk *chu
     return FRAME_HEADER_BYTES + header.payload_size;
 }
 
-static void user_take_batch(struct decree_transport *user, decree_node_id from)
+static void user_take_batch(struct decree_transport *user, struct user_batch *batch,
+                            decree_node_id from)
 {
-    struct user_batch *batch = &user->incoming[from];
     size_t size = batch->size, offset = 0;
     struct chunk *chunk = user_batch_take(batch, &offset);
 
@@ -280,9 +325,32 @@ static void user_take_batch(struct decree_transport *user, decree_node_id from)
     chunk_unref(chunk);
 }
 
+static uint64_t incoming_worth(const struct incoming *incoming)
+{
+    return incoming->batch.got == 0 ? 0 : incoming->used_at;
+}
+
+/* A new sender gets a free place, or that of the batch that has waited longest for its next piece. */
+static struct incoming *user_incoming_from(struct decree_transport *user, decree_node_id from)
+{
+    struct incoming *least = &user->incoming[0];
+
+    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+        if (user->incoming[i].from == from)
+            return &user->incoming[i];
+        if (incoming_worth(&user->incoming[i]) < incoming_worth(least))
+            least = &user->incoming[i];
+    }
+    if (least->batch.got > 0)
+        user_count(user, &user->counters.dropped, 1);
+    user_batch_release(&least->batch);
+    least->from = from;
+    return least;
+}
+
 static void user_take_frame(struct decree_transport *user, struct encoded_message *encoded)
 {
-    decree_node_id from = encoded->from;
+    struct incoming *incoming = user_incoming_from(user, encoded->from);
     struct user_frame_head head;
     uint32_t dropped;
     bool frame;
@@ -290,11 +358,12 @@ static void user_take_frame(struct decree_transport *user, struct encoded_messag
     frame = user_frame_read(&head, encoded->chunk->data, encoded->size, FRAME_BYTES_MAX_DEFAULT);
     assert(frame); /* decree_transport_deliver() has checked it */
     (void)frame;
-    dropped = user_batch_add(&user->incoming[from], &head, encoded);
+    incoming->used_at = ++user->frames_taken;
+    dropped = user_batch_add(&incoming->batch, &head, encoded);
     if (dropped > 0)
         user_count(user, &user->counters.dropped, dropped);
-    if (user_batch_is_whole(&user->incoming[from]))
-        user_take_batch(user, from);
+    if (user_batch_is_whole(&incoming->batch))
+        user_take_batch(user, &incoming->batch, incoming->from);
 }
 
 bool user_transport_poll(struct transport *transport)
@@ -302,7 +371,7 @@ bool user_transport_poll(struct transport *transport)
     struct decree_transport *user = (struct decree_transport *)transport;
     struct encoded_message *encoded;
     struct encoded_queue inbox;
-    uint32_t unreachable;
+    struct hints unreachable;
     bool any;
 
     assert(!user->polling);
@@ -311,14 +380,13 @@ bool user_transport_poll(struct transport *transport)
     inbox = user->inbox;
     user->inbox = (struct encoded_queue){0};
     unreachable = user->unreachable;
-    user->unreachable = 0;
+    user->unreachable.count = 0;
     user_unlock(user);
-    any = inbox.first != NULL || unreachable != 0;
+    any = inbox.first != NULL || unreachable.count != 0;
     while ((encoded = encoded_queue_pop(&inbox)) != NULL)
         user_take_frame(user, encoded);
-    for (decree_node_id id = 1; id <= DECREE_MEMBERS_MAX; id++)
-        if ((unreachable >> id & 1) != 0)
-            user->sink.unreachable(user->sink.context, id);
+    for (uint32_t i = 0; i < unreachable.count; i++)
+        user->sink.unreachable(user->sink.context, unreachable.ids[i]);
     user->polling = false;
     return any;
 }
@@ -333,12 +401,12 @@ static void user_close(struct transport *transport, void (*closed)(void *context
     user_lock(user);
     user->config = (struct user_transport_config){0};
     encoded_queue_release(&user->inbox);
-    user->unreachable = 0;
+    user->unreachable.count = 0;
     user_unlock(user);
-    for (decree_node_id id = 1; id <= DECREE_MEMBERS_MAX; id++) {
-        while (user->outgoing[id].first != NULL)
-            frame_free(outgoing_pop(&user->outgoing[id]));
-        user_batch_release(&user->incoming[id]);
+    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+        while (user->outgoing[i].first != NULL)
+            frame_free(outgoing_pop(&user->outgoing[i]));
+        user_batch_release(&user->incoming[i].batch);
     }
     encoder_release(&user->encoder);
     decoder_release(&user->decoder);
@@ -353,7 +421,7 @@ int user_transport_open(struct transport **ret_transport, struct decree_transpor
 {
     bool taken;
 
-    assert(config->self >= 1 && config->self <= config->member_count);
+    assert(config->self >= 1 && config->self <= INT32_MAX);
     assert(config->member_count <= DECREE_MEMBERS_MAX);
     user_lock(user);
     taken = user->config.self != 0;
@@ -369,8 +437,7 @@ int user_transport_open(struct transport **ret_transport, struct decree_transpor
     user->sink = *sink;
     encoder_init(&user->encoder, FRAME_BYTES_MAX_DEFAULT);
     decoder_init(&user->decoder);
-    for (decree_node_id id = 1; id <= DECREE_MEMBERS_MAX; id++)
-        user->outgoing[id].last = &user->outgoing[id].first;
+    user->outgoing_count = 0;
     *ret_transport = &user->port;
     return 0;
 }
@@ -395,6 +462,16 @@ int decree_transport_new(struct decree_transport **ret_transport,
         user->options.frame_bytes_max = FRAME_BYTES_DEFAULT;
     *ret_transport = user;
     return 0;
+}
+
+void decree_transport_allow_any_id(struct decree_transport *user)
+{
+    user->allows_any_id = true;
+}
+
+bool user_transport_allows_any_id(struct decree_transport *user)
+{
+    return user->allows_any_id;
 }
 
 void decree_transport_free(struct decree_transport *user)

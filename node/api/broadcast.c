@@ -37,7 +37,8 @@ struct decree_broadcast {
     struct machines machines;
     decree_deliver *deliver;
     void *context;
-    struct holdback holdback; /* the loop thread's */
+    struct decree_member_options members; /* the program's */
+    struct holdback holdback;             /* the loop thread's */
     uv_mutex_t lock;
     /* Under the lock: */
     struct sender sender;
@@ -81,12 +82,47 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     while (holdback_next(&broadcast->holdback, &message)) {
         struct waiting *waiting;
 
-        broadcast->deliver(broadcast->context, message.origin, message.message, message.size);
+        broadcast->deliver(broadcast->context, envelope_member(&message), message.message,
+                           message.size);
         waiting = waiting_for(broadcast, &message);
         if (waiting != NULL)
             complete(waiting, 0);
     }
     return NULL;
+}
+
+/* The node refuses new messages already. */
+static void lose_waiting(struct decree_broadcast *broadcast)
+{
+    struct waiting *waiting;
+
+    uv_mutex_lock(&broadcast->lock);
+    waiting = broadcast->first;
+    broadcast->first = NULL;
+    broadcast->last = &broadcast->first;
+    sender_give_up(&broadcast->sender);
+    uv_mutex_unlock(&broadcast->lock);
+    for (struct waiting *next; waiting != NULL; waiting = next) {
+        next = waiting->next;
+        complete(waiting, DECREE_LOST);
+    }
+}
+
+static void broadcast_on_changed(void *context, const struct decree_member_list *list)
+{
+    const struct decree_broadcast *broadcast = context;
+
+    if (broadcast->members.changed != NULL)
+        broadcast->members.changed(broadcast->members.context, list);
+}
+
+static void broadcast_on_ended(void *context, enum decree_fate fate, const char *text)
+{
+    struct decree_broadcast *broadcast = context;
+
+    lose_waiting(broadcast);
+    if (broadcast->members.ended != NULL)
+        broadcast->members.ended(broadcast->members.context, fate, text);
 }
 
 /* ---- the state ---- */
@@ -249,6 +285,11 @@ decree_node_id decree_broadcast_self(const struct decree_broadcast *broadcast)
     return decree_node_self(broadcast->node);
 }
 
+struct decree_node *decree_broadcast_node(struct decree_broadcast *broadcast)
+{
+    return broadcast->node;
+}
+
 void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_status *ret_status)
 {
     decree_node_status(broadcast->node, ret_status);
@@ -295,7 +336,11 @@ int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
     broadcast->context = options->context;
     broadcast->last = &broadcast->first;
     holdback_init(&broadcast->holdback);
+    broadcast->members = options->node.members;
     node = options->node;
+    node.members.changed = broadcast_on_changed;
+    node.members.ended = broadcast_on_ended;
+    node.members.context = broadcast;
     add_machines(broadcast, options);
     node.machine = machines_all(&broadcast->machines);
     error = decree_node_open(&broadcast->node, &node, ret_error_text);
@@ -313,11 +358,6 @@ void decree_broadcast_close(struct decree_broadcast *broadcast)
     if (broadcast == NULL)
         return;
     decree_node_close(broadcast->node);
-    while (broadcast->first != NULL) {
-        struct waiting *waiting = broadcast->first;
-
-        broadcast->first = waiting->next;
-        complete(waiting, DECREE_LOST);
-    }
+    lose_waiting(broadcast);
     release(broadcast);
 }

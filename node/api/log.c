@@ -349,6 +349,11 @@ decree_node_id decree_log_self(const struct decree_log *log)
     return decree_node_self(log->node);
 }
 
+struct decree_node *decree_log_node(struct decree_log *log)
+{
+    return log->node;
+}
+
 void decree_log_status(struct decree_log *log, struct decree_status *ret_status)
 {
     decree_node_status(log->node, ret_status);
@@ -443,7 +448,7 @@ int decree_log_open(struct decree_log **ret_log, const struct decree_log_options
         return error;
     }
     error = propose_limits(log, options);
-    if (error != 0) {
+    if (error != 0 && error != DECREE_CLOSED) { /* members.ended reports why it has ended */
         decree_log_close(log);
         return error;
     }

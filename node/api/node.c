@@ -16,6 +16,8 @@
 
 #include "host.h"
 #include "logger_stderr.h"
+#include "node_members.h"
+#include "user_transport.h"
 
 #define CLUSTER_OF_ONE "n1"
 #define JOURNAL_BYTES_MIN (1u << 20)
@@ -26,6 +28,8 @@ struct decree_node {
     uv_async_t stop;
     uv_sem_t opened;
     struct host *host;
+    decree_node_id self;
+    struct node_members members;
     struct host_options options; /* pointers in it: while opening */
     int error;
     char sentence[SENTENCE_BYTES];
@@ -76,6 +80,7 @@ static void on_stop(uv_async_t *stop)
 {
     struct decree_node *node = stop->data;
 
+    node_members_stop(&node->members);
     host_close(node->host, host_closed, node);
 }
 
@@ -99,11 +104,41 @@ static void run(void *argument)
         uv_sem_post(&node->opened);
         return;
     }
+    node->self = host_self(node->host);
+    node_members_start(&node->members, &node->loop, node->host);
     uv_sem_post(&node->opened);
     uv_run(&node->loop, UV_RUN_DEFAULT);
 }
 
 /* ---- open and close ---- */
+
+static int read_join(struct decree_node *node, const struct decree_node_options *options)
+{
+    bool has_sockets = options->hub == NULL && options->transport == NULL;
+    decree_node_id id = options->members.join_as;
+
+    node->options.members.join = options->members.join && has_sockets;
+    if (id == 0 && options->members.join && !has_sockets)
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "on a hub or your own transport, a node joins with members.join_as");
+    if (id == 0)
+        return 0;
+    if (has_sockets)
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "members.join_as needs a hub or your own transport; use members.join");
+    if (id > INT32_MAX || roster_added_in(id) == 0 || roster_seat(id) == 0)
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "members.join_as is %u, which is not the id of an added member", id);
+    if (options->name == NULL || !cluster_name_is_valid(options->name))
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "a node that joins needs the name that the change gave to it");
+    if (options->transport != NULL && !user_transport_allows_any_id(options->transport))
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "call decree_transport_allow_any_id() before the node joins");
+    node->options.members.id = id;
+    node->options.members.name = options->name;
+    return 0;
+}
 
 static int read_options(struct decree_node *node, const struct decree_node_options *options)
 {
@@ -112,10 +147,11 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
     bool names_only = options->hub != NULL || options->transport != NULL ||
                       strchr(cluster, ',') == NULL;
 
-    if (cluster_spec_parse(&host->cluster, cluster, names_only, node->sentence) != 0)
+    if (cluster_spec_parse(&host->cluster, cluster, names_only, node->sentence) != 0 ||
+        read_join(node, options) != 0)
         return DECREE_INVALID;
     host->self = options->name == NULL ? 1 : cluster_spec_find(&host->cluster, options->name);
-    if (host->self == 0) {
+    if (host->self == 0 && host->members.id == 0) {
         snprintf(node->sentence, sizeof(node->sentence),
                  "the name '%.64s' is not in the cluster '%.512s'", options->name, cluster);
         return DECREE_INVALID;
@@ -195,7 +231,8 @@ int decree_node_open(struct decree_node **ret_node, const struct decree_node_opt
 
     assert(ret_node != NULL);
     assert(options != NULL);
-    if (node == NULL) {
+    if (node == NULL || node_members_init(&node->members, options, &node->options) != 0) {
+        free(node);
         if (ret_error_text != NULL)
             *ret_error_text = NULL;
         return DECREE_NOMEM;
@@ -212,6 +249,7 @@ int decree_node_open(struct decree_node **ret_node, const struct decree_node_opt
     if (ret_error_text != NULL)
         *ret_error_text = strdup(node->sentence[0] != '\0' ? node->sentence
                                                            : decree_error_text(error));
+    node_members_release(&node->members);
     free(node);
     return error;
 }
@@ -227,6 +265,7 @@ void decree_node_close(struct decree_node *node)
     error = uv_loop_close(&node->loop);
     assert(error == 0);
     (void)error;
+    node_members_release(&node->members);
     free(node);
 }
 
@@ -262,8 +301,8 @@ int decree_node_read(struct decree_node *node, decree_done *done, void *argument
 
 decree_node_id decree_node_self(const struct decree_node *node)
 {
-    assert(node->options.self != 0);
-    return node->options.self;
+    assert(node->self != 0);
+    return node->self;
 }
 
 int decree_node_register(struct decree_node *node, const struct decree_register_request *request,
@@ -277,4 +316,38 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status)
 {
     host_status(node->host, ret_status);
+}
+
+/* ---- members ---- */
+
+void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list)
+{
+    node_members_copy(&node->members, ret_list);
+}
+
+int decree_node_change(struct decree_node *node, const struct decree_change *change,
+                       decree_change_done *done, void *argument)
+{
+    return node_members_change(&node->members, change, done, argument);
+}
+
+int decree_node_recover(const char *data_dir, struct decree_recovery *ret_recovery,
+                        char **ret_error_text)
+{
+    struct host_recovery *recovery = malloc(sizeof(*recovery));
+    char text[SENTENCE_BYTES] = "";
+    int error = DECREE_NOMEM;
+
+    assert(data_dir != NULL);
+    if (recovery != NULL)
+        error = host_recover(data_dir, NULL, NULL, recovery, text);
+    if (error != 0 && ret_error_text != NULL)
+        *ret_error_text = strdup(text[0] != '\0' ? text : decree_error_text(error));
+    if (error == 0 && ret_recovery != NULL)
+        *ret_recovery = (struct decree_recovery){.decided = recovery->log.decided,
+                                                 .kept = recovery->log.kept,
+                                                 .missing = recovery->log.missing,
+                                                 .damaged = recovery->log.damaged};
+    free(recovery);
+    return error;
 }

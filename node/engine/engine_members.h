@@ -61,6 +61,8 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     /* A founder's machine is empty instead of at the base (ROSTER_HAS_BASE), because a checkpoint has replaced
      * that. If the checkpoint is lost, the node needs a peer's. */
     bool lacks_base;
+    /* A single founder, which has no peer to recognise, uses no slot for a roster before its first change. */
+    bool saves_slots;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     void *context;

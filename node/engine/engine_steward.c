@@ -73,6 +73,8 @@ static bool steward_may_found(const struct engine *engine)
     const struct engine_members *members = engine->members;
     bool all = true;
 
+    if (members->config.saves_slots && members->standing.roster.count == 1)
+        return false;
     for (uint32_t i = 0; i < members->peer_count; i++) {
         const struct engine_peer *peer = &members->peers[i];
 

@@ -106,6 +106,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .folder = host->common.disk == NULL ? 0 : disk_journal_folder_id(host->common.disk),
         .machine_slot = start->machine_slot,
         .lacks_base = options->members.lacks_base,
+        .saves_slots = options->members.saves_slots,
         .on_event = host_on_event,
         .context = host,
     };

@@ -86,6 +86,7 @@ static void describe_fate(struct host *host, const char *witness)
 static void note_fate(struct host *host, const char *witness)
 {
     describe_fate(host, witness);
+    host_reword(&host->members, host->fate);
     if (engine_fate(host->engine) == ENGINE_FATE_REMOVED)
         log_warn(host->logger, "removed", "node=%s reason=\"%s\"", host->name, host->fate);
     else
@@ -137,10 +138,15 @@ static void note_recovered(struct host *host)
 static void log_wrong_folder(const struct host *host, const char *event, const char *peer,
                              const char *reason)
 {
-    log_warn(host->logger, event,
-             "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"if it should be a member, run"
-             " `decree member replace %s`, and start it with an empty data directory\"",
-             host->name, peer, reason, peer);
+    char hint[SENTENCE_BYTES];
+
+    (void)snprintf(
+        hint, sizeof(hint),
+        "if it should be a member, run `decree member replace %s`, and start it with an empty data directory",
+        peer);
+    host_reword(&host->members, hint);
+    log_warn(host->logger, event, "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"%s\"",
+             host->name, peer, reason, hint);
 }
 
 void host_on_event(void *context, const struct engine_event *event)

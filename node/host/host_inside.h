@@ -139,6 +139,9 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
 /* For log lines; "?" if the node is unknown. */
 const char *host_name_of(const struct host *host, decree_node_id id);
 
+/* Applies members->wording to a text of SENTENCE_BYTES. */
+void host_reword(const struct host_member_options *members, char *text);
+
 void host_on_event(void *context, const struct engine_event *event);
 void host_update_links(struct host *host);
 

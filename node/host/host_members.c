@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* host_members.c -- the roster as the owner of a host sees it, and the end of a node; see host_members.h. */
+#include <stdio.h>
 #include <string.h>
 
 #include "admission.h"
@@ -100,6 +101,19 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
 }
 
 /* ---- notifying the owner ---- */
+
+void host_reword(const struct host_member_options *members, char *text)
+{
+    for (const struct host_wording *own = members->wording; own != NULL && own->phrase != NULL;
+         own++) {
+        char rest[SENTENCE_BYTES], *at = strstr(text, own->phrase);
+
+        if (at == NULL)
+            continue;
+        (void)snprintf(rest, sizeof(rest), "%s", at + strlen(own->phrase));
+        (void)snprintf(at, SENTENCE_BYTES - (size_t)(at - text), "%s%s", own->replacement, rest);
+    }
+}
 
 static void end_node(struct host *host)
 {

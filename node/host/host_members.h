@@ -9,6 +9,10 @@
 
 struct host;
 
+struct host_wording {
+    const char *phrase, *replacement;
+};
+
 struct host_member_options { /* copied; all zero: the members of host_options.cluster for ever */
     bool can_change;
     /* A new folder must join a running cluster, and founds none. The node asks the other members of
@@ -25,6 +29,10 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     bool
         lacks_base; /* with has_base: the machine is empty, since a checkpoint has replaced that state */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
+    bool saves_slots;                                   /* see engine_members_config */
+    /* Advice names commands such as "decree member replace". A program that changes members in another way
+     * lists its own words here. Borrowed; ends with a NULL phrase; may be NULL. */
+    const struct host_wording *wording;
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);

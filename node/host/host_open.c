@@ -230,6 +230,8 @@ int host_open_as(struct host **ret_host, uv_loop_t *loop, const struct host_opti
     error = check_options(&start->options, error_text);
     if (error == 0)
         error = open_and_start(ret_host, loop, start, error_text);
+    if (error != 0)
+        host_reword(&options->members, error_text);
     free(start);
     return error;
 }

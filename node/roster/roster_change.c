@@ -299,10 +299,20 @@ static bool edit_set(struct edit *edit)
     return true;
 }
 
+static const struct roster_member *edit_target(const struct edit *edit)
+{
+    const struct roster_member *target;
+
+    if (edit->change->target_id == 0)
+        return roster_find_public(edit->next, edit->change->target);
+    target = roster_find(edit->next, edit->change->target_id);
+    return target != NULL && (target->flags & ROSTER_REMOVED) == 0 ? target : NULL;
+}
+
 static bool edit_run(struct edit *edit)
 {
     const struct roster_change *change = edit->change;
-    const struct roster_member *target = roster_find_public(edit->next, change->target);
+    const struct roster_member *target = edit_target(edit);
     uint32_t index = target == NULL ? 0 : (uint32_t)(target - edit->next->members);
 
     if (target == NULL && change->kind != ROSTER_ADD && change->kind != ROSTER_SET)

@@ -27,6 +27,7 @@ enum roster_change_kind {
 struct roster_change {
     enum roster_change_kind kind;
     uint64_t target;               /* a public id */
+    decree_node_id target_id;      /* if not 0: the target's id instead */
     bool learner, auto_promote;    /* ADD; auto_promote implies learner */
     bool strict;                   /* refuse a change that leaves too few running voters */
     uint32_t learners_max;         /* ADD; joining ones do not count; 0: no limit */

@@ -3,7 +3,9 @@
 #include "log_backend.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define ITEM_BYTES_MAX (UINT32_C(1) << 20)
 
@@ -106,9 +108,12 @@ int log_backend_init(struct log_backend *backend, const struct cluster_spec *clu
     assert(self <= cluster->count);
     *backend = (struct log_backend){.items = ordered_log_new(),
                                     .machines = machines,
-                                    .cluster = cluster,
                                     .self = self,
                                     .item_bytes_max = ITEM_BYTES_MAX};
+    roster_init(&backend->roster, cluster->count, (struct roster_quorums){0, 0});
+    for (uint32_t i = 0; i < cluster->count; i++)
+        memcpy(backend->roster.members[i].contact.name, cluster->members[i].name,
+               ROSTER_NAME_BYTES);
     machines_add(machines, LOG_MACHINE, &machine);
     return backend->items == NULL ? DECREE_NOMEM : 0;
 }
@@ -125,6 +130,34 @@ int log_backend_restart(struct log_backend *backend)
     ordered_log_free(backend->items);
     backend->items = ordered_log_new();
     return backend->items == NULL ? DECREE_NOMEM : 0;
+}
+
+/* ---- members ---- */
+
+void log_backend_attach(struct log_backend *backend, struct host *host)
+{
+    backend->host = host;
+    backend->self = host_self(host);
+}
+
+void log_backend_detach(struct log_backend *backend)
+{
+    if (backend->host != NULL)
+        roster_copy(&backend->roster, host_roster(backend->host));
+    backend->host = NULL;
+}
+
+const char *log_backend_name(const struct log_backend *backend, decree_node_id id,
+                             char text[static LOG_NAME_BYTES])
+{
+    const struct roster *roster = backend->host != NULL ? host_roster(backend->host)
+                                                        : &backend->roster;
+    const struct roster_member *member = roster_find(roster, id);
+
+    if (member != NULL && (member->flags & ROSTER_REPLACED) == 0 && member->contact.name[0] != '\0')
+        return member->contact.name;
+    snprintf(text, LOG_NAME_BYTES, "#%u", id);
+    return text;
 }
 
 /* ---- proposing ---- */

@@ -7,6 +7,8 @@
 #include "log_state.h"
 #include "machines.h"
 
+#define LOG_NAME_BYTES CLUSTER_NAME_BYTES
+
 struct log_backend {
     struct host *host; /* NULL: not yet, no more, or just being opened again */
     struct ordered_log *items;
@@ -15,15 +17,26 @@ struct log_backend {
     bool limits_due;                  /* they are still to be compared and proposed */
     struct ordered_log_result result; /* of the last command applied */
     const struct machines *machines;  /* of which it is one, for the status */
-    const struct cluster_spec *cluster;
+    struct roster roster;             /* counts while there is no host */
     decree_node_id self;
+    bool takes_changes;      /* clients may change the members */
     uint32_t item_bytes_max; /* of a whole command */
 };
 
-/* cluster is borrowed, and so is machines, which gets this one. Errors: NOMEM. */
+/* cluster and self count until a host is attached. machines is borrowed, and gets this one.
+ * Errors: NOMEM. */
 int log_backend_init(struct log_backend *backend, const struct cluster_spec *cluster,
                      decree_node_id self, struct machines *machines);
 void log_backend_release(struct log_backend *backend);
+
+/* Call these when the host has opened, and before it closes. */
+void log_backend_attach(struct log_backend *backend, struct host *host);
+void log_backend_detach(struct log_backend *backend);
+
+/* Returns the member's name, or "#" and its id if it has left or has no name yet. The result is text,
+ * or borrowed until the next turn. */
+const char *log_backend_name(const struct log_backend *backend, decree_node_id id,
+                             char text[static LOG_NAME_BYTES]);
 
 /* Forgets all items: they are about to be replayed. Errors: NOMEM. */
 int log_backend_restart(struct log_backend *backend);

@@ -24,9 +24,16 @@
 #define GRACE_MS 2000u
 #define REOPEN_MS 1000u
 
+static const struct host_wording WORDING[] = {
+    {"decree member replace", "CHANGE REPLACE"},
+    {"decree member add", "CHANGE ADD"},
+    {"decree member list", "MEMBERS"},
+    {NULL, NULL},
+};
+
 struct log_member {
     uv_loop_t loop;
-    struct loop_part part; /* its timer opens the node again, or, while stopping, closes it */
+    struct loop_part part; /* its timer closes the node, or opens it again */
     uv_signal_t signals[2];
     uv_async_t failed; /* sent by the journal's thread when a sync failed */
     struct log_backend backend;
@@ -37,6 +44,8 @@ struct log_member {
     uint16_t port;
     bool stopping;
     bool host_closing;
+    enum engine_fate fate; /* that stops the member */
+    char fate_text[SENTENCE_BYTES];
 };
 
 /* ---- the node ---- */
@@ -59,12 +68,31 @@ static void on_journal_failed(void *context, const char *error_text)
     uv_async_send(&member->failed);
 }
 
+/* The timer closes the node. An outdated one is opened again, which repairs it. */
+static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
+{
+    struct log_member *member = context;
+
+    if (fate != ENGINE_FATE_OUTDATED) {
+        member->stopping = true;
+        member->fate = fate;
+        snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
+    }
+    loop_part_set_timer(&member->part, 0, 0);
+}
+
 static int log_member_open_node(struct log_member *member, char *error_text)
 {
     const struct log_member_options *options = member->options;
     struct host_options host = {
         .cluster = options->cluster,
         .self = options->self,
+        .members = {.can_change = true,
+                    .saves_slots = true,
+                    .wording = WORDING,
+                    .join = options->join,
+                    .on_fate = log_member_on_fate,
+                    .context = member},
         .cluster_token = options->cluster_token,
         .data_dir = options->data_dir,
         .machine = machines_all(&member->machines),
@@ -80,7 +108,7 @@ static int log_member_open_node(struct log_member *member, char *error_text)
     int error = host_open(&member->host, &member->loop, &host, error_text);
 
     if (error == 0) {
-        member->backend.host = member->host;
+        log_backend_attach(&member->backend, member->host);
         member->backend.limits_due = true;
     }
     return error;
@@ -161,7 +189,7 @@ static void close_node(struct log_member *member)
         return;
     }
     member->host_closing = true;
-    member->backend.host = NULL;
+    log_backend_detach(&member->backend);
     host_close(member->host, on_log_node_closed, member);
 }
 
@@ -181,7 +209,7 @@ static void on_log_member_timer(void *context)
 {
     struct log_member *member = context;
 
-    if (member->stopping)
+    if (member->stopping || member->host != NULL)
         close_node(member);
     else
         reopen_node(member);
@@ -199,6 +227,8 @@ static void on_log_member_signal(uv_signal_t *handle, int number)
 {
     struct log_member *member = handle->data;
 
+    if (member->fate != ENGINE_FATE_NONE)
+        return;
     if (member->stopping) {
         log_warn(member->options->logger, "killed", "signal=%d reason=\"the second one\"", number);
         _exit(128 + number);
@@ -276,6 +306,8 @@ static int log_member_serve(struct log_member *member, char *error_text)
         log_member_print_ready(member);
     }
     uv_run(&member->loop, UV_RUN_DEFAULT);
+    if (member->fate != ENGINE_FATE_NONE && member->fate != ENGINE_FATE_REMOVED)
+        return sentence_fail(error_text, DECREE_IDENTITY, "%s", member->fate_text);
     if (error == 0)
         log_info(member->options->logger, "stopped", "node=%s",
                  cluster_spec_name(&member->options->cluster, member->options->self));
@@ -295,6 +327,7 @@ int log_member_run(const struct log_member_options *options, char *error_text)
     member->options = options;
     machines_init(&member->machines);
     error = log_backend_init(&member->backend, &options->cluster, options->self, &member->machines);
+    member->backend.takes_changes = true;
     member->backend.limits = (struct log_limits){options->keep_items, options->keep_bytes};
     if (error != 0)
         error = sentence_explain(error_text, error);

@@ -12,6 +12,7 @@ struct fs;
 struct log_member_options { /* borrowed until log_member_run() returns; 0 takes the default */
     struct cluster_spec cluster;
     decree_node_id self;
+    bool join; /* a new data directory joins a running cluster */
     const char *cluster_token;
     const char *data_dir;
     const char *listen_host; /* a name or an address */
@@ -24,14 +25,15 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
 
 /* Opens everything, prints one line that begins with 'ready' on standard output, and serves until
  * SIGTERM or SIGINT. Then it answers the requests under way, syncs the journal and returns 0. A
- * second signal ends the process at once.
+ * second signal ends the process at once. A member that is removed from its cluster returns 0 too.
  *
  * While the journal cannot be written, requests wait. When a sync fails, nothing that was written
  * since the last one can be trusted: the node is closed, requests under way are answered with
  * 'ERROR lost', and the node is opened again from what the disk surely has, as often as it takes.
  * Connections stay open.
  *
- * Returns a decree_error if it could not start; error_text, of SENTENCE_BYTES, explains it. */
+ * Returns a decree_error if it could not start, or IDENTITY if the cluster refuses its data directory;
+ * error_text, of SENTENCE_BYTES, explains it. */
 int log_member_run(const struct log_member_options *options, char *error_text);
 
 #endif

@@ -135,19 +135,22 @@ static const struct {
 };
 #define VERB_COUNT (sizeof(VERBS) / sizeof(VERBS[0]))
 
+static bool word_is(struct words word, const char *capitals)
+{
+    size_t size = strlen(capitals), same = 0;
+
+    while (same < size && same < word_size(word) && (word.at[same] & ~0x20) == capitals[same])
+        same++;
+    return same == size && same == word_size(word);
+}
+
 static enum log_verb find_verb(struct words word, struct log_complaint *complaint)
 {
     char text[WORD_BYTES_MAX + 1];
 
-    for (size_t i = 0; i < VERB_COUNT; i++) {
-        size_t size = strlen(VERBS[i].word), same = 0;
-
-        while (same < size && same < word_size(word) &&
-               (word.at[same] & ~0x20) == VERBS[i].word[same])
-            same++;
-        if (same == size && same == word_size(word))
+    for (size_t i = 0; i < VERB_COUNT; i++)
+        if (word_is(word, VERBS[i].word))
             return (enum log_verb)(i + 1);
-    }
     log_complain(complaint, LOG_ERROR_UNKNOWN, "there is no '%s'; HELP lists what there is",
                  shown(word, text));
     return LOG_VERB_NONE;
@@ -171,6 +174,53 @@ static void parse_count(struct words *line, struct log_line *ret_line,
     ret_line->count = 1;
     if (word_size(word) > 0)
         ret_line->count = parse_number(word, "the count", 1, UINT64_MAX, complaint);
+    expect_end(line, complaint);
+}
+
+static const struct change_form {
+    const char *word, *arguments;
+    enum decree_change_kind kind;
+    bool has_member, has_to;
+} CHANGES[] = {
+    {"ADD", "<name>=<host>:<port>", DECREE_CHANGE_ADD, false, true},
+    {"LEARNER", "<name>=<host>:<port>", DECREE_CHANGE_ADD_LEARNER, false, true},
+    {"PROMOTE", "<member>", DECREE_CHANGE_PROMOTE, true, false},
+    {"REMOVE", "<member>", DECREE_CHANGE_REMOVE, true, false},
+    {"UPDATE", "<member> <host>:<port>", DECREE_CHANGE_UPDATE, true, true},
+    {"REPLACE", "<member> [<name>=<host>:<port>]", DECREE_CHANGE_REPLACE, true, true},
+    {"SET", "<name>[=<host>:<port>],...", DECREE_CHANGE_SET, false, true},
+    {0},
+};
+
+/* Returns false if the word is missing or not printable. */
+static bool take_argument(struct words *line, struct log_form *argument)
+{
+    struct words word = next_word(line);
+
+    *argument = (struct log_form){.data = word.at, .size = word_size(word)};
+    for (const uint8_t *at = word.at; at < word.end; at++)
+        if (*at <= 0x20 || *at >= 0x7f)
+            return false;
+    return argument->size > 0;
+}
+
+static void parse_change(struct words *line, struct log_line *ret_line,
+                         struct log_complaint *complaint)
+{
+    struct words word = next_word(line);
+    const struct change_form *form = CHANGES;
+
+    while (form->word != NULL && !word_is(word, form->word))
+        form++;
+    ret_line->change = form->kind;
+    if (form->word == NULL)
+        log_complain(complaint, LOG_ERROR_SYNTAX,
+                     "a change is ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE or SET");
+    else if ((form->has_member && !take_argument(line, &ret_line->member)) ||
+             (form->has_to && !take_argument(line, &ret_line->to) &&
+              (form->kind != DECREE_CHANGE_REPLACE || ret_line->to.size > 0)))
+        log_complain(complaint, LOG_ERROR_SYNTAX, "write CHANGE %s %s", form->word,
+                     form->arguments);
     expect_end(line, complaint);
 }
 
@@ -201,6 +251,10 @@ void log_line_parse(const uint8_t *bytes, size_t size, struct log_line *ret_line
         ret_line->index = parse_number(next_word(&line), "the index", 1, UINT64_MAX, ret_complaint);
         expect_end(&line, ret_complaint);
         break;
+    case LOG_CHANGE:
+        parse_change(&line, ret_line, ret_complaint);
+        break;
+    case LOG_MEMBERS:
     case LOG_SYNC:
     case LOG_STATUS:
     case LOG_HELP:
@@ -256,6 +310,6 @@ void log_write_help(struct line_connection *connection)
 {
     line_printf(connection, "HELP %zu\n", VERB_COUNT);
     for (size_t i = 0; i < VERB_COUNT; i++)
-        line_printf(connection, "%-6s %-16s %s\n", VERBS[i].word, VERBS[i].arguments,
-                    VERBS[i].help);
+        line_printf(connection, "%-6s %-*s %s\n", VERBS[i].word,
+                    strlen(VERBS[i].word) > 6 ? 15 : 16, VERBS[i].arguments, VERBS[i].help);
 }

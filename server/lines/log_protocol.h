@@ -25,6 +25,10 @@
     X(WAIT, "WAIT", "<index>", "wait for the item; answer: REACHED <last>")                      \
     X(SYNC, "SYNC", "", "wait for the last item that a majority knows; answer: SYNCED <last>")   \
     X(STATUS, "STATUS", "", "return the state of this member; answer: STATUS <key>=<value> ...") \
+    X(MEMBERS, "MEMBERS", "",                                                                    \
+      "list the members; answer: MEMBERS <count> <state>, then MEMBER lines")                    \
+    X(CHANGE, "CHANGE", "<kind> ...",                                                            \
+      "ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE or SET; answer: CHANGED")                  \
     X(HELP, "HELP", "", "print this text")                                                       \
     X(QUIT, "QUIT", "", "answer all open requests, then BYE, and close the connection")
 
@@ -44,7 +48,8 @@ enum log_verb {
     X(CONFLICT, "conflict")   \
     X(LOST, "lost")           \
     X(MEMORY, "memory")       \
-    X(COMPACTED, "compacted")
+    X(COMPACTED, "compacted") \
+    X(REFUSED, "refused")
 
 enum log_error_code {
     LOG_ERROR_NONE = 0,
@@ -66,10 +71,12 @@ struct log_form {        /* of a value */
 
 struct log_line {
     enum log_verb verb;
-    uint64_t request_id;   /* PROP, MPROP */
-    struct log_form value; /* PROP */
-    uint64_t count;        /* MPROP: of values; GET: of items */
-    uint64_t index;        /* GET, WAIT */
+    uint64_t request_id;            /* PROP, MPROP */
+    struct log_form value;          /* PROP */
+    uint64_t count;                 /* MPROP: of values; GET: of items */
+    uint64_t index;                 /* GET, WAIT */
+    enum decree_change_kind change; /* CHANGE */
+    struct log_form member, to;     /* CHANGE: words; size 0: none */
 };
 
 /* Reads a request. If it is wrong, complaint says so; ret_line->verb and value are set as far as

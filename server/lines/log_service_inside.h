@@ -118,6 +118,16 @@ bool log_session_retry(struct log_session *session);
 /* Tries stalled sessions again, when the engine has completed an operation, or after RETRY_MS. */
 void log_service_note_stalled(struct log_service *service);
 
+/* ---- log_roster.c ---- */
+
+/* Writes the answer to MEMBERS. */
+void log_roster_write(const struct log_backend *backend, struct line_connection *connection);
+
+/* Passes a CHANGE to the engine. Errors, with a text of SENTENCE_BYTES and without a call of done:
+ * INVALID, REFUSED, FULL, NOMEM. */
+int log_roster_change(struct log_backend *backend, const struct log_line *line,
+                      engine_changed *done, void *argument, char *error_text);
+
 /* ---- log_gather.c ---- */
 
 void log_gather_line(struct log_session *session, const uint8_t *bytes, size_t size);

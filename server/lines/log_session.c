@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "log_service_inside.h"
+#include "member_forms.h"
 
 #define LIMIT_TEXT_BYTES 24u
 
@@ -134,6 +135,38 @@ bool log_session_retry(struct log_session *session)
     return true;
 }
 
+static void note_change(void *argument, int error, decree_node_id added, const char *text)
+{
+    struct log_request *request = argument;
+
+    (void)added;
+    request->ready = true;
+    if (error == DECREE_INVALID)
+        request->code = LOG_ERROR_SYNTAX;
+    else if (error == DECREE_LOST)
+        request->code = LOG_ERROR_LOST;
+    else if (error != 0)
+        request->code = LOG_ERROR_REFUSED;
+    snprintf(request->sentence, LOG_SENTENCE_BYTES, "%.*s", (int)LOG_SENTENCE_BYTES - 1, text);
+}
+
+static void on_changed(void *argument, int error, const struct roster_outcome *outcome)
+{
+    member_change_report(error, outcome, note_change, argument);
+    on_done(argument, error, 0, NULL);
+}
+
+static void begin_change(struct log_request *request, const struct log_line *line)
+{
+    char text[SENTENCE_BYTES] = "";
+    int error = log_roster_change(request->service->backend, line, on_changed, request, text);
+
+    if (error == 0)
+        request->service->under_way++;
+    else
+        note_change(request, error, 0, text);
+}
+
 /* ---- answers ---- */
 
 static void write_engine_error(struct line_connection *connection,
@@ -227,6 +260,7 @@ static bool answer_get(struct log_session *session, struct log_request *request)
         begin_get(session, request);
     while (request->count > 0) {
         struct log_command item;
+        char name[LOG_NAME_BYTES];
 
         if (request->index < ordered_log_first(items)) { /* fewer items follow than announced */
             request->broken = true;
@@ -241,7 +275,7 @@ static bool answer_get(struct log_session *session, struct log_request *request)
         item = ordered_log_item(items, request->index, NULL);
         line_printf(session->connection, "ITEM %" PRIu64 " %" PRIu64 " %s ", request->index,
                     item.request_id,
-                    cluster_spec_name(session->service->backend->cluster, item.origin));
+                    log_backend_name(session->service->backend, item.origin, name));
         log_write_values(session->connection, &item);
         request->index++;
         request->count--;
@@ -277,6 +311,7 @@ static bool answer_status(struct log_session *session)
                                                 : host_trouble(backend->host);
     struct log_limits limits = ordered_log_limits(backend->items);
     char items[LIMIT_TEXT_BYTES], bytes[LIMIT_TEXT_BYTES];
+    char self[LOG_NAME_BYTES], leader[LOG_NAME_BYTES];
     struct ordered_log_stats stats;
 
     ordered_log_stats(backend->items, &stats);
@@ -285,9 +320,9 @@ static bool answer_status(struct log_session *session)
         "STATUS member=%s leader=%s last=%" PRIu64 " item_bytes=%" PRIu64 " memory_bytes=%" PRIu64
         " repeated=%" PRIu64 " decided_slots=%" PRIu64 " unknown_commands=%" PRIu64
         " under_way=%" PRIu32 " first=%" PRIu64 " keep_items=%s keep_bytes=%s trouble=\"%s\"\n",
-        cluster_spec_name(backend->cluster, backend->self),
+        log_backend_name(backend, backend->self, self),
         status == NULL || status->leader == 0 ? "none"
-                                              : cluster_spec_name(backend->cluster, status->leader),
+                                              : log_backend_name(backend, status->leader, leader),
         stats.last, stats.item_bytes, stats.memory_bytes, stats.repeated,
         status == NULL ? 0 : status->decided, backend->machines->unknown,
         session->service->under_way, stats.first, print_limit(limits.items, items),
@@ -304,6 +339,15 @@ static bool answer_mistake(struct log_session *session, const struct log_request
     return true;
 }
 
+static bool answer_change(struct log_session *session, const struct log_request *request)
+{
+    if (request->code != LOG_ERROR_NONE)
+        return answer_mistake(session, request);
+    if (request->ready)
+        line_printf(session->connection, "CHANGED\n");
+    return request->ready;
+}
+
 /* False: its time has not come. */
 static bool answer(struct log_session *session, struct log_request *request)
 {
@@ -318,6 +362,11 @@ static bool answer(struct log_session *session, struct log_request *request)
         return answer_wait(session, request);
     case LOG_STATUS:
         return answer_status(session);
+    case LOG_MEMBERS:
+        log_roster_write(session->service->backend, session->connection);
+        return true;
+    case LOG_CHANGE:
+        return answer_change(session, request);
     case LOG_HELP:
         log_write_help(session->connection);
         return true;
@@ -345,7 +394,8 @@ void log_session_advance(struct log_session *session)
 
 void log_session_ask(struct log_session *session, const struct log_line *line)
 {
-    struct log_request *request = new_request(session, line->verb, 0);
+    struct log_request *request = new_request(session, line->verb,
+                                              line->verb == LOG_CHANGE ? LOG_SENTENCE_BYTES : 0);
 
     if (request == NULL)
         return;
@@ -353,6 +403,8 @@ void log_session_ask(struct log_session *session, const struct log_line *line)
     request->count = line->count;
     if (line->verb == LOG_QUIT)
         session->gather.state = GATHER_OVER;
+    if (line->verb == LOG_CHANGE)
+        begin_change(request, line);
     if (line->verb == LOG_SYNC)
         begin(session, request);
     else
@@ -435,7 +487,8 @@ struct log_session *log_session_new(struct log_service *service, struct line_con
 
 static bool is_under_way(const struct log_session *session, const struct log_request *request)
 {
-    bool for_engine = request->verb == LOG_PROP || request->verb == LOG_SYNC;
+    bool for_engine = request->verb == LOG_PROP || request->verb == LOG_SYNC ||
+                      request->verb == LOG_CHANGE;
 
     assert(request->verb != LOG_MPROP);
     return for_engine && !request->ready && request != session->newest;

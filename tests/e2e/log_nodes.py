@@ -75,6 +75,11 @@ class LineClient:
         assert line.startswith("STATUS "), line
         return dict(re.findall(r'(\w+)=("[^"]*"|\S+)', line))
 
+    def members(self):
+        """The state of the cluster, and [[id, name, address, role, progress]]."""
+        _, count, state = self.ask("MEMBERS").split(" ")
+        return state, [self.line().split(" ")[1:] for _ in range(int(count))]
+
     def at_end(self):
         return self.file.read(1) == b""
 
@@ -135,6 +140,7 @@ class LogNode:
 class LogCluster:
     def __init__(self, folder, count=3):
         ports = free_ports(2 * count)
+        self.peer_ports = ports[:count]
         self.nodes = [LogNode(str(folder), i + 1, ports[:count], ports[count + i]) for i in range(count)]
 
     def __enter__(self):

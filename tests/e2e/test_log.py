@@ -3,14 +3,15 @@
 import os
 import random
 import re
+import shutil
 import socket
 import subprocess
 import threading
 
 import pytest
 
-from log_nodes import LineClient, LogCluster, TIMEOUT
-from nodes import Cluster, DECREE
+from log_nodes import LineClient, LogCluster, LogNode, TIMEOUT
+from nodes import Cluster, DECREE, free_ports
 from wait import pass_time, wait_until
 
 SOURCE = os.environ["DECREE_SOURCE"]
@@ -439,3 +440,51 @@ def test_a_cluster_serves_the_store_and_the_log(tmp_path):
         assert cluster.nodes[1].client.range(b"key59").kvs[0].value == b"value"
     finally:
         cluster.close()
+
+
+def wait_for_voters(client, names):
+    def has_them():
+        state, members = client.members()
+        return state == "stable" and sorted([m[1], *m[3:]] for m in members) == [[name, "voter", "current"] for name in names]
+    wait_until(has_them, TIMEOUT, f"the voters are {names}")
+
+
+def test_a_log_moves_to_another_member(tmp_path):
+    with LogCluster(tmp_path, 1) as cluster:
+        peer_port, port = free_ports(2)
+        cluster.nodes.append(LogNode(str(tmp_path), 2, [*cluster.peer_ports, peer_port], port))
+        old, new = cluster.nodes
+        client = old.connect()
+        client.prop(1, "old")
+        for wrong in ["", "MOVE", "ADD", "ADD n2=", "ADD a\0b", "REMOVE", "REMOVE n1 n2", "UPDATE n1", "SET " + "n" * 9000]:
+            assert client.ask(f"CHANGE {wrong}").startswith("ERROR syntax "), wrong
+        assert client.ask("CHANGE PROMOTE n7").startswith("ERROR refused there is no such member")
+        assert client.ask("change remove #1") == "ERROR refused the last voter cannot be removed"
+        assert client.ask(f"CHANGE SET n2=127.0.0.1:{peer_port}") == "CHANGED"
+        assert client.members()[0] == "changing"
+        new.start(arguments=["--join"])
+        assert old.process.wait(TIMEOUT) == 0
+        assert "removed" in old.text_of_log()
+        client = new.connect()
+        wait_for_voters(client, ["n2"])
+        assert new.terminate() == 0
+        new.start()
+        assert new.connect().prop(1, "new") == (2, 1, b"new")
+        assert everything(new) == [(1, 1, "#1", b"old"), (2, 1, "n2", b"new")]
+
+
+def test_a_lost_disk_is_replaced(three, tmp_path):
+    for node in three.nodes:
+        wait_for_voters(node.connect(), ["n1", "n2", "n3"])
+    client, lost = three.nodes[0].connect(), three.nodes[1]
+    lost.connect().prop(1, "before")
+    lost.kill()
+    shutil.rmtree(tmp_path / "data2")
+    lost.start()
+    assert lost.process.wait(TIMEOUT) == 78
+    assert "CHANGE REPLACE n2" in lost.text_of_log()
+    wait_until(lambda: client.ask("CHANGE REPLACE n2") == "CHANGED", TIMEOUT, "the change is accepted")
+    lost.start(arguments=["--join"])
+    wait_for_voters(client, ["n1", "n2", "n3"])
+    three.nodes[2].kill()
+    assert lost.connect().prop(1, "after") == (2, 1, b"after")

@@ -43,13 +43,13 @@ static void test_what_is_no_command(void **state)
     } bad[] = {
         {{0}, 0},
         {{0x4c}, 1},
-        {{0x4b, 1, 1, 1, 1, 0}, 6},    /* another machine */
-        {{0x4c, 2, 1, 1, 1, 0}, 6},    /* another operation */
-        {{0x4c, 1, 0, 1, 1, 0}, 6},    /* no origin */
-        {{0x4c, 1, 32, 1, 1, 0}, 6},   /* no such origin */
-        {{0x4c, 1, 1, 1, 0}, 5},       /* no value */
-        {{0x4c, 1, 1, 1, 1, 2, 0}, 7}, /* cut off */
-        {{0x4c, 1, 1, 1, 1, 0, 0}, 7}, /* something follows */
+        {{0x4b, 1, 1, 1, 1, 0}, 6},                      /* another machine */
+        {{0x4c, 2, 1, 1, 1, 0}, 6},                      /* another operation */
+        {{0x4c, 1, 0, 1, 1, 0}, 6},                      /* no origin */
+        {{0x4c, 1, 128, 128, 128, 128, 8, 1, 1, 0}, 10}, /* no such origin */
+        {{0x4c, 1, 1, 1, 0}, 5},                         /* no value */
+        {{0x4c, 1, 1, 1, 1, 2, 0}, 7},                   /* cut off */
+        {{0x4c, 1, 1, 1, 1, 0, 0}, 7},                   /* something follows */
         {{0x4c, 1, 1, 1, 0x81, 0x80, 4, 0}, 8},
         {{0x4c, 1, 1, 1, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, 12},
     };

@@ -50,7 +50,7 @@ static struct ordered_log_result apply(struct ordered_log *log, uint64_t run, ui
     }
     if (kind == 1)
         return ordered_log_apply(log, (const uint8_t *)"other", 5);
-    command.origin = (decree_node_id)(1 + prng_below(&prng, 3));
+    command.origin = (decree_node_id)(1 + (prng_below(&prng, 3) << 29)); /* of one seat */
     command.request_id = prng_below(&prng, 4) == 0 ? 0 : 1 + prng_below(&prng, 5000);
     value.size = kind == 2 ? 300000 : prng_below(&prng, 100);
     memset(data + 1000, (int)(command.request_id % 100 + (kind == 3)), value.size);

@@ -212,6 +212,52 @@ static void a_stranger_with_a_good_checksum_is_dropped(void **state)
     close_ends(&ends);
 }
 
+static void deliver_as(struct ends *ends, uint32_t index, decree_node_id from)
+{
+    struct user_frame_head head;
+
+    assert_true(user_frame_read(&head, ends->frames[index], ends->sizes[index], UINT32_MAX));
+    head.from = from;
+    user_frame_write(&head, ends->frames[index], ends->sizes[index]);
+    decree_transport_deliver(ends->users[1], ends->frames[index], ends->sizes[index]);
+}
+
+/* All senders have the same seat, and most never complete their batch. */
+static void senders_of_any_id_are_kept_apart(void **state)
+{
+    struct ends ends;
+
+    (void)state;
+    open_ends(&ends, FRAME_BYTES_MAX);
+    decree_transport_allow_any_id(ends.users[1]);
+    send_message(&ends, 1, 3000);
+    flush(&ends);
+    for (decree_node_id epoch = 1; epoch <= 1000; epoch++)
+        deliver_as(&ends, 0, 32 * epoch + 31);
+    for (uint32_t i = 0; i < ends.count; i++) {
+        deliver_as(&ends, i, 31);
+        deliver_as(&ends, i, INT32_MAX);
+    }
+    assert_true(user_transport_poll(ends.ports[1]));
+    assert_int_equal(ends.received, 2);
+    assert_true(counters_of(&ends, 1).dropped > 900);
+    close_ends(&ends);
+}
+
+static void sends_only_to_founders_by_default(void **state)
+{
+    struct decree_message message = {.type = DECREE_HEARTBEAT, .from = 1, .to = 34};
+    struct peer_message any = {.protocol = PEER_PAXOS, .u.paxos = &message};
+    struct ends ends;
+
+    (void)state;
+    open_ends(&ends, 0);
+    ends.ports[0]->ops->send(ends.ports[0], &any);
+    flush(&ends);
+    assert_int_equal(ends.count, 0);
+    close_ends(&ends);
+}
+
 static void a_long_message_goes_in_pieces(void **state)
 {
     struct ends ends;
@@ -334,6 +380,8 @@ int main(void)
         cmocka_unit_test(a_frame_with_any_bit_changed_is_dropped_and_counted),
         cmocka_unit_test(frames_for_others_are_dropped_and_counted),
         cmocka_unit_test(a_stranger_with_a_good_checksum_is_dropped),
+        cmocka_unit_test(senders_of_any_id_are_kept_apart),
+        cmocka_unit_test(sends_only_to_founders_by_default),
         cmocka_unit_test(a_long_message_goes_in_pieces),
         cmocka_unit_test(a_message_that_misses_a_piece_is_lost_and_the_next_is_not),
         cmocka_unit_test(a_transport_serves_one_node_at_a_time),

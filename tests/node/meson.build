@@ -12,6 +12,8 @@ foreach name : ['synod_host', 'synod_journal']
 endforeach
 test('engine_registers', executable('test_node_engine_registers', 'test_engine_registers.c', 'register_world.c',
   dependencies: [node_dep, cmocka_dep]), suite: 'node', timeout: 60, priority: 1)
+test('node_members', executable('test_node_node_members', 'test_node_members.c', 'member_bed.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)
 # The real log and broadcast, but a node of the test's own.
 test('machine_states', executable('test_node_machine_states', 'test_machine_states.c', '../../node/api/broadcast.c',
     '../../node/api/log.c', '../../node/api/log_board.c', '../../node/api/log_board_state.c', '../../node/api/log_subscription.c',

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* member_forms.h -- converts between the members and changes of <decree/node.h> and those of a host. */
+#ifndef DECREE_NODE_MEMBER_FORMS_H
+#define DECREE_NODE_MEMBER_FORMS_H
+
+#include <decree/node.h>
+
+#include "host_members.h"
+
+/* Fills in all but the progress, and clears the other bytes. */
+void member_list_init(struct decree_member_list *list, const struct roster *roster);
+void member_list_note_progress(struct decree_member_list *list, const struct host *host);
+
+/* Errors: INVALID, with a text of SENTENCE_BYTES. */
+int member_change_parse(struct roster_change *change, const struct decree_change *given,
+                        char *error_text);
+uint64_t member_change_timeout_ns(const struct decree_change *given);
+
+/* Passes the arguments of engine_changed on to done. */
+void member_change_report(int error, const struct roster_outcome *outcome, decree_change_done *done,
+                          void *argument);
+
+#endif

@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: MIT */
+/* node_members.c -- the list of members, changes and the fate of a public node; see node_members.h. */
+#include "node_members.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "member_forms.h"
+#include "user_transport.h"
+
+#define CHANGES_MAX 32u
+
+static const struct host_wording WORDING[] = {
+    {"decree member replace", "DECREE_CHANGE_REPLACE"},
+    {"decree member add", "DECREE_CHANGE_ADD"},
+    {"decree member list", "decree_node_members()"},
+    {"`decree recover`", "`decree_node_recover()`"},
+    {"start this one again", "open this one with members.join or members.join_as"},
+    {NULL, NULL},
+};
+
+struct node_change {
+    struct node_change *next;
+    struct node_members *members;
+    decree_change_done *done;
+    void *argument;
+    uint64_t timeout_ns;
+    bool is_asked; /* the engine has it */
+    int error;     /* found before the engine was asked */
+    char error_text[SENTENCE_BYTES];
+    struct roster_change change;
+};
+
+/* ---- the list ---- */
+
+static bool lists_have_same_members(const struct decree_member_list *a,
+                                    const struct decree_member_list *b)
+{
+    bool same = a->count == b->count && a->changing == b->changing &&
+                a->prepare_quorum == b->prepare_quorum && a->vote_quorum == b->vote_quorum;
+
+    for (uint32_t i = 0; same && i < a->count; i++)
+        same = a->members[i].id == b->members[i].id && a->members[i].role == b->members[i].role &&
+               strcmp(a->members[i].name, b->members[i].name) == 0 &&
+               strcmp(a->members[i].address, b->members[i].address) == 0;
+    return same;
+}
+
+static void node_members_publish(void *context)
+{
+    struct node_members *members = context;
+    struct decree_member_list list;
+
+    if (members->host == NULL)
+        return;
+    member_list_init(&list, host_roster(members->host));
+    if (lists_have_same_members(&list, &members->list))
+        return;
+    member_list_note_progress(&list, members->host);
+    uv_mutex_lock(&members->lock);
+    members->list = list;
+    uv_mutex_unlock(&members->lock);
+    if (members->options.changed != NULL)
+        members->options.changed(members->options.context, &list);
+}
+
+static void node_members_after_turn(void *context)
+{
+    struct node_members *members = context;
+
+    if (members->host == NULL)
+        return;
+    uv_mutex_lock(&members->lock);
+    member_list_note_progress(&members->list, members->host);
+    uv_mutex_unlock(&members->lock);
+}
+
+void node_members_copy(struct node_members *members, struct decree_member_list *ret_list)
+{
+    uv_mutex_lock(&members->lock);
+    *ret_list = members->list;
+    uv_mutex_unlock(&members->lock);
+}
+
+/* ---- changes ---- */
+
+/* Takes the change off the queue, calls the program, and frees the change. */
+static void node_change_complete(void *argument, int error, decree_node_id added, const char *text)
+{
+    struct node_change *change = argument, **link = &change->members->changes;
+
+    uv_mutex_lock(&change->members->lock);
+    while (*link != change)
+        link = &(*link)->next;
+    *link = change->next;
+    uv_mutex_unlock(&change->members->lock);
+    change->done(change->argument, error, change->change.kind == ROSTER_SET ? 0 : added, text);
+    free(change);
+}
+
+static void node_change_on_outcome(void *argument, int error, const struct roster_outcome *outcome)
+{
+    struct node_change *change = argument;
+
+    node_members_publish(change->members);
+    member_change_report(error, outcome, node_change_complete, change);
+}
+
+static void node_change_ask(struct node_change *change, struct host *host)
+{
+    int error = change->error;
+
+    if (error == 0)
+        error = sentence_explain(change->error_text,
+                                 engine_change(host_engine(host), &change->change,
+                                               change->timeout_ns, node_change_on_outcome, change));
+    change->is_asked = error == 0;
+    if (error != 0)
+        node_change_complete(change, error, 0, change->error_text);
+}
+
+static struct node_change *node_members_unasked(struct node_members *members)
+{
+    struct node_change *change;
+
+    uv_mutex_lock(&members->lock);
+    change = members->changes;
+    while (change != NULL && change->is_asked)
+        change = change->next;
+    uv_mutex_unlock(&members->lock);
+    return change;
+}
+
+/* Changes that completions add have woken the loop again, so the bound loses none. */
+static void node_members_on_wake(uv_async_t *wake)
+{
+    struct node_members *members = wake->data;
+    struct node_change *change;
+
+    for (uint32_t i = 0; i < CHANGES_MAX && (change = node_members_unasked(members)) != NULL; i++)
+        node_change_ask(change, members->host);
+}
+
+static int node_members_enqueue(struct node_members *members, struct node_change *change)
+{
+    struct node_change **link = &members->changes;
+    uint32_t count = 0;
+    int error = 0;
+
+    uv_mutex_lock(&members->lock);
+    for (; *link != NULL; link = &(*link)->next)
+        count++;
+    if (members->has_ended) {
+        error = DECREE_CLOSED;
+    } else if (count == CHANGES_MAX) {
+        error = DECREE_FULL;
+    } else {
+        *link = change;
+        uv_async_send(&members->wake);
+    }
+    uv_mutex_unlock(&members->lock);
+    return error;
+}
+
+int node_members_change(struct node_members *members, const struct decree_change *given,
+                        decree_change_done *done, void *argument)
+{
+    struct node_change *change = calloc(1, sizeof(*change));
+    int error;
+
+    assert(given != NULL);
+    assert(done != NULL);
+    if (change == NULL)
+        return DECREE_NOMEM;
+    change->members = members;
+    change->done = done;
+    change->argument = argument;
+    change->timeout_ns = member_change_timeout_ns(given);
+    if (members->transport != NULL && !user_transport_allows_any_id(members->transport))
+        change->error = sentence_fail(
+            change->error_text, DECREE_REFUSED,
+            "the transport carries only the founders; call decree_transport_allow_any_id() at all members");
+    else
+        change->error = member_change_parse(&change->change, given, change->error_text);
+    error = node_members_enqueue(members, change);
+    if (error != 0)
+        free(change);
+    return error;
+}
+
+/* ---- the end ---- */
+
+/* The engine completes the changes that it has. */
+static void node_members_end(struct node_members *members)
+{
+    struct node_change *change;
+
+    members->has_ended = true;
+    while ((change = node_members_unasked(members)) != NULL)
+        member_change_report(DECREE_LOST, NULL, node_change_complete, change);
+}
+
+static void node_members_on_fate(void *context, enum engine_fate fate, const char *text)
+{
+    static const enum decree_fate fates[] = {[ENGINE_FATE_REMOVED] = DECREE_FATE_REMOVED,
+                                             [ENGINE_FATE_EMPTIED] = DECREE_FATE_EMPTIED,
+                                             [ENGINE_FATE_FOREIGN] = DECREE_FATE_FOREIGN,
+                                             [ENGINE_FATE_SUPERSEDED] = DECREE_FATE_SUPERSEDED,
+                                             [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED};
+    struct node_members *members = context;
+
+    assert(fate != ENGINE_FATE_NONE && fate < sizeof(fates) / sizeof(fates[0]));
+    node_members_end(members);
+    if (members->options.ended != NULL)
+        members->options.ended(members->options.context, fates[fate], text);
+}
+
+/* ---- lifetime ---- */
+
+int node_members_init(struct node_members *members, const struct decree_node_options *options,
+                      struct host_options *host_options)
+{
+    *members = (struct node_members){.options = options->members, .transport = options->transport};
+    host_options->members.can_change = true;
+    host_options->members.saves_slots = true;
+    host_options->members.wording = WORDING;
+    host_options->members.on_roster = node_members_publish;
+    host_options->members.on_fate = node_members_on_fate;
+    host_options->members.context = members;
+    host_options->after_turn = node_members_after_turn;
+    host_options->after_turn_context = members;
+    return uv_mutex_init(&members->lock) == 0 ? 0 : DECREE_NOMEM;
+}
+
+void node_members_release(struct node_members *members)
+{
+    assert(members->changes == NULL);
+    uv_mutex_destroy(&members->lock);
+}
+
+void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host)
+{
+    int error = uv_async_init(loop, &members->wake, node_members_on_wake);
+
+    assert(error == 0); /* only the first one of a loop needs a descriptor */
+    members->wake.data = members;
+    members->host = host;
+    node_members_publish(members);
+}
+
+void node_members_stop(struct node_members *members)
+{
+    node_members_end(members);
+    members->host = NULL;
+    uv_close((uv_handle_t *)&members->wake, NULL);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* node_members.h -- the members of a public node, between its loop and the program's threads.
+ *
+ *     any thread                                        loop thread
+ *     node_members_change:  parse, queue, wake  ------>  engine_change ... the completion
+ *     node_members_copy  <----- the list, under a lock  <----- after each turn
+ */
+#ifndef DECREE_NODE_NODE_MEMBERS_H
+#define DECREE_NODE_NODE_MEMBERS_H
+
+#include "host.h"
+
+struct node_change;
+
+struct node_members {
+    struct decree_member_options options;
+    struct decree_transport *transport; /* the program's own, or NULL */
+    struct host *host;                  /* NULL while it opens or closes */
+    uv_async_t wake;
+    atomic_bool has_ended; /* the node takes no more changes */
+    uv_mutex_t lock;
+    /* Under the lock; the loop thread reads the list without it: */
+    struct decree_member_list list;
+    struct node_change *changes; /* not completed yet, oldest first */
+};
+
+/* Enters its callbacks in host_options. Errors: NOMEM. */
+int node_members_init(struct node_members *members, const struct decree_node_options *options,
+                      struct host_options *host_options);
+void node_members_release(struct node_members *members);
+
+/* On the loop thread: after host_open(), and before host_close(). The loop has an async handle already. */
+void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
+void node_members_stop(struct node_members *members);
+
+/* As decree_node_members() and decree_node_change(). */
+void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);
+int node_members_change(struct node_members *members, const struct decree_change *given,
+                        decree_change_done *done, void *argument);
+
+#endif

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: MIT */
+/* member_bed.h -- public nodes, logs or broadcasts whose members change, on any network. */
+#ifndef DECREE_TESTS_MEMBER_BED_H
+#define DECREE_TESTS_MEMBER_BED_H
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include <decree/broadcast.h>
+#include <decree/log.h>
+#include <decree/transport.h>
+
+#define PLACES 6
+#define FOUNDERS 3
+
+#define WAIT_UNTIL(condition)                            \
+    for (uint64_t began_ns = uv_hrtime(); !(condition);) \
+    bed_wait(began_ns)
+
+/* Waits for bed_notify(), or for a heartbeat, since the progress of members has no callback. Fails 40
+ * seconds after began_ns. */
+void bed_wait(uint64_t began_ns);
+void bed_notify(void);
+
+enum bed_network { BED_HUB = 1, BED_OWN, BED_TCP };
+enum bed_program { BED_PLAIN = 1, BED_SAVING, BED_LOG, BED_BROADCAST };
+
+struct bed_kind {
+    enum bed_network network;
+    enum bed_program program;
+};
+
+struct place { /* where a member runs */
+    char name[8], entry[40], data_dir[64];
+    struct decree_transport *transport;
+    struct decree_node *node;
+    struct decree_log *log;
+    struct decree_broadcast *broadcast;
+    _Atomic uint64_t count, sum;           /* of the numbers that were applied or delivered */
+    _Atomic uint32_t origin;               /* of the last message */
+    _Atomic uint32_t saves, loads, listed; /* listed: members in the last call of changed */
+    _Atomic int fate;
+    char fate_text[1024];
+};
+
+struct bed {
+    struct bed_kind kind;
+    char directory[40], founders[128];
+    struct decree_hub *hub;
+    struct place places[PLACES];
+    _Atomic uint64_t proposed; /* the numbers from 1 to this one */
+    _Atomic uint64_t completed;
+    char text[256]; /* of the last change */
+};
+
+extern struct bed bed;
+
+/* For cmocka; the state is a struct bed_kind. The founders run and know each other's folders. */
+int bed_setup(void **state);
+int bed_teardown(void **state);
+
+/* The options of a founder. */
+struct decree_node_options bed_options(int at);
+void bed_open(int at);
+void bed_join(int at, decree_node_id id);
+void bed_close(int at);
+void bed_erase(int at);
+
+/* Returns the error, or the id of the added member, or 0. */
+int bed_change(int at, struct decree_change change);
+
+/* The newest member with this name; its id is 0 if there is none. */
+struct decree_member bed_member(int at, const char *name);
+void bed_wait_stable(int at, uint32_t count);
+
+/* Proposes or broadcasts the next numbers, in commands of size bytes, and waits for them. */
+void bed_propose(int at, unsigned count, size_t size);
+
+/* Waits until the member has all numbers, and checks that it has each once. */
+void bed_expect_all(int at);
+
+#endif
