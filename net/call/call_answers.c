@@ -87,8 +87,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
         peer_link_note_dropped(&link->base, messages);
     if (link->base.state == PEER_LINK_CLOSED)
         return;
-    if (is_answer || !link->base.has_answered)
-        link->base.is_unwelcome = fault != NULL;
+    /* One call without an answer may only mean that the peer has just ended. */
+    link->base.is_unwelcome = is_answer ? fault != NULL : link->base.silences > 1;
     if (is_answer)
         note_answer(link, fault);
     else if (!link->base.has_answered)

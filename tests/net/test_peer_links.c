@@ -15,6 +15,7 @@
 #include "grpc_transport.h"
 #include "http_transport.h"
 #include "loop_node.h"
+#include "roster_fetch.h"
 #include "silent_address.h"
 #include "tcp.h"
 
@@ -296,6 +297,108 @@ static void a_peer_that_was_removed_is_not_listened_to(void **state)
     loop_end(&loop);
 }
 
+static struct decree_value *no_roster(void *context)
+{
+    (void)context;
+    return NULL;
+}
+
+static void only_greetings_of_a_guest_are_delivered(void **state)
+{
+    struct value_source source = {NULL, no_roster};
+    struct decree_pvalue pvalue = {.slot = 1, .command.value = decree_value_copy("hello", 5)};
+    struct decree_message greeting = {.type = DECREE_HEARTBEAT_ACK,
+                                      .from = INT32_MAX,
+                                      .to = 1,
+                                      .pvalue_count = 1,
+                                      .pvalues = &pvalue};
+    struct loop_node member, guest;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    loop_node_open(
+        &member, open_of(state), &loop,
+        &(struct peer_links_config){.self = 1, .roster = &source, .hello_timeout_ms = LONG_MS});
+    loop_node_open(&guest, open_of(state), &loop,
+                   &(struct peer_links_config){.self = INT32_MAX,
+                                               .connect_timeout_ms = LONG_MS,
+                                               .delivery_timeout_ms = LONG_MS});
+    loop_node_connect(&guest, 1, "127.0.0.1", member.port);
+    loop_node_beat(&guest, 1);
+    while (loop_node_counters(&guest).messages_sent + loop_node_counters(&guest).messages_dropped ==
+           0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_equal(member.messages, 0);
+    loop_node_send(&guest, &greeting);
+    while (member.messages == 0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(member.warnings, 0);
+    decree_value_unref(pvalue.command.value);
+    loop_node_close(&guest);
+    loop_node_close(&member);
+    loop_end(&loop);
+}
+
+static void resolve_to(const char *host, uint16_t port)
+{
+    struct address_list addresses;
+
+    assert_true(address_list_parse(&addresses, host, port));
+    fake_resolver_set(&addresses);
+}
+
+/* The name has the address of another member at first. */
+static void a_name_is_looked_up_again_when_calls_are_refused(void **state)
+{
+    struct loop_node a, b, other;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    loop_node_open(&a, open_of(state), &loop,
+                   &(struct peer_links_config){.self = 1, .delivery_timeout_ms = 200});
+    loop_node_open(&b, open_of(state), &loop, &(struct peer_links_config){.self = 2});
+    loop_node_open(&other, open_of(state), &loop, &(struct peer_links_config){.self = 3});
+    resolve_to("127.0.0.1", other.port);
+    assert_int_equal(peer_links_set(b.transport, &(struct peer_address){1, "127.0.0.1", a.port}, 1),
+                     0);
+    loop_node_connect(&a, 2, "peer.test", other.port);
+    while (!loop_node_is_connected(&a, 2) ||
+           loop.active_reqs.count > 0) /* no lookup is under way */
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    resolve_to("127.0.0.1", b.port);
+    beat_until_received(&a, &b);
+    loop_node_close(&a);
+    loop_node_close(&b);
+    loop_node_close(&other);
+    loop_end(&loop);
+}
+
+static void expect_no_answer(void *context, const uint8_t *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+    fail();
+}
+
+/* The node's loop does not run. This test is the last one, because its lookup ends later. */
+static void a_fetch_does_not_wait_for_silent_peers_or_name_servers(void **state)
+{
+    struct loop_node silent;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    loop_node_open(&silent, open_of(state), &loop, &(struct peer_links_config){.self = 1});
+    resolve_to("127.0.0.1", silent.port);
+    fake_resolver_pause();
+    assert_int_equal(roster_fetch((struct peer_address[]){{1, "127.0.0.1", silent.port},
+                                                          {2, "peer.test", silent.port}},
+                                  2, 50, expect_no_answer, NULL),
+                     0);
+    fake_resolver_resume();
+    loop_node_close(&silent);
+    loop_end(&loop);
+}
+
 #define OF_KIND(name, index, test)                                          \
     {                                                                       \
         name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index] \
@@ -315,6 +418,10 @@ int main(void)
         OF_KIND("tcp", 0, a_slow_name_server_is_waited_for),
         OF_EACH(a_peer_can_move_to_another_address),
         OF_EACH(a_peer_that_was_removed_is_not_listened_to),
+        OF_EACH(only_greetings_of_a_guest_are_delivered),
+        OF_KIND("http", 1, a_name_is_looked_up_again_when_calls_are_refused),
+        OF_KIND("grpc", 2, a_name_is_looked_up_again_when_calls_are_refused),
+        OF_KIND("tcp", 0, a_fetch_does_not_wait_for_silent_peers_or_name_servers),
     };
 
     (void)signal(SIGPIPE, SIG_IGN);

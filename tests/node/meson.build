@@ -20,3 +20,6 @@ test('machine_states', executable('test_node_machine_states', 'test_machine_stat
     '../../node/api/machines.c', '../../node/api/machines_state.c', include_directories: '../../node/api',
     dependencies: [broadcast_dep, log_dep, uv_dep, thread_dep, cmocka_dep]),
   suite: ['node', 'threads'], timeout: 60)
+test('admission', executable('test_node_admission', 'test_admission.c', dependencies: [node_dep, cmocka_dep]), suite: 'node')
+test('host_members', executable('test_node_host_members', 'test_host_members.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)

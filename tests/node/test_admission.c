@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: MIT */
+/* test_admission.c -- which member a node without data becomes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "admission.h"
+
+#define FOUNDERS "n1=a:1,n2=a:2,n3=a:3"
+#define WIRE_ID 7u
+#define ADDED 68u
+
+static struct roster roster;
+static char error_text[SENTENCE_BYTES];
+
+static int three_founders(void **state)
+{
+    (void)state;
+    roster_init(&roster, 3, (struct roster_quorums){0, 0});
+    roster.wire_id = WIRE_ID;
+    for (uint16_t id = 1; id <= 3; id++) {
+        struct roster_member *member = &roster.members[id - 1];
+
+        member->flags |= ROSTER_STARTED;
+        member->folder = id;
+        member->contact = (struct roster_contact){{'n', (char)('0' + id)}, "a", id, ""};
+    }
+    return 0;
+}
+
+static void add(struct roster_contact contact, uint32_t flags)
+{
+    roster.flags |= ROSTER_CHANGED;
+    roster.members[roster.count++] = (struct roster_member){
+        .id = ADDED, .flags = flags | ROSTER_PINNED, .contact = contact};
+}
+
+/* Returns the id, or an error. */
+static int decide(const char *list, decree_node_id self, bool join)
+{
+    struct cluster_spec cluster;
+    struct applicant applicant = {&cluster, self, strcmp(list, FOUNDERS) == 0 ? WIRE_ID : 1, join,
+                                  join};
+    decree_node_id id = 0;
+    int error = cluster_spec_parse(&cluster, list, false, error_text);
+
+    assert_int_equal(error, 0);
+    if (admission_concerns(&applicant, &roster))
+        error = admission_decide(&applicant, &roster, &id, error_text);
+    return error != 0 ? error : (int)id;
+}
+
+static void expect_refusal(int error, int expected, const char *words)
+{
+    assert_int_equal(error, expected);
+    assert_non_null(strstr(error_text, words));
+}
+
+static void a_founder_starts_once(void **state)
+{
+    (void)state;
+    expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "has already been bootstrapped");
+    expect_refusal(decide(FOUNDERS, 3, true), DECREE_IDENTITY, "decree member replace n3");
+    assert_int_equal(decide("n1=a:1,n3=a:3", 2, false), 0); /* of another cluster */
+    roster.members[2].flags = ROSTER_VOTER;
+    assert_int_equal(decide(FOUNDERS, 3, false), 0);
+    assert_int_equal(decide(FOUNDERS, 3, true), 3);
+    roster.count = 2;
+    expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "permanently removed");
+}
+
+static void a_new_member_lists_all_members(void **state)
+{
+    (void)state;
+    expect_refusal(decide(FOUNDERS ",n4=a:4", 4, true), DECREE_INVALID, "member count is unequal");
+    add((struct roster_contact){"", "a", 4, "http://a:4,http://[::1]:5/"}, ROSTER_VOTER);
+    assert_int_equal(decide(FOUNDERS ",n4=a:4", 4, true), ADDED);
+    assert_int_equal(decide("n4=[::1]:5," FOUNDERS, 1, true), ADDED);
+    expect_refusal(decide(FOUNDERS ",n4=a:5", 4, true), DECREE_INVALID, "no match found");
+    expect_refusal(decide("n1=a:1,n2=a:2,n4=a:4", 3, true), DECREE_INVALID, "count is unequal");
+    expect_refusal(decide("n1=a:1,n2=a:4", 2, false), DECREE_INVALID, "another name");
+    roster.members[2].flags |= ROSTER_LEAVING;
+    assert_int_equal(decide("n1=a:1,n2=a:2,n4=a:4", 3, true), ADDED);
+    roster.members[2].flags = ROSTER_REMOVED;
+    assert_int_equal(decide(FOUNDERS ",n4=a:4", 4, true), ADDED);
+}
+
+static void a_replacement_starts_with_the_old_settings(void **state)
+{
+    (void)state;
+    roster.members[1].flags |= ROSTER_LEAVING | ROSTER_REPLACED;
+    add(roster.members[1].contact, ROSTER_JOINING);
+    assert_int_equal(decide(FOUNDERS, 2, false), ADDED);
+    assert_int_equal(decide(FOUNDERS, 2, true), ADDED);
+    roster.members[3].flags |= ROSTER_STARTED;
+    expect_refusal(decide(FOUNDERS, 2, false), DECREE_IDENTITY, "has already been bootstrapped");
+}
+
+static void settings_give_the_addresses_of_unchanged_founders(void **state)
+{
+    struct cluster_spec cluster;
+
+    (void)state;
+    assert_int_equal(cluster_spec_parse(&cluster, "n3=b:3,n2=b:2,n1=b:1", false, error_text), 0);
+    roster.members[1].flags |= ROSTER_PINNED;
+    add((struct roster_contact){"n3", "b", 3, ""}, ROSTER_JOINING);
+    assert_ptr_equal(admission_override(&cluster, &roster, &roster.members[0]),
+                     &cluster.members[2]);
+    for (uint32_t i = 1; i < roster.count; i++)
+        assert_null(admission_override(&cluster, &roster, &roster.members[i]));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_founder_starts_once, three_founders),
+        cmocka_unit_test_setup(a_new_member_lists_all_members, three_founders),
+        cmocka_unit_test_setup(a_replacement_starts_with_the_old_settings, three_founders),
+        cmocka_unit_test_setup(settings_give_the_addresses_of_unchanged_founders, three_founders),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,466 @@
+/* SPDX-License-Identifier: MIT */
+/* test_host_members.c -- hosts with real folders and sockets: they join, leave, lose data and recover.
+ *
+ * The test's thread runs the loops of all hosts. A host opens on another thread, because it asks the others.
+ */
+#include <ftw.h>
+#include <poll.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "disk_journal.h"
+#include "format.h"
+#include "free_port.h"
+#include "fs_util.h"
+#include "host.h"
+#include "segment.h"
+
+#define NODES 3u
+#define PATH_BYTES 256u
+#define TIMEOUT_NS UINT64_C(60000000000)
+#define UNTIL(condition)                                                        \
+    for (uint64_t end_ns = uv_hrtime() + TIMEOUT_NS; !(condition); run_loops()) \
+    assert_true(uv_hrtime() < end_ns)
+
+struct node {
+    uv_loop_t loop;
+    struct host *host, *opened;
+    struct host_options options;
+    char folder[PATH_BYTES], text[SENTENCE_BYTES];
+    atomic_int result; /* of host_open(); 1: not yet */
+    enum engine_fate fate;
+    uint32_t commands, rosters;
+};
+
+static struct node nodes[NODES];
+static struct node *const n1 = &nodes[0], *const n2 = &nodes[1], *const n3 = &nodes[2];
+static char root[64];
+
+/* ---- hosts ---- */
+
+static void run_loops(void)
+{
+    struct pollfd loops[NODES];
+    nfds_t count = 0;
+
+    for (struct node *node = nodes; node < nodes + NODES; node++) {
+        if (node->host == NULL)
+            continue;
+        (void)uv_run(&node->loop, UV_RUN_NOWAIT);
+        loops[count++] = (struct pollfd){.fd = uv_backend_fd(&node->loop), .events = POLLIN};
+    }
+    (void)poll(loops, count, 1);
+}
+
+static void *count_command(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)slot, (void)data, (void)size;
+    ((struct node *)context)->commands++;
+    return NULL;
+}
+
+static void count_roster(void *context)
+{
+    ((struct node *)context)->rosters++;
+}
+
+static void keep_fate(void *context, enum engine_fate fate, const char *text)
+{
+    struct node *node = context;
+
+    node->fate = fate;
+    (void)snprintf(node->text, sizeof(node->text), "%s", text);
+}
+
+static void open_host(void *argument)
+{
+    struct node *node = argument;
+
+    node->result = host_open(&node->opened, &node->loop, &node->options, node->text);
+}
+
+static int try_start(struct node *node)
+{
+    uv_thread_t thread;
+
+    node->result = 1;
+    node->commands = node->rosters = 0;
+    node->fate = ENGINE_FATE_NONE;
+    assert_int_equal(uv_thread_create(&thread, open_host, node), 0);
+    UNTIL(node->result != 1);
+    assert_int_equal(uv_thread_join(&thread), 0);
+    assert_true(node->rosters == 0 && node->fate == ENGINE_FATE_NONE);
+    node->host = node->result == 0 ? node->opened : NULL;
+    return node->result;
+}
+
+static void start(struct node *node)
+{
+    if (try_start(node) != 0)
+        fail_msg("%s", node->text);
+}
+
+static void forget_host(void *context)
+{
+    ((struct node *)context)->host = NULL;
+}
+
+static void stop(struct node *node)
+{
+    if (node->host != NULL)
+        host_close(node->host, forget_host, node);
+    UNTIL(node->host == NULL);
+}
+
+static bool is_settled(const struct node *node, uint32_t count)
+{
+    const struct roster *roster = host_roster(node->host);
+
+    return roster->count == count && roster_is_at_rest(roster) &&
+           roster_set(roster, ROSTER_STARTED) == (1u << count) - 1;
+}
+
+static void keep_error(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot, (void)result;
+    *(int *)argument = error;
+}
+
+static void propose(struct node *node)
+{
+    struct decree_value *value = decree_value_copy("marker", 6);
+    static int error;
+
+    error = 1;
+    UNTIL(engine_propose(host_engine(node->host), value, keep_error, &error) == 0);
+    decree_value_unref(value);
+    UNTIL(error != 1);
+    assert_int_equal(error, 0);
+}
+
+static void keep_refusal(void *argument, int error, const struct roster_outcome *outcome)
+{
+    *(int *)argument = error != 0 ? error : (int)outcome->refusal;
+}
+
+static void change(const struct roster_change *request)
+{
+    static int refusal;
+
+    do {
+        refusal = INT32_MAX;
+        assert_int_equal(
+            engine_change(host_engine(n1->host), request, TIMEOUT_NS, keep_refusal, &refusal), 0);
+        UNTIL(refusal != INT32_MAX);
+    } while (refusal == ROSTER_REFUSED_UNHEALTHY); /* on a busy machine */
+    assert_int_equal(refusal, ROSTER_ACCEPTED);
+}
+
+/* Starts a cluster whose members all have one command. */
+static void found(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        nodes[i].options.cluster.count = count;
+        start(&nodes[i]);
+    }
+    propose(n1);
+    for (uint32_t i = 0; i < count; i++)
+        UNTIL(nodes[i].commands == 1 &&
+              (!n1->options.members.can_change || is_settled(&nodes[i], count)));
+}
+
+/* ---- folders ---- */
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void)status, (void)kind, (void)walk;
+    return remove(path);
+}
+
+static void remove_tree(const char *path)
+{
+    assert_int_equal(nftw(path, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+static const char *path_of(const struct node *node, const char *name)
+{
+    static char path[PATH_BYTES + FS_NAME_MAX];
+
+    (void)snprintf(path, sizeof(path), "%s/%s", node->folder, name);
+    return path;
+}
+
+/* Spoils the last vote for a command. */
+static void damage(const struct node *node)
+{
+    static char data[1u << 20];
+    char name[FS_NAME_MAX];
+    size_t at;
+    FILE *file;
+
+    segment_name(name, 1);
+    file = fopen(path_of(node, name), "r+");
+    assert_non_null(file);
+    at = fread(data, 1, sizeof(data) - 6, file);
+    while (at > 0 && memcmp(data + at, "marker", 6) != 0)
+        at--;
+    assert_true(at > SEGMENT_FRAMES_AT);
+    assert_int_equal(fseek(file, (long)at, SEEK_SET), 0);
+    assert_int_equal(fputc('p', file), 'p');
+    assert_int_equal(fclose(file), 0);
+}
+
+static int set_up(void **state)
+{
+    char list[PATH_BYTES];
+
+    (void)snprintf(root, sizeof(root), "/tmp/decree-host-XXXXXX");
+    assert_non_null(mkdtemp(root));
+    (void)snprintf(list, sizeof(list), "n1=127.0.0.1:%u,n2=127.0.0.1:%u,n3=127.0.0.1:%u",
+                   free_port(), free_port(), free_port());
+    for (uint32_t i = 0; i < NODES; i++) {
+        struct node *node = &nodes[i];
+
+        (void)snprintf(node->folder, sizeof(node->folder), "%s/n%u", root, i + 1);
+        node->options = (struct host_options){
+            .self = i + 1,
+            .members = {.can_change = true,
+                        .on_roster = count_roster,
+                        .on_fate = keep_fate,
+                        .context = node},
+            .data_dir = node->folder,
+            .network = peer_network_find(*state),
+            .machine = {.context = node, .apply = count_command},
+            .heartbeat_ms = 25,
+            .election_ms = 500,
+        };
+        assert_int_equal(cluster_spec_parse(&node->options.cluster, list, false, node->text), 0);
+        assert_int_equal(uv_loop_init(&node->loop), 0);
+    }
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    for (struct node *node = nodes; node < nodes + NODES; node++) {
+        stop(node);
+        (void)uv_run(&node->loop, UV_RUN_DEFAULT);
+        assert_int_equal(uv_loop_close(&node->loop), 0);
+    }
+    remove_tree(root);
+    return 0;
+}
+
+/* ---- tests ---- */
+
+static void a_sole_member_gets_an_address_and_grows(void **state)
+{
+    struct roster_change add = {
+        .kind = ROSTER_ADD, .auto_promote = true, .count = 1, .contacts = {{.host = "127.0.0.1"}}};
+
+    (void)state;
+    n1->options.cluster.members[0].port = 0;
+    found(1);
+    stop(n1);
+    n1->options.cluster.members[0] = n2->options.cluster.members[0];
+    n1->options.cluster_token = "other";
+    assert_int_equal(try_start(n1), DECREE_IDENTITY);
+    n1->options.cluster_token = NULL;
+    start(n1);
+    add.contacts[0].port = n2->options.cluster.members[1].port;
+    change(&add);
+    n2->options.members.join = true;
+    start(n2);
+    UNTIL(is_settled(n1, 2) && is_settled(n2, 2) && n2->commands == 1 && n2->rosters > 0);
+    assert_string_equal(roster_find(host_roster(n1->host), host_self(n2->host))->contact.name,
+                        "n2");
+
+    stop(n1);
+    n1->options.cluster_token = "outdated";
+    n1->options.cluster.count = n1->options.self = 3;
+    assert_int_equal(try_start(n1), DECREE_IDENTITY);
+    n1->options.self = 1;
+    start(n1);
+    propose(n2);
+}
+
+static void a_member_that_was_removed_in_its_absence_ends(void **state)
+{
+    static int error;
+
+    (void)state;
+    found(3);
+    stop(n3);
+    change(&(struct roster_change){.kind = ROSTER_REMOVE, .target = 3});
+    UNTIL(is_settled(n1, 2) && is_settled(n2, 2));
+    start(n3);
+    error = 1;
+    assert_int_equal(engine_read(host_engine(n3->host), keep_error, &error), 0);
+    UNTIL(n3->fate == ENGINE_FATE_REMOVED);
+    assert_int_equal(error, DECREE_LOST);
+    assert_null(host_engine(n3->host));
+    for (uint32_t i = 0; i < NODES; i++)
+        stop(&nodes[i]);
+    start(n3);
+    UNTIL(n3->fate == ENGINE_FATE_REMOVED);
+    assert_non_null(strstr(n3->text, "the member has been permanently removed from the cluster"));
+}
+
+static void an_emptied_member_is_refused_and_replaced(void **state)
+{
+    (void)state;
+    found(3);
+    for (uint32_t i = 0; i < NODES; i++)
+        stop(&nodes[i]);
+    remove_tree(n2->folder);
+    start(n2); /* no peer can be asked */
+    start(n1);
+    start(n3);
+    UNTIL(n2->fate == ENGINE_FATE_EMPTIED);
+    stop(n2);
+    assert_non_null(strstr(n2->text, "decree member replace n2"));
+    assert_int_equal(access(path_of(n2, "identity"), F_OK), -1);
+
+    change(&(struct roster_change){.kind = ROSTER_REPLACE, .target = 2});
+    n2->options.members.join = true;
+    start(n2);
+    UNTIL(is_settled(n2, 3) && n2->commands == 1);
+    assert_true(host_self(n2->host) > ROSTER_SEATS);
+}
+
+static void a_damaged_member_repairs_itself(void **state)
+{
+    (void)state;
+    found(3);
+    for (int i = 0; i < 4; i++)
+        propose(n2);
+    stop(n2);
+    damage(n2);
+    start(n2);
+    assert_non_null(host_trouble(n2->host));
+    UNTIL(host_trouble(n2->host) == NULL);
+    stop(n3);
+    propose(n2);
+    assert_int_equal(n2->commands, 6);
+}
+
+static void a_damaged_sole_member_needs_a_recovery(void **state)
+{
+    (void)state;
+    found(1);
+    propose(n1);
+    stop(n1);
+    damage(n1);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(try_start(n1), DECREE_CORRUPT);
+        assert_non_null(strstr(n1->text, "cannot repair itself"));
+    }
+    n1->options.members.force_new_cluster = true;
+    start(n1);
+    assert_null(host_trouble(n1->host));
+    assert_int_equal(n1->commands, 1);
+    propose(n1);
+}
+
+static void recover_n2(uint32_t known_members)
+{
+    static struct host_recovery report;
+
+    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_NOT_FOUND);
+    found(3);
+    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_LOCKED);
+    for (uint32_t i = 0; i < NODES; i++)
+        stop(&nodes[i]);
+    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), 0);
+    assert_int_equal(report.before.count, known_members);
+    assert_int_equal(report.now.count, 1);
+    n2->options.members.can_change = true;
+    start(n2);
+    assert_int_equal(host_roster(n2->host)->identity, report.now.identity);
+    propose(n2);
+    assert_int_equal(n2->commands, 2);
+}
+
+static void a_recovered_cluster_supersedes_the_old_one(void **state)
+{
+    (void)state;
+    recover_n2(3);
+    start(n1);
+    UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
+}
+
+static void a_folder_without_a_standing_is_recovered(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++)
+        nodes[i].options.members.can_change = false;
+    recover_n2(0);
+}
+
+static void folders_without_a_standing_get_one(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++)
+        nodes[i].options.members.can_change = false;
+    found(3);
+    for (uint32_t i = 0; i < NODES; i++) {
+        stop(&nodes[i]);
+        nodes[i].options.members.can_change = true;
+        start(&nodes[i]);
+        propose(&nodes[i]);
+        assert_int_equal(nodes[i].commands, i + 2);
+    }
+    UNTIL(is_settled(n1, 3));
+    assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, 0);
+}
+
+static void an_incomplete_first_start_is_harmless(void **state)
+{
+    struct disk_journal_options options = {
+        .directory = n1->folder, .member_name = "n1", .member_id = 68};
+    struct store_error error;
+    struct disk_journal *disk;
+
+    (void)state;
+    assert_int_equal(disk_journal_open(&disk, &options, &error), 0);
+    disk_journal_close(disk);
+    found(1);
+    assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, ROSTER_FRESH);
+
+    n2->options.listen_host = "127.0.0.1";
+    n2->options.listen_port = n1->options.cluster.members[0].port;
+    assert_int_equal(try_start(n2), DECREE_IO);
+    assert_int_equal(access(path_of(n2, "identity"), F_OK), -1);
+}
+
+#define OVER(network, test)                                                       \
+    {                                                                             \
+        network ": " #test, test, set_up, tear_down, (void *)(uintptr_t)(network) \
+    }
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        OVER("tcp", a_sole_member_gets_an_address_and_grows),
+        OVER("http", a_sole_member_gets_an_address_and_grows),
+        OVER("tcp", a_member_that_was_removed_in_its_absence_ends),
+        OVER("http", a_member_that_was_removed_in_its_absence_ends),
+        OVER("grpc", an_emptied_member_is_refused_and_replaced),
+        OVER("tcp", a_damaged_member_repairs_itself),
+        OVER("tcp", a_damaged_sole_member_needs_a_recovery),
+        OVER("grpc", a_recovered_cluster_supersedes_the_old_one),
+        OVER("tcp", a_folder_without_a_standing_is_recovered),
+        OVER("tcp", folders_without_a_standing_get_one),
+        OVER("tcp", an_incomplete_first_start_is_harmless),
+    };
+
+    (void)signal(SIGPIPE, SIG_IGN);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
