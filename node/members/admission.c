@@ -171,6 +171,19 @@ static int check_vacancy(const struct roster *roster, const struct roster_member
     return 0;
 }
 
+/* The wire id depends on the base, and is the only proof that a founder has the right one. */
+static int check_founder_base(const struct applicant *applicant, const struct roster *roster,
+                              const struct roster_member *member, char *error_text)
+{
+    if ((roster->flags & ROSTER_HAS_BASE) == 0 || roster_added_in(member->id) != 0 ||
+        roster->wire_id == applicant->wire_id)
+        return 0;
+    return sentence_fail(error_text, DECREE_IDENTITY,
+                         "the running cluster began with a snapshot; restore the same one with the "
+                         "same token and members, or run `decree member replace %s`",
+                         member->contact.name);
+}
+
 /* ---- the decision ---- */
 
 /* The settings of a member that was added do not yield the wire id. */
@@ -208,6 +221,8 @@ int admission_decide(const struct applicant *applicant, const struct roster *ros
             "running members, and start it again",
             entry->name);
     error = check_vacancy(roster, member, entry->name, error_text);
+    if (error == 0)
+        error = check_founder_base(applicant, roster, member, error_text);
     if (error == 0)
         *ret_id = applicant->join || (roster->flags & ROSTER_CHANGED) != 0 ? member->id : 0;
     return error;

@@ -38,7 +38,7 @@ static void on_message(void *context, const struct peer_message *message)
     struct loop_node *node = context;
 
     assert_non_null(node->transport);
-    assert_int_equal(message->u.paxos->type, DECREE_HEARTBEAT);
+    assert_true(message->u.paxos->type == DECREE_HEARTBEAT || peer_message_is_greeting(message));
     assert_int_equal(message->u.paxos->to, node->id);
     node->messages++;
     if (node->close_when_called)

@@ -69,6 +69,8 @@ static void a_founder_starts_once(void **state)
     roster.members[2].flags = ROSTER_VOTER;
     assert_int_equal(decide(FOUNDERS, 3, false), 0);
     assert_int_equal(decide(FOUNDERS, 3, true), 3);
+    roster.flags = ROSTER_HAS_BASE;
+    expect_refusal(decide("n3=a:3,n2=a:2,n1=a:1", 1, true), DECREE_IDENTITY, "snapshot");
     roster.count = 2;
     expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "permanently removed");
 }

@@ -19,6 +19,7 @@
 #include "free_port.h"
 #include "fs_util.h"
 #include "host.h"
+#include "host_metrics.h"
 #include "segment.h"
 
 #define NODES 3u
@@ -36,6 +37,7 @@ struct node {
     atomic_int result; /* of host_open(); 1: not yet */
     enum engine_fate fate;
     uint32_t commands, rosters;
+    uint8_t state; /* commands, as saved or loaded */
 };
 
 static struct node nodes[NODES];
@@ -63,6 +65,49 @@ static void *count_command(void *context, decree_slot slot, const uint8_t *data,
     (void)slot, (void)data, (void)size;
     ((struct node *)context)->commands++;
     return NULL;
+}
+
+static void *state_begin(void *context)
+{
+    struct node *node = context;
+
+    node->state = (uint8_t)node->commands;
+    return &node->state;
+}
+
+static int state_save(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+{
+    (void)context, (void)size;
+    data[0] = *(uint8_t *)save;
+    *ret_size = 1;
+    return 0;
+}
+
+static void state_save_end(void *context, void *save)
+{
+    (void)context, (void)save;
+}
+
+static int state_load(void *context, void *load, const uint8_t *data, size_t size)
+{
+    (void)context;
+    *(uint8_t *)load = data[size - 1];
+    return 0;
+}
+
+static int state_load_end(void *context, void *load, bool accept)
+{
+    if (accept)
+        ((struct node *)context)->commands = *(uint8_t *)load;
+    return 0;
+}
+
+static bool has_checkpoint(const struct node *node)
+{
+    uint64_t journal_bytes, checkpoint_bytes;
+
+    host_disk_bytes(node->host, &journal_bytes, &checkpoint_bytes);
+    return checkpoint_bytes != 0;
 }
 
 static void count_roster(void *context)
@@ -236,7 +281,8 @@ static int set_up(void **state)
                         .context = node},
             .data_dir = node->folder,
             .network = peer_network_find(*state),
-            .machine = {.context = node, .apply = count_command},
+            .machine = {node, count_command, state_begin, state_save, state_save_end, state_begin,
+                        state_load, state_load_end, NULL},
             .heartbeat_ms = 25,
             .election_ms = 500,
         };
@@ -374,7 +420,9 @@ static void recover_n2(uint32_t known_members)
     static struct host_recovery report;
 
     assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_NOT_FOUND);
+    n2->options.journal_bytes = 1;
     found(3);
+    UNTIL(has_checkpoint(n2));
     assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_LOCKED);
     for (uint32_t i = 0; i < NODES; i++)
         stop(&nodes[i]);
