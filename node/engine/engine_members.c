@@ -270,7 +270,7 @@ void members_turn(struct engine *engine)
     members->due = false;
     if (members->new_roster)
         members_spread_roster(engine);
-    if (members->registers_wait)
+    if (members->registers_wait && !members_is_unconfirmed(members))
         members_update_registers(engine);
     if (engine->now_ns >= members->tick_ns) {
         members->tick_ns = engine->now_ns + members->heartbeat_ns;
