@@ -19,6 +19,8 @@ void scenario_script_foreign_folder(struct sim_run *run);
 void scenario_script_old_folder(struct sim_run *run);
 void scenario_script_removed_returns(struct sim_run *run);
 void scenario_script_all_others_replaced(struct sim_run *run);
+void scenario_script_repair_waits(struct sim_run *run);
+void scenario_script_stale_roster(struct sim_run *run);
 void scenario_script_recovery(struct sim_run *run);
 void scenario_script_last_member(struct sim_run *run);
 void scenario_script_damaged_records(struct sim_run *run);

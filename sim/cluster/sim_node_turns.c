@@ -13,6 +13,8 @@
 /* From an input to the turn that deals with it, at most. */
 #define NODE_TURN_SPREAD_NS (20 * SIM_MICROSECOND)
 
+#define NODE_RESTLESS_TURNS_MAX 2000u
+
 struct sim_packet {
     struct sim_packet *next;
     unsigned from;
@@ -97,6 +99,20 @@ void sim_node_turn_soon(struct sim_node *node)
                             random_between(&node->prng, 0, NODE_TURN_SPREAD_NS));
 }
 
+/* An engine that is always due would keep a real processor busy. */
+static void node_check_rest(struct sim_node *node, bool rests)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    node->restless_turns = rests ? 0 : node->restless_turns + 1;
+    if (node->restless_turns < NODE_RESTLESS_TURNS_MAX)
+        return;
+    verdict_fail(cluster->verdict, "busy-loop", cluster->world->now_ns,
+                 "node %u: %u turns without a pause; expected that it waits for something",
+                 node->id, node->restless_turns);
+    world_stop(cluster->world);
+}
+
 static void node_turn(void *context, uint64_t life, void *memory)
 {
     struct sim_node *node = context;
@@ -115,6 +131,7 @@ static void node_turn(void *context, uint64_t life, void *memory)
     sim_node_set_now(node);
     engine_turn(node->engine);
     wake_ns = engine_wake_at(node->engine);
+    node_check_rest(node, wake_ns > node_clock(node));
     if (wake_ns == UINT64_MAX)
         return;
     wake_ns = node_world_time(node, wake_ns);

@@ -8,6 +8,7 @@
 #include "sim_scenario_inside.h"
 
 #define LIMIT_ELECTIONS 20u
+#define SMALL_PACKET_BYTES 120u /* enough for the messages of registers, but not for a roster */
 #define NODE(id) (1u << (id))
 #define FIRST_THREE (NODE(1) | NODE(2) | NODE(3))
 
@@ -24,6 +25,7 @@ void scenario_prepare_six(struct sim_options *options)
     scenario_prepare_roster(options);
     options->nodes = 6;
     options->founders = 3;
+    options->value_bytes = 1;
     options->checkpoint_bytes = options->segment_bytes = UINT64_C(16) * 1024;
 }
 
@@ -96,25 +98,49 @@ static void script_expect_fate(struct sim_run *run, const struct sim_node *node,
 
 /* ---- wrong folders ---- */
 
-void scenario_script_wiped_disk(struct sim_run *run)
+/* Nodes 1 and 2 decide while node 3 is cut off; then both stop. Returns the last decided slot. */
+static decree_slot script_leave_behind(struct sim_run *run)
 {
     struct sim_cluster *cluster = &run->cluster;
-    struct sim_node *wiped = &cluster->nodes[2];
-    decree_slot decided;
 
     script_begin(run);
     network_cut_both(&cluster->network, 3, 1, NETWORK_CUT_SCRIPT);
     network_cut_both(&cluster->network, 3, 2, NETWORK_CUT_SCRIPT);
     script_serve(run, NODE(1) | NODE(2));
     sim_node_crash(&cluster->nodes[1], false);
-    sim_node_crash(wiped, false);
+    sim_node_crash(&cluster->nodes[2], false);
     sim_run_for(run, run->options.heartbeat);
-    decided = cluster->agreement.highest;
-    sim_member_wipe(wiped);
-    sim_node_restart(wiped);
+
     network_mend_all(&cluster->network, NETWORK_CUT_SCRIPT);
     workload_start(&run->workload, FIRST_THREE);
     register_clients_start(&run->registers, FIRST_THREE);
+    return cluster->agreement.highest;
+}
+
+static void script_lose_segment(struct sim_run *run, struct sim_node *node)
+{
+    sim_node_crash(node, false);
+    folder_damage(node->disk, FOLDER_SEGMENT_DELETED, &run->faults.prng);
+    node->member.folder = SIM_FOLDER_DAMAGED;
+    sim_node_restart(node);
+}
+
+void scenario_script_repair_waits(struct sim_run *run)
+{
+    (void)script_leave_behind(run);
+    script_lose_segment(run, &run->cluster.nodes[2]);
+    sim_run_for(run, 6 * run->options.election);
+    sim_run_expect(run, run->cluster.nodes[2].member.in_doubt, "no repair without node 1");
+}
+
+void scenario_script_wiped_disk(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    struct sim_node *wiped = &cluster->nodes[2];
+    decree_slot decided = script_leave_behind(run);
+
+    sim_member_wipe(wiped);
+    sim_node_restart(wiped);
     script_expect_fate(run, wiped, ENGINE_FATE_EMPTIED);
     sim_run_expect(run, cluster->agreement.highest == decided, "no decision without node 1");
     sim_run_restore_roster(run);
@@ -235,6 +261,27 @@ void scenario_script_all_others_replaced(struct sim_run *run)
     script_serve(run, NODE(3) | NODE(4) | NODE(5));
 }
 
+/* Node 3 hears of no change. By its roster it has a quorum with node 2, beside that of the new members. */
+void scenario_script_stale_roster(struct sim_run *run)
+{
+    unsigned stayed = NODE(2) | NODE(3), added = NODE(4) | NODE(5) | NODE(6);
+    struct network *network = &run->cluster.network;
+    struct roster_change change;
+
+    script_begin(run);
+    liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
+    for (unsigned from = 1; from <= network->node_count; from++)
+        network->links[from][3].weather.size_max = SMALL_PACKET_BYTES;
+    admin_draft_set(stayed | added, (struct roster_quorums){0, 0}, &change);
+    script_change(run, 1, &change, ROSTER_ACCEPTED);
+    for (unsigned id = 4; id <= 6; id++) {
+        network_cut_both(network, 2, id, NETWORK_CUT_SCRIPT);
+        network_cut_both(network, 3, id, NETWORK_CUT_SCRIPT);
+    }
+    register_clients_start(&run->registers, NODE(3) | NODE(4));
+    sim_run_for(run, 6 * run->options.election);
+}
+
 /* The survivor has all decisions, so the checkers can demand that nothing is lost. */
 void scenario_script_recovery(struct sim_run *run)
 {
@@ -261,10 +308,7 @@ void scenario_script_last_member(struct sim_run *run)
 
     script_begin(run);
     script_set(run, 1, NODE(1) | NODE(2));
-    sim_node_crash(node, false);
-    folder_damage(node->disk, FOLDER_SEGMENT_DELETED, &run->faults.prng);
-    node->member.folder = SIM_FOLDER_DAMAGED;
-    sim_node_restart(node);
+    script_lose_segment(run, node);
     script_serve(run, NODE(1) | NODE(2));
     sim_run_expect(run, run->cluster.counts.repairs == 1, "a repair from the other member");
     if (run->world.stopped)

@@ -11,6 +11,7 @@
 #include "check_agreement.h"
 #include "check_apply_order.h"
 #include "check_ballots.h"
+#include "check_configurations.h"
 #include "check_durability.h"
 #include "check_exactly_once.h"
 #include "sim_machine.h"
@@ -190,6 +191,54 @@ static void test_ballots(void **state)
     assert_found(&verdict, "ballots");
 }
 
+/* Slot 1 passes the votes from member 1 to 34, 35 and 36. Slot 2 has a vote of 34 in round 2, and this one. */
+static bool decides_with(decree_node_id member, uint64_t round)
+{
+    struct decree_members next = {.epoch = 1, .count = 4, .ids = {34, 35, 36, 37}, .learners = 8};
+    struct decree_command change = {
+        .origin = 1, .incarnation = DECREE_CONFIGURES, .value = decree_members_encode(&next)};
+    struct verdict verdict = {.failed = false};
+    struct configurations checker;
+
+    configurations_init(&checker, &verdict, 1, 0);
+    configurations_on_vote(&checker, 1, (struct decree_ballot){1, 1}, 1);
+    assert_true(configurations_on_decision(&checker, 1, 1, &change));
+    assert_false(verdict.failed);
+    configurations_on_vote(&checker, 34, (struct decree_ballot){2, 34}, 2);
+    configurations_on_vote(&checker, 36, (struct decree_ballot){2, 34}, 3);
+    configurations_on_vote(&checker, member, (struct decree_ballot){round, 34}, 2);
+    assert_false(configurations_on_decision(&checker, 2, 2, &change));
+    configurations_release(&checker);
+    decree_value_unref(change.value);
+    return !verdict.failed;
+}
+
+static void test_configurations(void **state)
+{
+    (void)state;
+    assert_true(decides_with(35, 2));
+    assert_false(decides_with(35, 3)); /* another ballot */
+    assert_false(decides_with(34, 2)); /* the same voter */
+    assert_false(decides_with(37, 2)); /* a learner */
+    assert_false(decides_with(1, 2));  /* a former voter */
+}
+
+static void test_incarnations(void **state)
+{
+    struct verdict verdict = {.failed = false};
+    struct configurations checker;
+
+    (void)state;
+    configurations_init(&checker, &verdict, 1, 0);
+    configurations_on_run(&checker, 1, 1, 1);
+    configurations_on_run(&checker, 2, 33, 1);
+    configurations_on_run(&checker, 3, 1, 1025);
+    assert_false(verdict.failed);
+    configurations_on_run(&checker, 4, 33, 1);
+    assert_found(&verdict, "incarnations");
+    configurations_release(&checker);
+}
+
 static void test_registers(void **state)
 {
     struct sim_machine machine = {.count = 0};
@@ -226,6 +275,8 @@ int main(void)
         cmocka_unit_test(test_exactly_once),
         cmocka_unit_test(test_durability),
         cmocka_unit_test(test_ballots),
+        cmocka_unit_test(test_configurations),
+        cmocka_unit_test(test_incarnations),
         cmocka_unit_test(test_registers),
     };
 
