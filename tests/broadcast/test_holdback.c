@@ -17,7 +17,7 @@ static void take_in(struct holdback *holdback, decree_node_id origin, uint64_t i
                     uint64_t sequence)
 {
     struct envelope envelope = {.origin = origin, .incarnation = incarnation, .sequence = sequence};
-    uint8_t command[ENVELOPE_BYTES_MAX + 32];
+    static uint8_t command[ENVELOPE_BYTES_MAX + 32]; /* borrowed until it is delivered */
     uint32_t size = envelope_write(&envelope, command);
 
     size += (uint32_t)snprintf((char *)command + size, 32, "%u.%u.%u", origin,

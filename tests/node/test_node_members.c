@@ -253,7 +253,7 @@ static void changes_roles_addresses_and_quorums(void **state)
     char elsewhere[64];
 
     (void)state;
-    (void)snprintf(elsewhere, sizeof(elsewhere), "n4%s", bed.places[4].entry + 2);
+    (void)snprintf(elsewhere, sizeof(elsewhere), "n4%.32s", bed.places[4].entry + 2);
     id = (decree_node_id)CHANGE(1, ADD_LEARNER, .to = elsewhere);
     assert_int_equal(CHANGE(0, UPDATE, .member = id, .to = address), 0);
     assert_string_equal(bed_member(0, "n4").address, address);
