@@ -17,6 +17,7 @@
 #define DIAL_TIMEOUT_MS_DEFAULT 2000u
 #define TIMEOUT_MS_MAX 86400000u /* a day; also what grpc-timeout holds in 8 digits */
 #define NO_LEADER "etcdserver: no leader"
+#define LEARNER "etcdserver: rpc not supported for learner"
 
 struct client {
     uv_loop_t loop;
@@ -209,6 +210,8 @@ static bool may_try_next(const struct method *method, const struct grpc_client_c
                strcmp(call->reply.text, NO_LEADER) == 0;
     case GRPC_DEADLINE_EXCEEDED:
         return method->repeatable;
+    case GRPC_FAILED_PRECONDITION:
+        return strcmp(call->reply.text, LEARNER) == 0;
     case GRPC_OK:
     case GRPC_CANCELLED:
     case GRPC_UNKNOWN:
@@ -217,7 +220,6 @@ static bool may_try_next(const struct method *method, const struct grpc_client_c
     case GRPC_ALREADY_EXISTS:
     case GRPC_PERMISSION_DENIED:
     case GRPC_RESOURCE_EXHAUSTED:
-    case GRPC_FAILED_PRECONDITION:
     case GRPC_ABORTED:
     case GRPC_OUT_OF_RANGE:
     case GRPC_UNIMPLEMENTED:

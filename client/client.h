@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* client.h -- a blocking client of the etcd v3 API: one call at a time, over several servers.
  *
- * A call goes to the server that answered last. When that one cannot be reached, or answers
+ * A call goes to the server that answered last. When that one cannot be reached, is a learner, or answers
  * UNAVAILABLE, the next of the list is tried, each once. What may have been done already is not
  * sent again: a read may always be; a write only when the server surely did not see it. A read
  * shares its time among the servers not yet tried, so that a stopped one does not eat it all.

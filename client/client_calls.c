@@ -3,6 +3,7 @@
  * where twice is the same as once. */
 #include "client_inside.h"
 #include "client_lease.h"
+#include "client_members.h"
 #include "client_register.h"
 #include "client_session.h"
 #include "client_synod.h"
@@ -27,6 +28,14 @@
       etcdserverpb__lease_time_to_live_response, REPEAT)                                           \
     X(member_list, "/etcdserverpb.Cluster/MemberList", Etcdserverpb__MemberList,                   \
       etcdserverpb__member_list_response, REPEAT)                                                  \
+    X(member_add, "/etcdserverpb.Cluster/MemberAdd", Etcdserverpb__MemberAdd,                      \
+      etcdserverpb__member_add_response, ONCE)                                                     \
+    X(member_remove, "/etcdserverpb.Cluster/MemberRemove", Etcdserverpb__MemberRemove,             \
+      etcdserverpb__member_remove_response, ONCE)                                                  \
+    X(member_update, "/etcdserverpb.Cluster/MemberUpdate", Etcdserverpb__MemberUpdate,             \
+      etcdserverpb__member_update_response, ONCE)                                                  \
+    X(member_promote, "/etcdserverpb.Cluster/MemberPromote", Etcdserverpb__MemberPromote,          \
+      etcdserverpb__member_promote_response, ONCE)                                                 \
     X(alarm, "/etcdserverpb.Maintenance/Alarm", Etcdserverpb__Alarm, etcdserverpb__alarm_response, \
       REPEAT)                                                                                      \
     X(hash_kv, "/etcdserverpb.Maintenance/HashKV", Etcdserverpb__HashKV,                           \

@@ -27,7 +27,8 @@
     X("elect", elect, "campaign for leadership, or observe the leader")                    \
     X("status", status, "print the state of each server, and which one leads")             \
     X("endpoint", endpoint, "check each server's health, status or hash, as etcdctl does") \
-    X("member", member, "list the members of the cluster")                                 \
+    X("member", member, "list, add, remove and replace the members of the cluster")        \
+    X("recover", recover, "make a new cluster of one member, after a majority is lost")    \
     X("move-leader", move_leader, "make another member the leader")                        \
     X("register", register, "set and get registers: versioned keys without a leader")      \
     X("synod", synod, "choose a single value with other nodes")                            \

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
+cmd_rooms = include_directories('.', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'members', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
 cmd_sources = files(
   'command_hints.c', 'commands.c', 'exit_status.c',
   'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c',
@@ -12,10 +12,12 @@ cmd_sources = files(
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/txn_lines.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lease_print.c', 'lease/lock_session.c',
   'log/cmd_log.c', 'log/log_config.c',
-  'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c', 'maintenance/cmd_member.c',
+  'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/snapshot_status.c',
+  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c',
+  'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',
   'options/range_arguments.c', 'options/user_program.c',

@@ -4,7 +4,7 @@
 protoc_c = find_program('protoc-c')
 
 proto_sources = []
-proto_names = ['auth', 'decree', 'election', 'health', 'kv', 'lock', 'paxoskv', 'reflection', 'reflection_v1alpha', 'register', 'rpc']
+proto_names = ['auth', 'decree', 'election', 'health', 'kv', 'lock', 'members', 'paxoskv', 'reflection', 'reflection_v1alpha', 'register', 'rpc']
 foreach name : proto_names
   proto_sources += custom_target(name + '.pb-c',
     input: name + '.proto', output: ['@BASENAME@.pb-c.c', '@BASENAME@.pb-c.h'],

@@ -12,6 +12,8 @@
 #include "lessor.h"
 #include "lock.pb-c.h"
 #include "lock_tasks.h"
+#include "members.pb-c.h"
+#include "members_service.h"
 #include "paxoskv.pb-c.h"
 #include "reflection.pb-c.h"
 #include "reflection_v1alpha.pb-c.h"
@@ -46,6 +48,7 @@ struct etcd_front {
     struct snapshot_pump snapshots;
     const struct logger *logger;
     struct leader_watch leader_watch;
+    struct members_observers members_observers;
     uint64_t leaderless_logged_ms; /* when the log last had it; 0: never */
     unsigned closing_ports;
     void (*closed)(void *context);
@@ -61,6 +64,7 @@ static const ProtobufCServiceDescriptor *const SERVICES[] = {
     &etcdserverpb__auth__descriptor,
     &v3lockpb__lock__descriptor,
     &v3electionpb__election__descriptor,
+    &decree__v1__members__descriptor,
     &decree__v1__register__descriptor,
     &paxoskv__paxos_kv__descriptor,
     &grpc__health__v1__health__descriptor,
@@ -69,22 +73,17 @@ static const ProtobufCServiceDescriptor *const SERVICES[] = {
     NULL,
 };
 
-static const struct grpc_route *const ROUTES[] = {kv_routes,
-                                                  txn_routes,
-                                                  lease_routes,
-                                                  maintenance_routes,
-                                                  cluster_routes,
-                                                  register_routes,
-                                                  paxoskv_routes,
-                                                  health_routes,
-                                                  lock_routes,
-                                                  election_routes,
-                                                  NULL};
+static const struct grpc_route *const ROUTES[] = {
+    kv_routes,      txn_routes,     lease_routes,    maintenance_routes,
+    cluster_routes, members_routes, register_routes, paxoskv_routes,
+    health_routes,  lock_routes,    election_routes, NULL};
 
 static const struct grpc_stream_route *const STREAM_ROUTES[] = {
-    watch_routes,           snapshot_routes,   lease_stream_routes,
-    health_stream_routes,   reflection_routes, lock_stream_routes,
-    election_stream_routes, observe_routes,    NULL};
+    watch_routes,           snapshot_routes,
+    lease_stream_routes,    health_stream_routes,
+    reflection_routes,      lock_stream_routes,
+    election_stream_routes, observe_routes,
+    members_stream_routes,  NULL};
 
 /* A new stream is admitted until the leader watch has run out, as open streams go on until then:
  * when a leader dies, its clients come to the other members at once, while these are still
@@ -218,6 +217,8 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->deferred_calls = &front->deferred_calls;
     services->snapshots = &front->snapshots;
     services->leader_watch = &front->leader_watch;
+    services->members_observers = &front->members_observers;
+    services->shared_flags = options->shared_flags;
     web_serve(&front->web, front->grpc, services->watch_hub);
     lock_tasks_start(&front->lock_tasks, loop, options->backend, services->watch_hub);
     start_watches(front, loop, options->watch_progress_ms);
@@ -286,6 +287,7 @@ void etcd_front_flush(struct etcd_front *front)
 {
     watch_hub_turn(front->services.watch_hub);
     lessor_turn(front->services.lessor);
+    members_observers_turn(&front->services);
     grpc_flush(front->grpc);
 }
 
@@ -343,6 +345,7 @@ static void on_port_closed(void *context)
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context)
 {
+    members_observers_turn(&front->services); /* a removed member reports its successors */
     front->closed = closed;
     front->closed_context = context;
     front->closing_ports = front->web.metrics != NULL ? 2 : 1;

@@ -19,6 +19,8 @@ struct etcd_front_options {
     size_t txn_ops_max;       /* of a level of a txn; 0: 128, as etcd */
     const char *cors;         /* origins that a page may come from, by commas; NULL or "*": all */
     const char *host_whitelist; /* names that a client may call this host by; NULL or "*": all */
+    /* The flags that a new member needs to be like this one, each after a space; borrowed. NULL: none. */
+    const char *shared_flags;
 };
 
 #endif

@@ -42,6 +42,7 @@
 #define LEARNERS_MAX_DEFAULT 1u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
+#define SHARED_FLAGS_BYTES 320u
 
 struct member {
     uv_loop_t loop;
@@ -57,6 +58,7 @@ struct member {
     struct log_service *log_service; /* NULL: not served here */
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
+    char shared_flags[SHARED_FLAGS_BYTES];
     const struct serve_options *options;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
@@ -336,6 +338,30 @@ static int member_open_node(struct member *member, char *error_text)
     return 0;
 }
 
+/* The settings that must be the same on all members, and are not in the roster. */
+static const char *member_shared_flags(struct member *member)
+{
+    const struct serve_options *options = member->options;
+    const struct {
+        const char *name;
+        int64_t value;
+    } flags[] = {{"heartbeat-ms", options->heartbeat_ms},
+                 {"election-ms", options->election_ms},
+                 {"register-versions", (int64_t)options->register_versions},
+                 {"quota-backend-bytes", options->quota_bytes},
+                 {"max-request-bytes", (int64_t)options->request_bytes_max}};
+    char *text = member->shared_flags;
+
+    if (options->network == PEER_NETWORK_HTTP || options->network == PEER_NETWORK_GRPC)
+        snprintf(text, SHARED_FLAGS_BYTES, " --transport %s",
+                 options->network == PEER_NETWORK_HTTP ? "http" : "grpc");
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
+        if (flags[i].value != 0)
+            snprintf(text + strlen(text), SHARED_FLAGS_BYTES - strlen(text), " --%s %" PRId64,
+                     flags[i].name, flags[i].value);
+    return text;
+}
+
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -351,6 +377,7 @@ static int open_front(struct member *member, char *error_text)
         .watch_progress_ms = options->watch_progress_ms,
         .request_bytes_max = options->request_bytes_max,
         .txn_ops_max = options->txn_ops_max,
+        .shared_flags = member_shared_flags(member),
         .cors = options->cors,
         .host_whitelist = options->host_whitelist,
     };

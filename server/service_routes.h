@@ -11,6 +11,7 @@ extern const struct grpc_route txn_routes[];
 extern const struct grpc_route lease_routes[];
 extern const struct grpc_route maintenance_routes[];
 extern const struct grpc_route cluster_routes[];
+extern const struct grpc_route members_routes[];
 extern const struct grpc_route register_routes[];
 extern const struct grpc_route paxoskv_routes[];
 extern const struct grpc_route health_routes[];
@@ -25,5 +26,6 @@ extern const struct grpc_stream_route reflection_routes[];
 extern const struct grpc_stream_route lock_stream_routes[];
 extern const struct grpc_stream_route election_stream_routes[];
 extern const struct grpc_stream_route observe_routes[];
+extern const struct grpc_stream_route members_stream_routes[];
 
 #endif

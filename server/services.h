@@ -13,6 +13,7 @@ struct snapshot_pump;
 struct lock_tasks;
 struct deferred_calls;
 struct leader_watch;
+struct members_observers;
 
 struct services {
     struct backend *backend;
@@ -22,6 +23,8 @@ struct services {
     struct lock_tasks *lock_tasks;
     struct deferred_calls *deferred_calls;
     struct leader_watch *leader_watch;
+    struct members_observers *members_observers;
+    const char *shared_flags; /* see etcd_front_options.h */
     int64_t lease_seconds_min;
     size_t request_bytes_max; /* of a request that goes into the log */
     size_t txn_ops_max;

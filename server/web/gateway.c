@@ -73,6 +73,11 @@ static const struct gateway_route {
     {"election/leader", "/v3electionpb.Election/Leader"},
     {"election/observe", "/v3electionpb.Election/Observe"},
     {"election/resign", "/v3electionpb.Election/Resign"},
+    {"members/status", "/decree.v1.Members/Status"},
+    {"members/observe", "/decree.v1.Members/Observe"},
+    {"members/add", "/decree.v1.Members/Add"},
+    {"members/replace", "/decree.v1.Members/Replace"},
+    {"members/set", "/decree.v1.Members/Set"},
 };
 
 /* A request while its method is asked. */

@@ -106,8 +106,8 @@ def test_failures_have_exit_statuses_and_sentences(single):
             (["get", "a", "--endpoints", "https://a:1"], b"TLS"),
             (["put"], b"the key is missing"),
             (["put", "a", "b", "c"], b"too many arguments"),
-            (["member", "add"], b"cannot change members"),
-            (["member"], b"decree member list"),
+            (["member", "add"], b"expected NAME=HOST:PORT"),
+            (["member"], b"expected list, status"),
             (["putt", "a", "b"], b"did you mean 'put'?"),
             ([], b"usage: decree"),
     ]:

@@ -12,7 +12,8 @@ from nodes import DECREE
 SOURCE = os.environ["DECREE_SOURCE"]
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
 PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact"],
-         "endpoint": ["health", "status", "hashkv"], "synod": ["get"]}
+         "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
+         "member": ["list", "status", "replace", "set", "add", "remove", "update", "promote"]}
 PAGES = ["README.md", *sorted("docs/" + name for name in os.listdir(os.path.join(SOURCE, "docs")) if name.endswith(".md"))]
 
 

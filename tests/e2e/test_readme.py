@@ -3,9 +3,12 @@
 
 A block after the line <!-- tested --> is run: ```sh in a shell, all of one page in one folder and one after the other;
 ```c is compiled against the library and run. A ```text block right after it is what must be printed.
+Blocks after <!-- recipe --> share one shell, with its variables and jobs, and wait for their servers themselves.
 """
+import contextlib
 import os
 import re
+import signal
 import subprocess
 
 import pytest
@@ -71,6 +74,20 @@ def test_page(page, tmp_path):
     finally:
         for session in sessions:
             subprocess.run(["pkill", "-KILL", "-s", str(session)], check=False)
+
+
+def test_recipes(tmp_path):
+    with open(os.path.join(SOURCE, "docs/operating.md"), encoding="utf-8") as file:
+        recipes = re.findall(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", file.read(), re.MULTILINE | re.DOTALL)
+    assert len(recipes) >= 7
+    script = "".join(recipe + 'test "$(decree get city --print-value-only --timeout 30s)" = Paris\n' for recipe in recipes)
+    shell = subprocess.Popen([*WITH_PARENT, "bash", "-euxo", "pipefail", "-c", script], cwd=tmp_path, env=environment(tmp_path),
+                             stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, start_new_session=True)
+    try:
+        assert shell.wait(120) == 0
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(shell.pid, signal.SIGKILL)
 
 
 def test_pages_have_tested_blocks():

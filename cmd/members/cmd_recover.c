@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_recover.c -- decree recover: makes a new cluster of one stopped member, and reports what may be lost. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backend.h"
+#include "command_line.h"
+#include "commands.h"
+#include "exit_status.h"
+#include "host_members.h"
+#include "logger_stderr.h"
+#include "message_json.h"
+#include "output_finish.h"
+#include "sentence.h"
+
+#define COMMAND_BYTES 20480u /* for 31 members, or for a path in quotes */
+#define SHELL_WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
+
+enum { KEY_DATA = 'd', KEY_JSON = 0x100 };
+
+struct recover {
+    const char *data;
+    bool json;
+    struct host_recovery result;
+    const struct roster_contact *self, *former[DECREE_MEMBERS_MAX];
+    uint32_t former_count;
+    char start_command[COMMAND_BYTES], grow_command[COMMAND_BYTES];
+};
+
+static const struct argp_option options[] = {
+    {"data", KEY_DATA, "DIR", 0, "Data directory of the stopped member", 0},
+    {"json", KEY_JSON, NULL, 0, "Print the report as one line of JSON", 0},
+    {0},
+};
+
+static const char doc[] =
+    "Makes a new cluster of one stopped member, when a majority is lost for good. Writes that this member has not "
+    "received are lost, and the other members cannot return with their data. This cannot be undone, so copy the "
+    "folder first. While a quorum runs, use `decree member replace`, which loses nothing.\v"
+    "To pick the best survivor, start all that are left, and run `decree status` with their endpoints; it needs no "
+    "quorum. Take the one with the highest SLOT, and among equals the last leader. Avoid a member that is "
+    "repairing itself. Then stop all of them, and recover only this one.\n\n"
+    "Examples:\n"
+    "  decree status --endpoints 10.0.0.1:2379,10.0.0.2:2379\n"
+    "  decree recover --data /var/lib/decree\n\n"
+    "Exit status: 0 recovered; 64 wrong command line; 74 the folder is no data directory, or the disk failed; 75 the "
+    "member is running; 78 the folder has too little for a new cluster.";
+
+static error_t recover_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct recover *recover = state->input;
+
+    switch (key) {
+    case KEY_DATA:
+        recover->data = argument;
+        return 0;
+    case KEY_JSON:
+        recover->json = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        argp_error(state, "expected --data DIR, not '%s'", argument);
+        return 0;
+    case ARGP_KEY_END:
+        if (recover->data == NULL || recover->data[0] == '\0')
+            argp_error(state, "--data is missing: the data directory of the surviving member");
+        return 0;
+    default: /* argp has keys of its own */
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+/* A member and its replacement have one name or one address, and count once. */
+static void recover_find_former(struct recover *recover)
+{
+    const struct roster *before = &recover->result.before;
+
+    recover->self = &recover->result.now.members[0].contact;
+    for (uint32_t i = 0; i < before->count; i++) {
+        const struct roster_contact *contact = &before->members[i].contact;
+        bool skip = contact->name[0] == '\0' || (before->members[i].flags & ROSTER_REPLACED) != 0 ||
+                    strcmp(contact->name, recover->self->name) == 0;
+
+        for (uint32_t k = 0; k < recover->former_count; k++)
+            skip = skip || strcmp(contact->name, recover->former[k]->name) == 0;
+        if (!skip)
+            recover->former[recover->former_count++] = contact;
+    }
+}
+
+static void recover_write_contact(FILE *stream, const struct roster_contact *contact)
+{
+    if (contact->port == 0)
+        fprintf(stream, "%s=HOST:PORT", contact->name);
+    else
+        fprintf(stream, strchr(contact->host, ':') != NULL ? "%s=[%s]:%u" : "%s=%s:%u",
+                contact->name, contact->host, contact->port);
+}
+
+static void recover_write_start(FILE *stream, const struct recover *recover)
+{
+    const char *quote = recover->data[strspn(recover->data, SHELL_WORD)] == '\0' ? "" : "'";
+
+    fprintf(stream, "decree serve --name %s --cluster ", recover->self->name);
+    recover_write_contact(stream, recover->self);
+    fprintf(stream, " --data %s", quote);
+    for (const char *at = recover->data; *at != '\0'; at++)
+        if (*at == '\'')
+            fputs("'\\''", stream);
+        else
+            fputc(*at, stream);
+    fputs(quote, stream);
+}
+
+static void recover_write_grow(FILE *stream, const struct recover *recover)
+{
+    fprintf(stream, "decree member set %s", recover->self->name);
+    for (uint32_t i = 0; i < recover->former_count; i++) {
+        fputc(',', stream);
+        recover_write_contact(stream, recover->former[i]);
+    }
+    if (recover->former_count == 0)
+        fputs(",NAME=HOST:PORT,NAME=HOST:PORT", stream);
+}
+
+static void recover_make_command(const struct recover *recover, char *command,
+                                 void (*write)(FILE *stream, const struct recover *recover))
+{
+    FILE *stream = fmemopen(command, COMMAND_BYTES - 1, "w");
+
+    if (stream == NULL)
+        return;
+    write(stream, recover);
+    fclose(stream);
+}
+
+static void recover_print_json(const struct recover *recover)
+{
+    const struct engine_recovery *log = &recover->result.log;
+
+    printf("{\"name\":");
+    string_json_print(stdout, recover->self->name);
+    printf(",\"decided\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"missing\":%" PRIu64
+           ",\"damaged\":%s,\"former_members\":[",
+           log->decided, log->kept, log->missing, log->damaged ? "true" : "false");
+    for (uint32_t i = 0; i < recover->former_count; i++) {
+        fputs(i > 0 ? "," : "", stdout);
+        string_json_print(stdout, recover->former[i]->name);
+    }
+    printf("],\"start_command\":");
+    string_json_print(stdout, recover->start_command);
+    printf(",\"grow_command\":");
+    string_json_print(stdout, recover->grow_command);
+    printf("}\n");
+}
+
+static void recover_print_losses(const struct recover *recover)
+{
+    const struct engine_recovery *log = &recover->result.log;
+
+    printf("%s is now the only member of a new cluster.\n\n", recover->self->name);
+    printf("Its log was decided up to slot %" PRIu64 ".\n", log->decided);
+    printf("Undecided commands that it has kept, since they may have been acknowledged: %" PRIu64
+           ".\n",
+           log->kept);
+    if (log->missing > 0)
+        printf("Slots between them that it lacks, and whose commands are lost: %" PRIu64 ".\n",
+               log->missing);
+    if (log->damaged)
+        printf(
+            "The folder was damaged, so writes that this member had stored may be missing too.\n");
+    if (recover->result.before.count != 1)
+        printf(
+            "Writes and register versions that only the other members had stored are missing, even\n"
+            "if they were acknowledged. Restart clients that watch or cache keys, or hold locks.\n");
+}
+
+static void recover_print_steps(const struct recover *recover)
+{
+    printf("\nNext steps:\n");
+    if (recover->result.before.count != 1) {
+        printf("- Stop the former members, and empty their data directories");
+        for (uint32_t i = 0; i < recover->former_count; i++)
+            printf("%s%s", i > 0 ? ", " : ": ", recover->former[i]->name);
+        printf(".\n");
+    }
+    printf("- Start %s with its old flags, or add its --listen and other settings to:\n    %s\n",
+           recover->self->name, recover->start_command);
+    printf("- Grow the cluster again:\n    %s\n", recover->grow_command);
+}
+
+int cmd_recover(int argc, char **argv)
+{
+    static const struct argp argp = {options, recover_parse_option, "--data DIR", doc, NULL, NULL,
+                                     NULL};
+    static struct recover recover;
+    char error_text[SENTENCE_BYTES];
+    struct logger_stderr logger;
+    int error;
+
+    command_line_parse(&argp, "decree recover", argc, argv, &recover);
+    logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
+    error = host_recover(recover.data, backend_member_id, &logger.logger, &recover.result,
+                         error_text);
+    if (error != 0) {
+        fprintf(stderr, "decree recover: %s\n", error_text);
+        if (error == DECREE_LOCKED)
+            fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
+        return exit_status(error);
+    }
+    recover_find_former(&recover);
+    recover_make_command(&recover, recover.start_command, recover_write_start);
+    recover_make_command(&recover, recover.grow_command, recover_write_grow);
+    if (recover.json) {
+        recover_print_json(&recover);
+    } else {
+        recover_print_losses(&recover);
+        recover_print_steps(&recover);
+    }
+    return output_finish();
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* member_commands.h -- the parts of decree member. Each returns the exit status. */
+#ifndef DECREE_CMD_MEMBER_COMMANDS_H
+#define DECREE_CMD_MEMBER_COMMANDS_H
+
+#include "client_connection.h"
+#include "client_members.h"
+#include "cluster_spec.h"
+
+#define MEMBER_URLS_MAX 16u
+
+struct member_arguments {
+    struct client_settings settings;
+    const struct member_part *part;
+    char *member;             /* a name or an id; NULL: not given */
+    char *list;               /* "name=host:port,..."; NULL: not given */
+    struct cluster_spec spec; /* the same, parsed */
+    char *urls[MEMBER_URLS_MAX];
+    size_t url_count;
+    bool learner, auto_promote, linearizable, hex;
+    bool wait, no_wait;
+    uint64_t wait_ms; /* 0: no limit */
+    bool sets_quorums;
+    uint32_t prepare_quorum, vote_quorum;
+};
+
+/* member_etcd.c */
+int member_run_list(struct member_arguments *arguments, struct client *client);
+int member_run_add(struct member_arguments *arguments, struct client *client);
+int member_run_remove(struct member_arguments *arguments, struct client *client);
+int member_run_update(struct member_arguments *arguments, struct client *client);
+int member_run_promote(struct member_arguments *arguments, struct client *client);
+
+/* member_plan.c */
+int member_run_replace(struct member_arguments *arguments, struct client *client);
+int member_run_set(struct member_arguments *arguments, struct client *client);
+int member_run_status(struct member_arguments *arguments, struct client *client);
+
+/* member_follow.c: shows the progress of the plan until it ends. The client has just returned the plan. */
+int member_follow(const struct member_arguments *arguments, const struct client *client,
+                  const Decree__V1__MembersReport *plan);
+
+#endif

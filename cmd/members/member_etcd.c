@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: MIT */
+/* member_etcd.c -- decree member list, add, remove, update and promote, with the output of etcdctl. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "commands.h"
+#include "member_commands.h"
+#include "member_print.h"
+#include "message_fields.h"
+#include "short_text.h"
+#include "table.h"
+
+#define URLS_BYTES 512u
+#define SCHEME "http://"
+
+static uint64_t member_cluster_id(const Etcdserverpb__ResponseHeader *header)
+{
+    return header != NULL ? header->cluster_id : 0;
+}
+
+/* ---- list ---- */
+
+static void member_fill(struct table *table, const Etcdserverpb__MemberListResponse *response)
+{
+    static const char *const heads[] = {"ID",         "STATUS",       "NAME",
+                                        "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"};
+    char urls[URLS_BYTES];
+
+    table_init(table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < response->n_members; i++) {
+        const Etcdserverpb__Member *member = response->members[i];
+
+        table_add(table, "%" PRIx64, member->id);
+        table_add(table, "%s", member->name[0] != '\0' ? "started" : "unstarted");
+        table_add(table, "%s", member->name);
+        short_text_list(urls, sizeof(urls), member->peerurls, member->n_peerurls);
+        table_add(table, "%s", urls);
+        short_text_list(urls, sizeof(urls), member->clienturls, member->n_clienturls);
+        table_add(table, "%s", urls);
+        table_add(table, "%s", member->islearner ? "true" : "false");
+    }
+}
+
+/* As etcdctl has it: an empty line behind each member. */
+static void member_print_fields(const Etcdserverpb__MemberListResponse *response)
+{
+    if (response->header != NULL)
+        message_fields_print(stdout, &response->header->base);
+    for (size_t i = 0; i < response->n_members; i++) {
+        message_fields_print(stdout, &response->members[i]->base);
+        putchar('\n');
+    }
+}
+
+static void member_print_hex_json(const Etcdserverpb__MemberListResponse *response)
+{
+    const Etcdserverpb__ResponseHeader *header = response->header;
+
+    printf("{\"header\":{\"cluster_id\":\"%" PRIx64 "\",\"member_id\":\"%" PRIx64
+           "\",\"raft_term\":%" PRIu64 "},\"members\":[",
+           header->cluster_id, header->member_id, header->raft_term);
+    for (size_t i = 0; i < response->n_members; i++) {
+        Etcdserverpb__Member without_id = *response->members[i];
+
+        without_id.id = 0;
+        fputs(i > 0 ? "," : "", stdout);
+        output_json_open(&without_id.base);
+        printf("\"ID\":\"%" PRIx64 "\"}", response->members[i]->id);
+    }
+    printf("]}\n");
+}
+
+int member_run_list(struct member_arguments *arguments, struct client *client)
+{
+    Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    enum output_format format = arguments->settings.format;
+    Etcdserverpb__MemberListResponse *response;
+    enum grpc_status code;
+    struct table table;
+    int status = EXIT_OK;
+
+    request.linearizable = arguments->linearizable;
+    code = client_member_list(client, &request, &response);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    if (format == OUTPUT_JSON && arguments->hex && response->header != NULL) {
+        member_print_hex_json(response);
+    } else if (format == OUTPUT_JSON) {
+        output_json(&response->base);
+    } else if (format == OUTPUT_FIELDS) {
+        member_print_fields(response);
+    } else {
+        member_fill(&table, response);
+        status = format == OUTPUT_SIMPLE ? table_print_simple(&table) : table_print(&table);
+    }
+    etcdserverpb__member_list_response__free_unpacked(response, NULL);
+    return status;
+}
+
+/* ---- add ---- */
+
+static int add_print(const struct member_arguments *arguments,
+                     const Etcdserverpb__MemberAddResponse *response)
+{
+    const Etcdserverpb__Member *added = response->member;
+    const char *separator = "";
+    char urls[URLS_BYTES];
+
+    if (added == NULL) {
+        fprintf(
+            stderr,
+            "decree member: the server does not list the new member; see `decree member list`\n");
+        return EXIT_FAILED;
+    }
+    if (output_answer(arguments->settings.format, &response->base))
+        return EXIT_OK;
+    printf("Member %16" PRIx64 " added%s to cluster %16" PRIx64 "\n\n", added->id,
+           added->islearner ? " as learner" : "", member_cluster_id(response->header));
+    printf("ETCD_NAME=\"%s\"\nETCD_INITIAL_CLUSTER=\"", arguments->member);
+    for (size_t i = 0; i < response->n_members; i++) {
+        const Etcdserverpb__Member *member = response->members[i];
+
+        for (size_t k = 0; k < member->n_peerurls; k++, separator = ",")
+            printf("%s%s=%s", separator, member->id == added->id ? arguments->member : member->name,
+                   member->peerurls[k]);
+    }
+    short_text_list(urls, sizeof(urls), added->peerurls, added->n_peerurls);
+    printf("\"\nETCD_INITIAL_ADVERTISE_PEER_URLS=\"%s\"\n", urls);
+    printf("ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n");
+    return EXIT_OK;
+}
+
+/* Standard output is that of etcdctl, so decree's own command goes to standard error. */
+static int add_print_report(const struct member_arguments *arguments, struct client *client,
+                            const Decree__V1__MembersReport *report)
+{
+    Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    Etcdserverpb__MemberAddResponse response = ETCDSERVERPB__MEMBER_ADD_RESPONSE__INIT;
+    const Decree__V1__MemberReport *added = report_find_id(report, report->added_id);
+    Etcdserverpb__MemberListResponse *list;
+    enum grpc_status code = client_member_list(client, &request, &list);
+    int status;
+
+    if (code != GRPC_OK) {
+        fprintf(stderr, "decree member: the member was added; see `decree member status`\n");
+        return client_failure(client, code);
+    }
+    response.header = list->header;
+    response.members = list->members;
+    response.n_members = list->n_members;
+    for (size_t i = 0; i < list->n_members; i++)
+        if (list->members[i]->id == report->added_id)
+            response.member = list->members[i];
+    status = add_print(arguments, &response);
+    fflush(stdout);
+    if (added != NULL && added->start_command[0] != '\0' &&
+        arguments->settings.format == OUTPUT_DEFAULT)
+        fprintf(stderr, "\nStart it on its machine:\n  %s\n", added->start_command);
+    etcdserverpb__member_list_response__free_unpacked(list, NULL);
+    return status;
+}
+
+/* etcd's call has neither a name nor the promotion. */
+static int add_with_name(const struct member_arguments *arguments, struct client *client)
+{
+    Decree__V1__MembersAddRequest request = DECREE__V1__MEMBERS_ADD_REQUEST__INIT;
+    Decree__V1__MembersReport *report = NULL;
+    char entry[URLS_BYTES];
+    enum grpc_status code;
+    int status;
+
+    if (arguments->list == NULL && strncmp(arguments->urls[0], SCHEME, strlen(SCHEME)) != 0) {
+        fprintf(stderr, "decree member add: '%s' is not " SCHEME "HOST:PORT\n", arguments->urls[0]);
+        return EXIT_USAGE;
+    }
+    if (arguments->list == NULL)
+        snprintf(entry, sizeof(entry), "%s=%s", arguments->member,
+                 arguments->urls[0] + strlen(SCHEME));
+    request.member = arguments->list != NULL ? arguments->list : entry;
+    request.learner = arguments->learner;
+    request.auto_promote = arguments->auto_promote;
+    code = client_members_add(client, &request, &report);
+    status = code == GRPC_OK ? add_print_report(arguments, client, report)
+                             : client_failure(client, code);
+    report_free(report);
+    return status;
+}
+
+int member_run_add(struct member_arguments *arguments, struct client *client)
+{
+    Etcdserverpb__MemberAddRequest request = ETCDSERVERPB__MEMBER_ADD_REQUEST__INIT;
+    Etcdserverpb__MemberAddResponse *response;
+    enum grpc_status code;
+    int status;
+
+    if (arguments->list != NULL || arguments->auto_promote)
+        return add_with_name(arguments, client);
+    request.peerurls = arguments->urls;
+    request.n_peerurls = arguments->url_count;
+    request.islearner = arguments->learner;
+    code = client_member_add(client, &request, &response);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    status = add_print(arguments, response);
+    etcdserverpb__member_add_response__free_unpacked(response, NULL);
+    return status;
+}
+
+/* ---- remove, update, promote ---- */
+
+/* An unknown id is left to the server, which refuses it in etcd's words. */
+static int member_choose(const Decree__V1__MembersReport *report, const char *text,
+                         uint64_t *ret_id)
+{
+    const Decree__V1__MemberReport *member = report_find(report, text);
+
+    if (member == NULL)
+        return member_id_parse(text, ret_id)
+                   ? EXIT_OK
+                   : member_print_choices(report, "no member has the name or the id", text);
+    for (size_t i = 0; i < report->n_members; i++)
+        if (report->members[i] != member && strcmp(report->members[i]->name, text) == 0)
+            return member_print_choices(report,
+                                        "an id is needed, because two members have the name", text);
+    *ret_id = member->id;
+    return EXIT_OK;
+}
+
+/* Only a name needs the latest members. etcd has no report, and takes ids alone. */
+static int member_resolve(struct client *client, const char *text, uint64_t *ret_id)
+{
+    Decree__V1__MembersReport *report = NULL;
+    uint64_t id;
+    enum grpc_status code = client_members_status(client, !member_id_parse(text, &id), &report);
+    int status;
+
+    if (code == GRPC_OK)
+        status = member_choose(report, text, ret_id);
+    else if (client_was_answered(client) && member_id_parse(text, ret_id))
+        status = EXIT_OK;
+    else
+        status = client_failure(client, code);
+    report_free(report);
+    return status;
+}
+
+/* Frees the response. */
+static int member_print_changed(const struct member_arguments *arguments, uint64_t id,
+                                const char *verb, const Etcdserverpb__ResponseHeader *header,
+                                ProtobufCMessage *response)
+{
+    if (!output_answer(arguments->settings.format, response))
+        printf("Member %16" PRIx64 " %s cluster %16" PRIx64 "\n", id, verb,
+               member_cluster_id(header));
+    protobuf_c_message_free_unpacked(response, NULL);
+    return EXIT_OK;
+}
+
+int member_run_remove(struct member_arguments *arguments, struct client *client)
+{
+    Etcdserverpb__MemberRemoveRequest request = ETCDSERVERPB__MEMBER_REMOVE_REQUEST__INIT;
+    Etcdserverpb__MemberRemoveResponse *response;
+    int status = member_resolve(client, arguments->member, &request.id);
+    enum grpc_status code;
+
+    if (status != EXIT_OK)
+        return status;
+    code = client_member_remove(client, &request, &response);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    return member_print_changed(arguments, request.id, "removed from", response->header,
+                                &response->base);
+}
+
+int member_run_update(struct member_arguments *arguments, struct client *client)
+{
+    Etcdserverpb__MemberUpdateRequest request = ETCDSERVERPB__MEMBER_UPDATE_REQUEST__INIT;
+    Etcdserverpb__MemberUpdateResponse *response;
+    int status = member_resolve(client, arguments->member, &request.id);
+    char url[URLS_BYTES], *urls[] = {url};
+    enum grpc_status code;
+
+    if (status != EXIT_OK)
+        return status;
+    if (arguments->list != NULL)
+        snprintf(url, sizeof(url), SCHEME "%s", arguments->list + strlen(arguments->member) + 1);
+    request.peerurls = arguments->list != NULL ? urls : arguments->urls;
+    request.n_peerurls = arguments->list != NULL ? 1 : arguments->url_count;
+    code = client_member_update(client, &request, &response);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    return member_print_changed(arguments, request.id, "updated in", response->header,
+                                &response->base);
+}
+
+int member_run_promote(struct member_arguments *arguments, struct client *client)
+{
+    Etcdserverpb__MemberPromoteRequest request = ETCDSERVERPB__MEMBER_PROMOTE_REQUEST__INIT;
+    Etcdserverpb__MemberPromoteResponse *response;
+    int status = member_resolve(client, arguments->member, &request.id);
+    enum grpc_status code;
+
+    if (status != EXIT_OK)
+        return status;
+    code = client_member_promote(client, &request, &response);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    return member_print_changed(arguments, request.id, "promoted in", response->header,
+                                &response->base);
+}

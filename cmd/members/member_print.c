@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: MIT */
+/* member_print.c -- see member_print.h. */
+#include "member_print.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "commands.h"
+#include "roster.h"
+#include "table.h"
+
+/* Returns the number of the names. */
+static uint32_t print_member_names(FILE *stream, const Decree__V1__MembersReport *report,
+                                   bool (*is_chosen)(const Decree__V1__MemberReport *member))
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < report->n_members; i++)
+        if (is_chosen(report->members[i]))
+            fprintf(stream, "%s%s", count++ > 0 ? "," : "", member_label(report->members[i]));
+    return count;
+}
+
+static void print_voters(const char *opening, const Decree__V1__MembersReport *report, bool planned)
+{
+    struct roster_quorums now = {report->prepare_quorum, report->vote_quorum};
+    struct roster_quorums next = {report->next_prepare_quorum, report->next_vote_quorum}, sizes;
+
+    fputs(opening, stdout);
+    sizes = roster_quorum_sizes(
+        planned ? next : now,
+        print_member_names(stdout, report, planned ? member_will_vote : member_votes));
+    printf(" (prepare quorum %u, vote quorum %u).\n", sizes.prepare, sizes.vote);
+}
+
+static void print_stage(const Decree__V1__MembersReport *report)
+{
+    if (report_is(report, "preparing"))
+        print_voters("Plan: the voters will be ", report, true);
+    else if (report_is(report, "moving"))
+        printf(
+            "The votes have moved. Keep all members running while the voters copy the registers.\n");
+}
+
+static bool takes_over_folder(const Decree__V1__MembersReport *report,
+                              const Decree__V1__MemberReport *member)
+{
+    const Decree__V1__MemberReport *old = report_find(report, member->name);
+
+    return old != NULL && member_is(old, "replaced");
+}
+
+/* Prints nothing for a member that needs no attention. */
+static void print_advice(const Decree__V1__MembersReport *report,
+                         const Decree__V1__MemberReport *member)
+{
+    const char *name = member_label(member);
+
+    if (member_will_leave(member))
+        return;
+    if (member_is(member, "unstarted") && takes_over_folder(report, member))
+        printf(
+            "%s can be started now: with its old flags, on an empty folder. If they name no running member:\n  %s\n",
+            name, member->start_command);
+    else if (member_is(member, "unstarted"))
+        printf("%s is not started yet. Start it on its machine:\n  %s\n", name,
+               member->start_command);
+    else if (member_is(member, "emptied") || member_is(member, "replaced"))
+        printf(
+            "%s has lost its data, and cannot vote. Check its --data and its mounts. If the data are gone, "
+            "run this and start it again:\n  decree member replace %s\n",
+            name, name);
+    else if (member_is(member, "repairing"))
+        printf(
+            "%s has lost records, and votes again when it has repaired itself. Keep it running, and start all "
+            "other members; its log says what it waits for.\n",
+            name);
+    else if (member_is(member, "unreachable"))
+        printf("%s does not answer at %s.\n", name, member->address);
+}
+
+int member_print_status(const Decree__V1__MembersReport *report, bool simple)
+{
+    static const char *const heads[] = {"ID", "NAME", "ADDRESS", "ROLE", "STATE", "BEHIND"};
+    const Decree__V1__MemberReport *leader = report_find_id(report, report->leader_id);
+    struct table table;
+
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < report->n_members; i++) {
+        const Decree__V1__MemberReport *member = report->members[i];
+
+        table_add(&table, "%" PRIx64, member->id);
+        table_add(&table, "%s", member->name);
+        table_add(&table, "%s", member->address);
+        table_add(&table, "%s", member->role);
+        table_add(&table, "%s", member->state);
+        if (member->behind > 0 || member_is(member, "ready"))
+            table_add(&table, "%" PRIu64, member->behind);
+        else
+            table_add(&table, "-");
+    }
+    if (simple)
+        return table_print_simple(&table);
+    if (table_print(&table) != EXIT_OK)
+        return EXIT_FAILED;
+    print_voters("The voters are ", report, false);
+    if (leader != NULL)
+        printf("%s leads.\n", member_label(leader));
+    else
+        printf("No leader is known. If a quorum is lost for good, see `decree recover --help`.\n");
+    print_stage(report);
+    for (size_t i = 0; i < report->n_members; i++)
+        print_advice(report, report->members[i]);
+    return EXIT_OK;
+}
+
+void member_print_news(const Decree__V1__MembersReport *before,
+                       const Decree__V1__MembersReport *report)
+{
+    if (before == NULL)
+        print_stage(report);
+    for (size_t i = 0; i < report->n_members; i++) {
+        const Decree__V1__MemberReport *member = report->members[i];
+        const Decree__V1__MemberReport *was = before != NULL ? report_find_id(before, member->id)
+                                                             : NULL;
+
+        if (was != NULL && member_is(was, member->state))
+            continue;
+        if (member_is(member, "ready") && member_is(was != NULL ? was : member, "joining"))
+            printf("%s has caught up.\n", member_label(member));
+        print_advice(report, member);
+    }
+    if (before != NULL && !report_is(before, report->stage))
+        print_stage(report);
+}
+
+void member_print_done(const Decree__V1__MembersReport *report)
+{
+    print_voters("Done: the voters are ", report, false);
+}
+
+/* A member that has given its address away cannot come back. */
+void member_print_goes_on(FILE *stream, const Decree__V1__MembersReport *report)
+{
+    bool can_call_off = report_is(report, "preparing");
+    uint64_t joining_id = 0;
+    size_t joining = 0;
+
+    fprintf(stream, "The change goes on. To follow it: decree member status --wait\n");
+    for (size_t i = 0; i < report->n_members; i++) {
+        can_call_off = can_call_off && !member_is(report->members[i], "replaced");
+        if (member_is(report->members[i], "joining")) {
+            joining_id = report->members[i]->id;
+            joining++;
+        }
+    }
+    if (can_call_off && joining == 1) {
+        fprintf(stream, "To call it off: decree member remove %" PRIx64 "\n", joining_id);
+    } else if (can_call_off) {
+        fprintf(stream, "To call it off: decree member set ");
+        (void)print_member_names(stream, report, member_votes);
+        fputc('\n', stream);
+    }
+}
+
+int member_print_choices(const Decree__V1__MembersReport *report, const char *problem,
+                         const char *text)
+{
+    fprintf(stderr, "decree member: %s '%s'; the members are", problem, text);
+    for (size_t i = 0; i < report->n_members; i++)
+        fprintf(stderr, "%s %s (%s, %" PRIx64 ")", i > 0 ? "," : "",
+                member_label(report->members[i]), report->members[i]->role, report->members[i]->id);
+    fputc('\n', stderr);
+    return EXIT_FAILED;
+}

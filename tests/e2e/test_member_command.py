@@ -1,0 +1,176 @@
+# SPDX-License-Identifier: MIT
+"""test_member_command.py -- decree member and decree recover. Members are started by the commands that these print."""
+import json
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+from nodes import DECREE, STEADY, WITH_PARENT, free_ports
+from wait import wait_until
+
+
+def decree(line, expect=0):
+    """Standard output; after a failure, standard error."""
+    result = subprocess.run([DECREE, *shlex.split(line)], capture_output=True, text=True, timeout=90)
+    assert result.returncode == expect, result.stdout + result.stderr
+    return result.stderr if expect else result.stdout
+
+
+def member(node, line, expect=0):
+    return decree(f"member --endpoints {node.endpoint} --timeout 30s {line}", expect)
+
+
+def report(node):
+    return json.loads(member(node, "status --json"))
+
+
+def roles(node):
+    return [(each.get("name"), each["role"]) for each in report(node)["members"]]
+
+
+def address():
+    return f"127.0.0.1:{free_ports(1)[0]}"
+
+
+@pytest.fixture
+def spawn(tmp_path):
+    processes = []
+
+    def start(line):
+        processes.append(subprocess.Popen([*WITH_PARENT, DECREE, *shlex.split(line)[1:]], cwd=tmp_path, text=True,
+                                          stdout=subprocess.PIPE, stderr=None if " serve " in line else subprocess.STDOUT))
+        return processes[-1]
+
+    yield start
+    for process in processes:
+        process.kill()
+        process.wait()
+
+
+def read_until(process, words):
+    return next(line for line in process.stdout if words in line)
+
+
+def listening(command, endpoint):
+    """The port that a command suggests may belong to another test."""
+    return re.sub(r"--listen \S+", f"--listen {endpoint}", command)
+
+
+def test_a_command_that_sleeps_through_the_end_of_its_endpoints_finds_the_new_members(make_cluster, spawn):
+    old = make_cluster(1, ["--transport", "grpc"]).started().nodes[0]
+    decree(f"put city Paris --endpoints {old.endpoint}")
+    command = spawn(f"decree member set a={address()},b={address()} --prepare-quorum 1 --vote-quorum 2 "
+                    f"--endpoints {old.endpoint} --wait-timeout 60s")
+    starts = {address(): read_until(command, "decree serve") for _ in range(2)}
+    command.send_signal(signal.SIGSTOP)
+    for endpoint, line in starts.items():
+        spawn(listening(line, endpoint))
+    assert old.wait() == 0
+    command.send_signal(signal.SIGCONT)
+    assert command.stdout.read().endswith("Done: the voters are a,b (prepare quorum 1, vote quorum 2).\n")
+    assert command.wait() == 0
+    assert decree(f"get city --endpoints {endpoint}") == "city\nParis\n"
+
+
+@pytest.mark.parametrize("form", ["set n1,n2={},n3={}", "replace n1 n2={}", "replace n1 n1={}"])
+def test_a_plan_outlives_its_command_and_can_be_called_off(single, spawn, form):
+    node, line = single.nodes[0], form.format(address(), address())
+    plan = json.loads(member(node, line + " --no-wait --json"))
+    assert plan["stage"] == "preparing"
+    assert "The change goes on" in member(node, line + " --wait-timeout 1ms", expect=69)
+    first, second = (spawn(f"decree member {line} --endpoints {node.endpoint}") for _ in range(2))
+    for command in (first, second):
+        read_until(command, "decree serve")
+    assert report(node)["epoch"] == plan["epoch"]
+    assert "is not started yet" in member(node, "status")
+    first.send_signal(signal.SIGINT)
+    member(node, read_until(first, "To call it off").split("decree member")[1])
+    assert first.wait() == -signal.SIGINT
+    assert "called off" in second.stdout.read() and second.wait() == 1
+    assert roles(node) == [("n1", "voter")]
+
+
+def test_a_member_moves_under_its_name(single, spawn):
+    node, endpoint, line = single.nodes[0], address(), f"member replace n1 n1={address()} --json"
+    command = spawn(f"decree {line} --endpoints {node.endpoint} --wait-timeout 60s")
+    spawn(listening(json.loads(command.stdout.readline())["members"][1]["start_command"], endpoint))
+    end = [json.loads(text) for text in command.stdout][-1]
+    assert (end["stage"], command.wait(), node.wait()) == ("stable", 0, 0)
+    assert json.loads(decree(f"{line} --endpoints {endpoint}"))["epoch"] == end["epoch"]
+
+
+def test_single_steps_print_what_etcdctl_prints(single, spawn):
+    node, peer, ids = single.nodes[0], address(), "Member ([ 0-9a-f]{16}) %s cluster [ 0-9a-f]{16}\n"
+    added = re.fullmatch(ids % "added as learner to" + '\nETCD_NAME="n2"\nETCD_INITIAL_CLUSTER="(.*)"\n'
+                         f'ETCD_INITIAL_ADVERTISE_PEER_URLS="http://{peer}"\nETCD_INITIAL_CLUSTER_STATE="existing"\n',
+                         member(node, f"add n2 --peer-urls http://{peer} --learner"))
+    assert sorted(added[2].split(",")) == [f"n1=http://{node.peer}", f"n2=http://{peer}"]
+    assert f"{added[1]}, unstarted, , http://{peer}, , true\n" in member(node, "list -w simple --consistency l")
+    assert added[1] in [each["ID"] for each in json.loads(member(node, "list --json --hex"))["members"]]
+    assert re.fullmatch(ids % "removed from", member(node, f"remove {added[1]}"))
+    assert "member not found" in member(node, f"remove {added[1]}", expect=1)
+    assert "the members are n1" in member(node, "remove n2", expect=1)
+
+    assert json.loads(member(node, f"add n2={peer} --learner --json"))["member"]["isLearner"]
+    assert re.fullmatch(ids % "updated in", member(node, f"update n2={address()}"))
+    assert "in sync with leader" in member(node, "promote n2", expect=1)
+    member(node, f"add n3 --peer-urls http://{peer} --auto-promote")
+    for each in report(node)["members"][1:]:
+        spawn(listening(each["start_command"], address()))
+    assert "Done: the voters are n1,n3" in member(node, "status --wait")
+    wait_until(lambda: all(each["state"] == "ready" and "client_urls" in each for each in report(node)["members"]), 60, "n2 runs")
+    decree(f"put city Paris --endpoints {report(node)['members'][1]['client_urls'][0]},{node.endpoint}")  # skips the learner
+    assert re.fullmatch(ids % "promoted in", member(node, "promote n2"))
+    assert {role for _, role in roles(node)} == {"voter"}
+
+
+def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
+    cluster = make_cluster(arguments=STEADY).started()
+    n1, n2, _ = cluster.nodes
+    wait_until(lambda: all(each["state"] == "ready" and "client_urls" in each for each in report(n1)["members"]), 60, "all run")
+    assert "n2 is running" in member(n1, "replace n2", expect=1)
+    n2.kill()
+    shutil.rmtree(n2.data)
+    cluster.wait_for_leader()
+    for _ in range(2):
+        assert "n2 can be started now" in member(n1, "replace n2")
+    assert roles(n1) == [("n1", "voter"), ("n2", "leaving"), ("n3", "voter"), ("n2", "joining")]
+    assert "an id is needed" in member(n1, "remove n2", expect=1)
+    cluster.start(n2)
+    assert "Done: the voters are n1,n3,n2" in member(n1, "status --wait")
+    decree(f"put city Paris --endpoints {n1.endpoint} --timeout 30s")
+
+    assert "stopped member" in decree(f"recover --data {n1.data}", expect=75)
+    assert "none" in decree(f"recover --data {tmp_path}/none", expect=74) and not (tmp_path / "none").exists()
+    for node in cluster.nodes:
+        node.terminate()
+    folder = shutil.move(n1.data, str(tmp_path / "n1's data"))
+    recovered = json.loads(decree(f"recover --json --data {shlex.quote(folder)}"))
+    assert (recovered["name"], recovered["former_members"], recovered["missing"]) == ("n1", ["n3", "n2"], 0)
+    read_until(spawn(f"{recovered['start_command']} --listen {n1.endpoint}"), "ready")
+    assert decree(f"get city --endpoints {n1.endpoint} --timeout 30s") == "city\nParis\n"
+    assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
+
+
+def test_the_server_checks_names_addresses_and_quorums(single):
+    node = single.nodes[0]
+    for call, body, words in [("set", {}, "empty entry"), ("set", {"members": "n1,a b=127.0.0.1:1"}, "valid name"),
+                              ("set", {"members": "n1,n2"}, "address is missing"),
+                              ("set", {"members": "n1", "sets_quorums": True, "vote_quorum": 2**32 - 1}, "do not fit"),
+                              ("add", {"member": "n2=127.0.0.1:0"}, "valid port"),
+                              ("add", {"member": f"a={address()},b={address()}"}, "not a list"),
+                              ("add", {"member": f"n2={node.peer}"}, "has this address"),
+                              ("replace", {"id": "7"}, "no such member")]:
+        with pytest.raises(urllib.error.HTTPError) as error:
+            urllib.request.urlopen(f"http://{node.endpoint}/v3/members/{call}", json.dumps(body).encode(), timeout=30)
+        assert words in json.load(error.value)["message"]
+    for line in ("add n2", "remove", "replace n1 n2", "set n1,n1", "set n1 --vote-quorum x", "list n1", "grow"):
+        assert "--help" in member(node, line, expect=64)
+    assert "NAME=HOST:PORT for the new member 'n2'" in member(node, "set n1,n2", expect=1)
+    assert roles(node) == [("n1", "voter")]
