@@ -283,6 +283,15 @@ static struct kv_backend_rules member_rules(const struct serve_options *options)
         .election_ms = options->election_ms == 0 ? ELECTION_MS_DEFAULT : options->election_ms};
 }
 
+/* Clients must be able to learn the addresses of new members before the old ones close their ports. */
+static bool member_has_published(void *context, const struct roster_member *joining)
+{
+    struct member *member = context;
+    struct backend *backend = &member->backend.base;
+
+    return publisher_find(backend->ops->kv(backend), joining->public_id) != NULL;
+}
+
 static struct host_member_options member_roster_options(struct member *member)
 {
     const struct serve_options *options = member->options;
@@ -295,6 +304,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .public_id = backend_cluster_id(member->token),
                                           .on_roster = on_member_roster,
                                           .on_fate = on_member_fate,
+                                          .may_promote = member_has_published,
                                           .context = member};
 
     for (uint32_t i = 0; i < options->cluster.count; i++)

@@ -65,6 +65,8 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool saves_slots;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
+    /* Asked at the leader: a joining member gets its vote only when this returns true. May be NULL. */
+    bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 };
 

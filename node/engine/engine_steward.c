@@ -135,6 +135,21 @@ static bool steward_renew(struct engine *engine)
     return due;
 }
 
+static struct roster_health steward_health(const struct engine *engine)
+{
+    const struct engine_members_config *config = &engine->members->config;
+    const struct roster *roster = engine_roster(engine);
+    struct roster_health health = peers_health(engine);
+
+    for (uint32_t i = 0; i < roster->count && config->may_promote != NULL; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if ((member->flags & ROSTER_JOINING) != 0 && !config->may_promote(config->context, member))
+            health.caught_up &= ~engine_member_bit(member->id);
+    }
+    return health;
+}
+
 bool steward_next_step(struct engine *engine)
 {
     struct roster *next = &engine->members->scratch;
@@ -143,7 +158,7 @@ bool steward_next_step(struct engine *engine)
     if (engine_roster(engine)->identity == 0)
         return steward_may_found(engine);
     if ((next->flags & ROSTER_MOVING) == 0)
-        return steward_renew(engine) || roster_advance(next, peers_health(engine)) || changed;
+        return steward_renew(engine) || roster_advance(next, steward_health(engine)) || changed;
     if (!steward_has_moved(engine))
         return changed;
     roster_settle(next);

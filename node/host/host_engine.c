@@ -97,6 +97,13 @@ static int open_engine(struct host *host, const struct host_options *options,
     return engine_open(&host->engine, &config);
 }
 
+static bool host_may_promote(void *context, const struct roster_member *member)
+{
+    const struct host *host = context;
+
+    return host->members.may_promote(host->members.context, member);
+}
+
 int host_open_engine(struct host *host, const struct host_start *start, char *error_text)
 {
     const struct host_options *options = &start->options;
@@ -108,6 +115,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
         .on_event = host_on_event,
+        .may_promote = options->members.may_promote != NULL ? host_may_promote : NULL,
         .context = host,
     };
     decree_node_id members[DECREE_MEMBERS_MAX];

@@ -39,6 +39,8 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     /* The node takes no further part, and should be closed. text says why, and what to do; it is logged.
      * Open requests have completed with LOST, new ones fail with CLOSED, and host_engine() returns NULL. */
     void (*on_fate)(void *context, enum engine_fate fate, const char *text);
+    /* As in engine_members.h; called during a turn. */
+    bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 };
 
