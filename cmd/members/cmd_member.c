@@ -37,10 +37,10 @@ struct member_part {
     {                                                                                    \
         "no-wait", KEY_NO_WAIT, NULL, 0, "Return as soon as the cluster has the plan", 1 \
     }
-#define OPTION_WAIT_TIMEOUT                                                           \
-    {                                                                                 \
-        "wait-timeout", KEY_WAIT_TIMEOUT, "TIME", 0,                                  \
-            "Stop waiting after this time; the change goes on (default: no limit)", 1 \
+#define OPTION_WAIT_TIMEOUT                                                             \
+    {                                                                                   \
+        "wait-timeout", KEY_WAIT_TIMEOUT, "TIME", 0,                                    \
+            "Stop waiting after this time; the change continues (default: no limit)", 1 \
     }
 #define PLAN_DOC                                                                               \
     "The cluster carries the change out, also after Ctrl-C. The same command again shows its " \

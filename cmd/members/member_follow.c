@@ -236,7 +236,7 @@ static int follow_end_early(const struct follow *follow)
     else
         fprintf(stderr,
                 "decree member: no known member answers; name the new ones with --endpoints\n");
-    member_print_goes_on(stderr, follow->latest);
+    member_print_pending(stderr, follow->latest);
     if (follow_signal != 0)
         raise(follow_signal); /* so that a shell ends its script too */
     return EXIT_UNAVAILABLE;

@@ -16,7 +16,7 @@ static int plan_show(const struct member_arguments *arguments, const struct clie
         return member_follow(arguments, client, plan);
     if (!output_answer(arguments->settings.format, &plan->base)) {
         member_print_news(NULL, plan);
-        member_print_goes_on(stdout, plan);
+        member_print_pending(stdout, plan);
     }
     return EXIT_OK;
 }
@@ -156,7 +156,7 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
                                                : plan_show(arguments, client, report);
     if (member_will_leave(old)) {
         fprintf(stderr, "decree member: another change removes %s already\n", member_label(old));
-        member_print_goes_on(stderr, report);
+        member_print_pending(stderr, report);
         return EXIT_FAILED;
     }
     if (successor != old || !replace_finds_running(old))

@@ -38,8 +38,7 @@ static void print_stage(const Decree__V1__MembersReport *report)
     if (report_is(report, "preparing"))
         print_voters("Plan: the voters will be ", report, true);
     else if (report_is(report, "moving"))
-        printf(
-            "The votes have moved. Keep all members running while the voters copy the registers.\n");
+        print_voters("The votes have moved to ", report, false);
 }
 
 static bool takes_over_folder(const Decree__V1__MembersReport *report,
@@ -130,7 +129,7 @@ void member_print_news(const Decree__V1__MembersReport *before,
             printf("%s has caught up.\n", member_label(member));
         print_advice(report, member);
     }
-    if (before != NULL && !report_is(before, report->stage))
+    if (before != NULL && !report_is(before, "moving") && report_is(report, "moving"))
         print_stage(report);
 }
 
@@ -140,13 +139,13 @@ void member_print_done(const Decree__V1__MembersReport *report)
 }
 
 /* A member that has given its address away cannot come back. */
-void member_print_goes_on(FILE *stream, const Decree__V1__MembersReport *report)
+void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
 {
     bool can_call_off = report_is(report, "preparing");
     uint64_t joining_id = 0;
     size_t joining = 0;
 
-    fprintf(stream, "The change goes on. To follow it: decree member status --wait\n");
+    fprintf(stream, "The change continues. To follow it: decree member status --wait\n");
     for (size_t i = 0; i < report->n_members; i++) {
         can_call_off = can_call_off && !member_is(report->members[i], "replaced");
         if (member_is(report->members[i], "joining")) {

@@ -17,7 +17,7 @@ void member_print_news(const Decree__V1__MembersReport *before,
 void member_print_done(const Decree__V1__MembersReport *report);
 
 /* How to follow the plan, and how to call it off. */
-void member_print_goes_on(FILE *stream, const Decree__V1__MembersReport *report);
+void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report);
 
 /* Prints "PROBLEM 'TEXT'" and the members on stderr. Returns EXIT_FAILED. */
 int member_print_choices(const Decree__V1__MembersReport *report, const char *problem,

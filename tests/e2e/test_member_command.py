@@ -83,7 +83,7 @@ def test_a_plan_outlives_its_command_and_can_be_called_off(single, spawn, form):
     node, line = single.nodes[0], form.format(address(), address())
     plan = json.loads(member(node, line + " --no-wait --json"))
     assert plan["stage"] == "preparing"
-    assert "The change goes on" in member(node, line + " --wait-timeout 1ms", expect=69)
+    assert "The change continues" in member(node, line + " --wait-timeout 1ms", expect=69)
     first, second = (spawn(f"decree member {line} --endpoints {node.endpoint}") for _ in range(2))
     for command in (first, second):
         read_until(command, "decree serve")
