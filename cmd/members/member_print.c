@@ -75,7 +75,9 @@ static void print_advice(const Decree__V1__MembersReport *report,
             "other members; its log says what it waits for.\n",
             name);
     else if (member_is(member, "unreachable"))
-        printf("%s does not answer at %s.\n", name, member->address);
+        printf("%s does not answer at %s. Start it; if its data are lost, first run:\n"
+               "  decree member replace %s\n",
+               name, member->address, name);
 }
 
 int member_print_status(const Decree__V1__MembersReport *report, bool simple)

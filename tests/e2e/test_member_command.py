@@ -138,6 +138,7 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     n2.kill()
     shutil.rmtree(n2.data)
     cluster.wait_for_leader()
+    wait_until(lambda: "decree member replace n2" in member(n1, "status"), 60, "the status says what to do")
     for _ in range(2):
         assert "n2 can be started now" in member(n1, "replace n2")
     assert roles(n1) == [("n1", "voter"), ("n2", "leaving"), ("n3", "voter"), ("n2", "joining")]
