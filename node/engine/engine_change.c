@@ -11,7 +11,8 @@
 #include "engine_inside.h"
 
 #define REQUESTS_MAX 64u
-#define HEALTH_HEARTBEATS 3u /* a member that has just started is heard within so many */
+#define HEALTH_HEARTBEATS 3u  /* a member that has just started is heard within so many */
+#define HANDOVER_ELECTIONS 3u /* so long the answer to a removal waits for the end of its move */
 
 struct change_request {
     struct change_request *next;
@@ -19,6 +20,7 @@ struct change_request {
     void *argument;
     uint64_t asked_ns, deadline_ns;
     bool is_proposed, is_reading, has_read;
+    bool hands_over; /* it has removed a voter, from which the others still copy */
     struct roster_outcome outcome;
     struct roster_change change;
 };
@@ -29,13 +31,28 @@ static void change_finish(struct change_request **link, int error)
     struct change_request *request = *link;
 
     *link = request->next;
+    if (request->hands_over)
+        error = 0;
     request->done(request->argument, error, error == 0 ? &request->outcome : NULL);
     free(request);
 }
 
+/* Operators switch a member off as soon as they have the answer to its removal. */
+static void change_on_effect(struct engine *engine, struct change_request *request)
+{
+    uint64_t until_ns = engine->now_ns + HANDOVER_ELECTIONS * engine->members->election_ns;
+
+    request->hands_over = roster_set(engine_roster(engine), ROSTER_REMOVED) != 0;
+    if (!request->hands_over)
+        change_finish(&engine->members->requests, 0);
+    else if (request->deadline_ns > until_ns)
+        request->deadline_ns = until_ns;
+}
+
 static void change_on_decided(void *argument, int error, decree_slot slot, void *result)
 {
-    struct engine_members *members = argument;
+    struct engine *engine = argument;
+    struct engine_members *members = engine->members;
 
     (void)slot;
     (void)result;
@@ -44,8 +61,10 @@ static void change_on_decided(void *argument, int error, decree_slot slot, void 
     if (members->requests == NULL || !members->requests->is_proposed)
         return;
     members->requests->is_proposed = false;
-    if (error != 0 || members->took_effect)
+    if (error != 0)
         change_finish(&members->requests, error);
+    else if (members->took_effect)
+        change_on_effect(engine, members->requests);
 }
 
 static void change_on_read(void *argument, int error, decree_slot slot, void *result)
@@ -68,7 +87,7 @@ static bool change_propose(struct engine *engine)
 
     assert(!members->proposing);
     members->proposing = command != NULL &&
-                         engine_configure(engine, command, change_on_decided, members) == 0;
+                         engine_configure(engine, command, change_on_decided, engine) == 0;
     decree_value_unref(command);
     return members->proposing;
 }
@@ -138,12 +157,16 @@ void change_turn(struct engine *engine)
     struct decree_status status;
 
     change_expire(engine);
+    if (members->requests != NULL && members->requests->hands_over &&
+        roster_set(engine_roster(engine), ROSTER_REMOVED) == 0)
+        change_finish(&members->requests, 0);
     if (!members_takes_part(members) || members->fate != ENGINE_FATE_NONE ||
         members->applied_epoch != members->standing.roster.epoch ||
         members->applied_epoch == ROSTER_EPOCH_MAX)
         return;
     decree_paxos_status(engine->paxos, &status);
-    if (members->requests != NULL && !members->requests->is_proposed)
+    if (members->requests != NULL && !members->requests->is_proposed &&
+        !members->requests->hands_over)
         change_try(engine, members->requests, status.leader != 0);
     if (status.leading && !members->proposing && steward_next_step(engine))
         (void)change_propose(engine);

@@ -5,12 +5,24 @@
 #define GREETING_VERSION 1u
 #define INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
 
-#define GREETING_NUMBERS(X)                                                                    \
-    X(flags)                                                                                   \
-    X(identity)                                                                                \
-    X(former) X(epoch) X(applied_epoch) X(applied) X(moved_era) X(folder) X(doubt) X(mark.run) \
-        X(mark.incarnation) X(mark.lsn) X(your_run) X(your_folder) X(your_earlier.run)         \
-            X(your_earlier.incarnation) X(your_earlier.lsn)
+#define GREETING_NUMBERS(X)     \
+    X(flags)                    \
+    X(identity)                 \
+    X(former)                   \
+    X(epoch)                    \
+    X(applied_epoch)            \
+    X(applied)                  \
+    X(moved_era)                \
+    X(folder)                   \
+    X(doubt)                    \
+    X(mark.run)                 \
+    X(mark.incarnation)         \
+    X(mark.lsn)                 \
+    X(your_run)                 \
+    X(your_folder)              \
+    X(your_earlier.run)         \
+    X(your_earlier.incarnation) \
+    X(your_earlier.lsn)
 
 #define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
 
