@@ -15,6 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, os.pardir, "e2e"))
 
 import rpc
+from etcd_operator import join
 from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY, Cluster
 from registers import RegisterLoad
@@ -126,6 +127,11 @@ class Watcher(Client):
             stream.close()
 
 
+def public_ids(node):
+    listing = node.client.member_list()
+    return listing.header.cluster_id, [member.ID for member in listing.members]
+
+
 def upgrade(cluster, node, load):
     before = load.count()
     wait_until(lambda: load.count() > before + 100, 60, "writes go on")
@@ -144,6 +150,7 @@ def test_rolling_upgrade(released, tmp_path, transport):
         node.program = released
     try:
         cluster.started()
+        ids = public_ids(cluster.nodes[0])
         with Load(cluster) as load, RegisterLoad(cluster) as registers, Reader(cluster, load) as reader, \
                 Renewer(cluster) as renewer, Watcher(cluster) as watcher:
             for node in cluster.nodes:
@@ -159,6 +166,9 @@ def test_rolling_upgrade(released, tmp_path, transport):
         for key, (value, revision, repeated) in load.acknowledged.items():
             assert repeated or revision > last or watcher.events[key, revision] == value
         assert cluster.nodes[2].client.range(b"leased").count == 1
+        assert public_ids(cluster.nodes[0]) == ids
+        join(cluster, cluster.nodes[0], cluster.spare())
+        load.check()
     except BaseException:
         cluster.print_logs()
         raise
