@@ -2,7 +2,8 @@
 /* host_folder.c -- finds out which member a data directory belongs to, checks the options against it, and locks it.
  *
  * A first start writes the identity, then the standing, then records. So a directory with an identity but no
- * standing is from a release without rosters if it has records. Otherwise it is unused, and is made anew.
+ * standing is from a release without rosters if it has records. Otherwise it is unused, and a node that joins
+ * makes it anew.
  */
 #include <stdio.h>
 #include <string.h>
@@ -117,6 +118,11 @@ static int make_standing(const struct host *host, struct host_start *start,
     if (host->members.force_new_cluster)
         return host_standing_of_survivor(start, identity, error_text);
     if (!folder_is_unused(host, start, identity))
+        return host_standing_of_options(start, error_text);
+    /* A restore writes a founder's identity, which shows whether the base is complete. */
+    start->standing.fresh = true;
+    if (roster_added_in(identity->member_id) == 0 &&
+        (host->members.has_base || !host->members.join))
         return host_standing_of_options(start, error_text);
     if (disk_journal_erase(host->fs, host->data_dir, &store_error) != 0)
         return explain_unreadable(&store_error, error_text);

@@ -12,6 +12,7 @@ A scene has these parts; folder is where its data are, and values are what must 
 make_data.py calls write; test_data.py calls the others.
 """
 import base64
+import glob
 import hashlib
 import importlib.util
 import os
@@ -28,7 +29,6 @@ from log_nodes import LineClient, LogNode
 from nodes import DECREE, WITH_PARENT, Cluster, free_ports
 from registers import Registers
 from rpc import messages
-from test_damage import journal_files, written_end
 from wait import wait_until
 
 spec = importlib.util.spec_from_file_location("pmmc", os.path.join(HERE, os.pardir, "pmmc", "conftest.py"))
@@ -38,6 +38,12 @@ spec.loader.exec_module(pmmc)
 TIMEOUT = 60
 FRAMES_AT = 8192  # of a segment: before it are its header and its seal
 OWN_TRANSPORT = os.path.join(os.environ.get("DECREE_BUILD", ""), "examples", "own_transport")
+
+
+def written_end(path):
+    """Where the records end in a file that was filled with zeros in advance."""
+    with open(path, "rb") as file:
+        return len(file.read().rstrip(b"\0"))
 
 
 def text(data):
@@ -252,7 +258,7 @@ class Segments:
             self.node.client.put(b"large/%02d" % (i % 60), b"%02d" % i * (self.large // 2))
         values = {"keys": dump(self.node)}
         self.kill_while_it_writes()
-        used = [path for path in sorted(journal_files(self.node)) if written_end(path) > FRAMES_AT]
+        used = [path for path in sorted(glob.glob(os.path.join(self.node.data, "*.journal"))) if written_end(path) > FRAMES_AT]
         assert len(used) >= 3, used
         path = used[-1]
         with open(path, "r+b") as file:

@@ -67,7 +67,10 @@ def restore(cluster, source, file):
     for node in cluster.nodes:
         subprocess.run([DECREE, "snapshot", "restore", file, "--name", node.name, "--cluster", cluster.spec, "--data", node.data],
                        check=True, capture_output=True, timeout=60)
-    return cluster.started()
+    for node in cluster.nodes:
+        node.start(cluster.spec, ["--initial-cluster-state", "existing"])  # no effect: the folder has data
+    cluster.wait_for_leader()
+    return cluster
 
 
 def metric(node, name):
