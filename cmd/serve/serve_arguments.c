@@ -155,6 +155,11 @@ static uint32_t take_ms(const char *argument, const char *name, struct argp_stat
     return (uint32_t)command_line_number(argument, name, 1, MS_MAX, state);
 }
 
+static uint32_t take_quorum(const char *argument, const char *name, struct argp_state *state)
+{
+    return (uint32_t)command_line_number(argument, name, 1, DECREE_MEMBERS_MAX, state);
+}
+
 static error_t serve_parse_option(int key, char *argument, struct argp_state *state)
 {
     struct serve_arguments *arguments = state->input;
@@ -184,12 +189,10 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
             argp_error(state, "--transport must be " PEER_NETWORK_NAMES ", not '%s'", argument);
         return 0;
     case KEY_PREPARE_QUORUM:
-        arguments->prepare_quorum = (uint32_t)command_line_number(argument, "--prepare-quorum", 1,
-                                                                  DECREE_MEMBERS_MAX, state);
+        arguments->prepare_quorum = take_quorum(argument, "--prepare-quorum", state);
         return 0;
     case KEY_VOTE_QUORUM:
-        arguments->vote_quorum = (uint32_t)command_line_number(argument, "--vote-quorum", 1,
-                                                               DECREE_MEMBERS_MAX, state);
+        arguments->vote_quorum = take_quorum(argument, "--vote-quorum", state);
         return 0;
     case KEY_HEARTBEAT_MS:
         arguments->heartbeat_ms = take_ms(argument, "--heartbeat-ms", state);

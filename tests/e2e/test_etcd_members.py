@@ -5,6 +5,7 @@ import signal
 import subprocess
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -78,6 +79,16 @@ def test_all_members_are_replaced_under_load(steady, background):
     rival.revoke(lease)
     assert waiting.result().key != lock_key
     rival.close()
+
+
+def test_calls_that_require_a_leader_do_not_notice_a_change(steady):
+    stays, _, leader = leader_last(steady)
+    put = urllib.request.Request(f"http://{stays.endpoint}/v3/kv/put", b'{"key": "aw=="}', {"Grpc-Metadata-hasleader": "true"})
+    with ThreadPoolExecutor() as pool:
+        changes = pool.submit(lambda: (remove(join(steady, leader, steady.spare()), leader), assert_leaves(leader)))
+        while not changes.done():
+            urllib.request.urlopen(put, timeout=20).close()
+        changes.result()
 
 
 def test_a_learner_serves_little_until_it_is_promoted(make_cluster):
