@@ -11,8 +11,9 @@
 #include "engine_inside.h"
 
 #define REQUESTS_MAX 64u
-#define HEALTH_HEARTBEATS 3u  /* a member that has just started is heard within so many */
-#define HANDOVER_ELECTIONS 3u /* so long the answer to a removal waits for the end of its move */
+#define HEALTH_HEARTBEATS 3u /* a member that has just started is heard within so many */
+/* So long the answer to a removal waits for the end of its move; less than the timeouts of clients. */
+#define HANDOVER_NS UINT64_C(1500000000)
 
 struct change_request {
     struct change_request *next;
@@ -40,7 +41,7 @@ static void change_finish(struct change_request **link, int error)
 /* Operators switch a member off as soon as they have the answer to its removal. */
 static void change_on_effect(struct engine *engine, struct change_request *request)
 {
-    uint64_t until_ns = engine->now_ns + HANDOVER_ELECTIONS * engine->members->election_ns;
+    uint64_t until_ns = engine->now_ns + HANDOVER_NS;
 
     request->hands_over = roster_set(engine_roster(engine), ROSTER_REMOVED) != 0;
     if (!request->hands_over)

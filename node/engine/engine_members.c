@@ -237,6 +237,7 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
         greet_on_message(engine, message->u.paxos);
         if (members->new_roster)
             members_spread_roster(engine);
+        members_save(engine); /* the node may be closed before its next turn */
         return false;
     }
     peer = peers_find(members, peer_message_from(message));

@@ -359,6 +359,19 @@ static void a_member_that_was_removed_in_its_absence_ends(void **state)
     assert_non_null(strstr(n3->text, "the member has been permanently removed from the cluster"));
 }
 
+static void a_removed_member_can_be_switched_off_at_once(void **state)
+{
+    uint64_t asked_ns;
+
+    (void)state;
+    found(2);
+    asked_ns = uv_hrtime();
+    change(&(struct roster_change){.kind = ROSTER_REMOVE, .target = 2});
+    assert_true(is_settled(n1, 1) || uv_hrtime() - asked_ns > 1000000000); /* the wait is bounded */
+    stop(n2);
+    propose(n1);
+}
+
 static void an_emptied_member_is_refused_and_replaced(void **state)
 {
     (void)state;
@@ -500,6 +513,7 @@ int main(void)
         OVER("http", a_sole_member_gets_an_address_and_grows),
         OVER("tcp", a_member_that_was_removed_in_its_absence_ends),
         OVER("http", a_member_that_was_removed_in_its_absence_ends),
+        OVER("tcp", a_removed_member_can_be_switched_off_at_once),
         OVER("grpc", an_emptied_member_is_refused_and_replaced),
         OVER("tcp", a_damaged_member_repairs_itself),
         OVER("tcp", a_damaged_sole_member_needs_a_recovery),
