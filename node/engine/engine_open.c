@@ -323,7 +323,7 @@ int engine_load_end(struct engine *engine)
     int error;
 
     assert(!engine->started);
-    error = loader->slot != 0 && loader->slot <= engine->machine_slot
+    error = engine->machine_slot != 0 && loader->slot <= engine->machine_slot
                 ? 0
                 : engine_loader_accept(loader, &engine->machine);
     event.u.load.data = loader->saved;
