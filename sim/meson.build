@@ -1,23 +1,22 @@
 # SPDX-License-Identifier: MIT
 # The simulator: whole nodes in a virtual world, and the checkers that judge what they do.
 sim_sources = files(
-  'sim_options.c', 'sim_register_scenario.c', 'sim_run.c', 'sim_scenario.c',
-  'check/check_agreement.c', 'check/check_apply_order.c', 'check/check_ballots.c', 'check/check_durability.c',
-  'check/check_exactly_once.c', 'check/check_fifo.c', 'check/check_linearizability.c', 'check/check_no_creation.c',
-  'check/check_no_duplication.c', 'check/check_proposals.c', 'check/check_register.c', 'check/check_total_order.c',
-  'check/check_configurations.c', 'check/check_uniform_agreement.c', 'check/message_table.c', 'check/verdict.c',
-  'cluster/broadcasts.c', 'cluster/fault_disks.c', 'cluster/fault_links.c', 'cluster/fault_members.c', 'cluster/fault_nodes.c',
-  'cluster/faults.c', 'cluster/liveness.c', 'cluster/sim_checkpoint.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
-  'cluster/sim_machine.c', 'cluster/sim_node.c', 'cluster/sim_node_calls.c', 'cluster/sim_node_open.c',
-  'cluster/sim_node_turns.c', 'cluster/sim_sendings.c', 'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c',
-  'cluster/workload.c',
+  'sim_damage_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c', 'sim_scenario.c',
+  'check/check_agreement.c', 'check/check_apply_order.c', 'check/check_ballots.c', 'check/check_configurations.c',
+  'check/check_durability.c', 'check/check_exactly_once.c', 'check/check_fifo.c', 'check/check_linearizability.c',
+  'check/check_no_creation.c', 'check/check_no_duplication.c', 'check/check_proposals.c', 'check/check_register.c',
+  'check/check_total_order.c', 'check/check_uniform_agreement.c', 'check/message_table.c', 'check/verdict.c',
+  'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_checkpoint.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
+  'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
+  'cluster/sim_node_calls.c', 'cluster/sim_node_open.c', 'cluster/sim_node_turns.c', 'cluster/sim_sendings.c',
+  'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
-  'members/admin.c', 'members/admin_risk.c', 'members/fault_changes.c', 'members/fault_folders.c', 'members/folder_damage.c',
-  'members/damage_scenario.c', 'members/member_scenarios.c', 'members/sim_member.c', 'members/sim_member_witness.c',
+  'faults/admin.c', 'faults/admin_risk.c', 'faults/fault_changes.c', 'faults/fault_disks.c', 'faults/fault_folders.c',
+  'faults/fault_links.c', 'faults/fault_members.c', 'faults/fault_nodes.c', 'faults/faults.c', 'faults/folder_damage.c',
   'registers/register_clients.c', 'registers/register_liveness.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/sim_wire.c', 'world/world.c',
 )
-sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'members', 'registers', 'world')
+sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
 sim_lib = static_library('sim', sim_sources, include_directories: sim_inc,
   dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, store_dep, net_dep, engine_dep], pic: true)
 sim_dep = declare_dependency(link_with: sim_lib, include_directories: sim_inc,

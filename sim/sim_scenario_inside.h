@@ -8,7 +8,7 @@
 void scenario_prepare_busy_disk(struct sim_options *options);
 void scenario_script_busy_disk(struct sim_run *run);
 
-/* With a roster, in members/. */
+/* With a roster. */
 void scenario_prepare_roster(struct sim_options *options);
 void scenario_prepare_wiped_alone(struct sim_options *options);
 void scenario_prepare_six(struct sim_options *options);

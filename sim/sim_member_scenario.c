@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_scenarios.c -- scripts in which members leave, return, or come with a wrong folder. After each one, the
+/* sim_member_scenario.c -- scripts in which members leave, return, or come with a wrong folder. After each one, the
  * operator makes all nodes voters again. */
 #include <assert.h>
 #include <stdlib.h>
