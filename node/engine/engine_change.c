@@ -43,7 +43,8 @@ static void change_on_effect(struct engine *engine, struct change_request *reque
 {
     uint64_t until_ns = engine->now_ns + HANDOVER_NS;
 
-    request->hands_over = roster_set(engine_roster(engine), ROSTER_REMOVED) != 0;
+    request->hands_over = request->change.kind == ROSTER_REMOVE &&
+                          roster_set(engine_roster(engine), ROSTER_REMOVED) != 0;
     if (!request->hands_over)
         change_finish(&engine->members->requests, 0);
     else if (request->deadline_ns > until_ns)

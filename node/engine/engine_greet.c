@@ -153,6 +153,16 @@ static void greet_on_foreign(struct engine *engine, struct engine_peer *peer)
         members_end(engine, ENGINE_FATE_FOREIGN, peer->id);
 }
 
+/* A founder with data but no identity cannot be of a recovered cluster: its only founder has made it. */
+static bool greet_is_from_successor(const struct engine *engine, const struct greeting *greeting)
+{
+    uint64_t identity = engine_roster(engine)->identity;
+
+    if (identity != 0)
+        return greeting->former == identity;
+    return greeting->former != 0 && roster_added_in(engine->self) == 0 && !engine_is_blank(engine);
+}
+
 /* Returns true if the peer and this node are of the same cluster. A log that is as long as the peer's has
  * all of its rosters. */
 static bool greet_check_cluster(struct engine *engine, struct engine_peer *peer)
@@ -160,7 +170,7 @@ static bool greet_check_cluster(struct engine *engine, struct engine_peer *peer)
     const struct greeting *greeting = &peer->greeting;
     uint64_t identity = engine_roster(engine)->identity;
 
-    if (identity != 0 && greeting->former == identity)
+    if (greet_is_from_successor(engine, greeting))
         members_end(engine, ENGINE_FATE_SUPERSEDED, peer->id);
     else if ((identity != 0 && greeting->identity != 0 && greeting->identity != identity) ||
              (engine->applied >= greeting->applied &&

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "configuration.h"
 #include "engine_inside.h"
 
 #define RENEWAL_ELECTIONS 2u /* a survey is cheaper for the others, so it has this head start */
@@ -71,6 +72,56 @@ bool repair_can_recover(const struct engine *engine)
     return engine->applied > 0 || (first != NULL && first->slot == 1);
 }
 
+/* The first whole configuration after the slot that is not outdated. After the last one, the latest roster
+ * stands for it. */
+static void repair_next_configuration(struct engine *engine, decree_slot slot,
+                                      struct decree_members *next)
+{
+    struct engine_repair *repair = engine->members->repair;
+    const struct roster *latest = engine_roster(engine);
+    const struct decree_pvalue *vote;
+
+    if (repair->searched < slot)
+        repair->searched = slot;
+    for (; (vote = salvaged_votes_from(&repair->salvaged, repair->searched)) != NULL;
+         repair->searched = vote->slot + 1) {
+        const struct decree_value *value = vote->command.value;
+
+        if (value != NULL && configuration_is(&vote->command) &&
+            configuration_decode(value->data, value->size, next) == 0 &&
+            next->epoch > engine->members->applied_epoch)
+            return;
+    }
+    *next = (struct decree_members){.epoch = latest->epoch + 1, .count = latest->count};
+    for (uint32_t i = 0; i < latest->count; i++)
+        next->ids[i] = latest->members[i].id;
+}
+
+/* Without a configuration in the place of a lost one, all later ones would have no effect, and neither would
+ * the commands of their members. */
+bool repair_fill_slot(struct engine *engine, decree_slot slot)
+{
+    const struct membership *now = &engine->members->applied;
+    struct decree_members next, bridge = {.epoch = engine->members->applied_epoch + 1};
+    struct decree_pvalue decision = {.ballot = {1, engine->self}, .slot = slot};
+    bool filled;
+
+    repair_next_configuration(engine, slot, &next);
+    if (next.epoch <= bridge.epoch)
+        return survey_step(engine, DECREE_EVENT_LEARN, &decision);
+    for (; bridge.count < now->count; bridge.count++)
+        bridge.ids[bridge.count] = now->ids[bridge.count];
+    for (uint32_t i = 0; i < next.count && bridge.count < DECREE_MEMBERS_MAX; i++)
+        if (!membership_has(now, next.ids[i]))
+            bridge.ids[bridge.count++] = next.ids[i];
+    decision.command = (struct decree_command){.origin = engine->self,
+                                               .incarnation = DECREE_CONFIGURES,
+                                               .value = decree_members_encode(&bridge)};
+    filled = decision.command.value != NULL && survey_step(engine, DECREE_EVENT_LEARN, &decision);
+    decree_value_unref(decision.command.value);
+    return filled;
+}
+
 static void repair_draft_alone(struct engine *engine)
 {
     struct engine_members *members = engine->members;
@@ -87,7 +138,7 @@ static void repair_draft_alone(struct engine *engine)
     self.folder = members->config.folder;
     roster_copy(next, latest);
     next->epoch = members->applied_epoch + 1;
-    next->former = latest->identity;
+    next->former = latest->identity != 0 ? latest->identity : ROSTER_FORMER_UNKNOWN;
     next->identity = prng_next(&members->prng) | 1;
     if (latest->count > 1)
         next->public_id = next->identity;

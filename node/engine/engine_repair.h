@@ -60,6 +60,7 @@ struct engine_repair {
     enum engine_event_type end; /* how the doubt ends ... */
     decree_lsn end_lsn;         /* ... when this record is durable; 0: not known yet */
     uint64_t reported_ns;
+    decree_slot searched; /* recovery: no salvaged configuration below it is still to come */
 };
 
 /* Errors: NOMEM. */
@@ -70,6 +71,9 @@ bool repair_wants_renewal(const struct engine *engine);
 
 /* Returns false if the node lacks the beginning of the log, or was never up to date. */
 bool repair_can_recover(const struct engine *engine);
+
+/* Recovery: decides a slot that has no vote left. Returns false if there is no room now. */
+bool repair_fill_slot(struct engine *engine, decree_slot slot);
 
 /* ---- engine_survey.c ---- */
 

@@ -228,9 +228,9 @@ static bool survey_force(struct engine *engine, const struct survey *survey,
                          const struct decree_pvalue *vote)
 {
     struct engine_recovery *recovery = &engine->members->recovery;
-    struct decree_pvalue noop = {.ballot = {1, engine->self}, .slot = survey->next};
 
-    if (!survey_step(engine, DECREE_EVENT_LEARN, vote->slot == 0 ? &noop : vote))
+    if (vote->slot == 0 ? !repair_fill_slot(engine, survey->next)
+                        : !survey_step(engine, DECREE_EVENT_LEARN, vote))
         return false;
     recovery->missing += vote->slot == 0;
     recovery->kept += vote->slot > survey->decided && vote->command.origin != 0;

@@ -194,8 +194,7 @@ static bool edit_remove(const struct edit *edit, uint32_t index)
     if (!edit_check_quorums(edit, edit->next->quorums, count))
         return false;
     if (edit->change->strict &&
-        (!edit_check_started(edit, rest, count) ||
-         ((edit_running(edit) >> index & 1) != 0 && !edit_check_running(edit, rest, count))))
+        (!edit_check_started(edit, rest, count) || !edit_check_running(edit, rest, count)))
         return false;
     roster_begin_move(edit->next);
     member->flags = (member->flags & ~(uint32_t)(ROSTER_VOTER | ROSTER_LEAVING)) | ROSTER_REMOVED;
@@ -225,7 +224,8 @@ static bool edit_promote(const struct edit *edit, uint32_t index)
     if ((member->flags & ROSTER_STARTED) == 0 ||
         (edit->health.caught_up >> roster_seat(member->id) & 1) == 0)
         return roster_refuse(edit->outcome, ROSTER_REFUSED_BEHIND);
-    if (edit->change->strict && !edit_check_started(edit, voters, membership_size(voters)))
+    if (edit->change->strict && (!edit_check_started(edit, voters, membership_size(voters)) ||
+                                 !edit_check_running(edit, voters, membership_size(voters))))
         return false;
     roster_begin_move(edit->next);
     member->flags = (member->flags & ~(uint32_t)ROSTER_JOINING) | ROSTER_VOTER;
@@ -299,6 +299,14 @@ static bool edit_set(struct edit *edit)
     return true;
 }
 
+static bool edit_settle(const struct edit *edit)
+{
+    if (!roster_is_stuck(edit->next, edit->health))
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_NOT_STUCK);
+    roster_settle(edit->next);
+    return true;
+}
+
 static const struct roster_member *edit_target(const struct edit *edit)
 {
     const struct roster_member *target;
@@ -315,7 +323,8 @@ static bool edit_run(struct edit *edit)
     const struct roster_member *target = edit_target(edit);
     uint32_t index = target == NULL ? 0 : (uint32_t)(target - edit->next->members);
 
-    if (target == NULL && change->kind != ROSTER_ADD && change->kind != ROSTER_SET)
+    if (target == NULL && change->kind != ROSTER_ADD && change->kind != ROSTER_SET &&
+        change->kind != ROSTER_SETTLE)
         return roster_refuse(edit->outcome, ROSTER_REFUSED_NOT_FOUND);
     if (change->count != 1 && (change->kind == ROSTER_ADD || change->kind == ROSTER_UPDATE))
         return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
@@ -332,6 +341,8 @@ static bool edit_run(struct edit *edit)
         return edit_replace(edit, index);
     case ROSTER_SET:
         return edit_set(edit);
+    case ROSTER_SETTLE:
+        return edit_settle(edit);
     }
     return roster_refuse(edit->outcome, ROSTER_REFUSED_INVALID);
 }
@@ -345,7 +356,8 @@ bool roster_change_apply(struct roster *next, const struct roster_change *change
 
     assert(change->count <= DECREE_MEMBERS_MAX);
     *outcome = (struct roster_outcome){.refusal = ROSTER_ACCEPTED};
-    if ((next->flags & ROSTER_MOVING) != 0)
+    if ((next->flags & ROSTER_MOVING) != 0 && change->kind != ROSTER_UPDATE &&
+        change->kind != ROSTER_SETTLE)
         return roster_refuse(outcome, ROSTER_REFUSED_BUSY);
     for (uint32_t i = 0; i < next->count; i++)
         edit.seats |= 1u << roster_seat(next->members[i].id);

@@ -21,7 +21,9 @@ enum roster_change_kind {
     ROSTER_UPDATE,  /* target gets the address of contacts[0] */
     ROSTER_PROMOTE, /* target */
     ROSTER_REPLACE, /* target by contacts[0]; without one, by a member of its name and address */
-    ROSTER_SET      /* contacts become the voters; a name alone is enough for a present member */
+    ROSTER_SET,     /* contacts become the voters; a name alone is enough for a present member */
+    /* Ends a move whose former voters are lost. Register versions that only they had are lost too. */
+    ROSTER_SETTLE
 };
 
 struct roster_change {
@@ -53,6 +55,7 @@ struct roster_change {
     X(UNHEALTHY, "too few of the voters would be running")                                 \
     X(QUORUMS, "the sizes of the quorums do not fit the number of voters")                 \
     X(OLD_RELEASE, "a member runs a release that cannot change members; upgrade it first") \
+    X(NOT_STUCK, "no change waits for members that do not run")                            \
     X(BUSY, "an earlier change is not complete yet")
 
 enum roster_refusal {
@@ -90,6 +93,9 @@ void roster_begin_move(struct roster *next);
 
 /* Returns false, and changes nothing, unless joining or leaving members or other quorums are due. */
 bool roster_advance(struct roster *next, struct roster_health health);
+
+/* Returns true if too few of the former voters run for the move to end. */
+bool roster_is_stuck(const struct roster *roster, struct roster_health health);
 
 void roster_settle(struct roster *next);
 

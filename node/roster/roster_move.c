@@ -51,13 +51,26 @@ static uint32_t roster_due_voters(const struct roster *next, struct roster_healt
     return (roster_set(next, ROSTER_VOTER) & ~leaving) | ready;
 }
 
+static bool roster_has_enough(const struct roster *roster, struct roster_health health,
+                              uint32_t voters, struct roster_quorums quorums)
+{
+    return membership_size(voters & roster_set_of_seats(roster, health.running)) >=
+           roster_quorums_need(quorums, membership_size(voters));
+}
+
+bool roster_is_stuck(const struct roster *roster, struct roster_health health)
+{
+    return (roster->flags & ROSTER_MOVING) != 0 &&
+           !roster_has_enough(roster, health, roster_set(roster, ROSTER_WAS_VOTER),
+                              roster->quorums_before);
+}
+
 bool roster_advance(struct roster *next, struct roster_health health)
 {
     uint32_t voters = roster_due_voters(next, health), count = membership_size(voters);
 
     if (!roster_quorums_fit(next->next_quorums, count) ||
-        membership_size(voters & roster_set_of_seats(next, health.running)) <
-            roster_quorums_need(next->next_quorums, count))
+        !roster_has_enough(next, health, voters, next->next_quorums))
         return false;
     roster_begin_move(next);
     next->quorums = next->next_quorums;

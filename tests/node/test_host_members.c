@@ -463,6 +463,9 @@ static void a_folder_without_a_standing_is_recovered(void **state)
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
     recover_n2(0);
+    n1->options.members.can_change = true;
+    start(n1);
+    UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
 }
 
 static void folders_without_a_standing_get_one(void **state)

@@ -147,6 +147,24 @@ static void a_needed_voter_keeps_its_address(void **state)
     assert_string_equal(outcome.added.contact.name, "n1");
 }
 
+static void a_dead_voter_stays_if_the_rest_could_not_elect(void **state)
+{
+    (void)state;
+    found(5, 4, 2);
+    assert_int_equal(ask(change_of(ROSTER_REMOVE, 1, 0), 2), ROSTER_REFUSED_UNHEALTHY);
+}
+
+static void only_a_stuck_move_is_ended_by_force(void **state)
+{
+    (void)state;
+    found(2, 0, 0);
+    assert_int_equal(ask(change_of(ROSTER_REMOVE, 1, 0), 0), 0);
+    assert_int_equal(ask(change_of(ROSTER_SETTLE, 0, 0), 0), ROSTER_REFUSED_NOT_STUCK);
+    assert_int_equal(ask(change_of(ROSTER_UPDATE, 2, 9), 1), 0);
+    assert_int_equal(ask(change_of(ROSTER_SETTLE, 0, 0), 1), 0);
+    assert_true(roster_is_at_rest(&roster));
+}
+
 static void limits_are_named(void **state)
 {
     (void)state;
@@ -213,6 +231,8 @@ int main(void)
         cmocka_unit_test(the_votes_pass_when_all_newcomers_have_caught_up),
         cmocka_unit_test(a_voter_stays_if_its_successor_is_removed),
         cmocka_unit_test(a_needed_voter_keeps_its_address),
+        cmocka_unit_test(a_dead_voter_stays_if_the_rest_could_not_elect),
+        cmocka_unit_test(only_a_stuck_move_is_ended_by_force),
         cmocka_unit_test(limits_are_named),
         cmocka_unit_test(a_standing_has_fixed_bytes),
         cmocka_unit_test(a_changed_greeting_is_refused_or_usable),
