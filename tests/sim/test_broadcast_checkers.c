@@ -97,7 +97,7 @@ static void test_no_creation(void **state)
 
 static void test_fifo(void **state)
 {
-    static const struct message_name stranger = {10, 1, 1};
+    static const struct message_name stranger = {DECREE_MEMBERS_MAX + 1, 1, 1};
     struct verdict verdict = {.failed = false};
     struct fifo fifo;
 
