@@ -49,6 +49,14 @@ enum grpc_status client_members_set(struct client *client,
     return members_call(client, "/decree.v1.Members/Set", false, &request->base, ret_report);
 }
 
+enum grpc_status client_members_settle(struct client *client,
+                                       Decree__V1__MembersReport **ret_report)
+{
+    Decree__V1__MembersSettleRequest request = DECREE__V1__MEMBERS_SETTLE_REQUEST__INIT;
+
+    return members_call(client, "/decree.v1.Members/Settle", false, &request.base, ret_report);
+}
+
 static bool take_report(void *context, const uint8_t *message, size_t size)
 {
     struct report_taker *taker = context;

@@ -31,6 +31,8 @@ enum grpc_status client_members_replace(struct client *client,
 enum grpc_status client_members_set(struct client *client,
                                     const Decree__V1__MembersSetRequest *request,
                                     Decree__V1__MembersReport **ret_report);
+enum grpc_status client_members_settle(struct client *client,
+                                       Decree__V1__MembersReport **ret_report);
 
 /* Takes over the report. Returns false to end the stream. */
 typedef bool client_members_take(void *context, Decree__V1__MembersReport *report);

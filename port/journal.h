@@ -32,8 +32,9 @@ struct journal_piece {      /* of a checkpoint */
 
 struct journal_members { /* what the node knows of its cluster, kept beside the journal */
     struct decree_value *contents;
-    bool binding;  /* programs that do not read it must refuse the directory from now on */
-    bool repaired; /* what was set aside after damage can be deleted */
+    bool binding;   /* programs that do not read it must refuse the directory from now on */
+    bool repaired;  /* what was set aside after damage can be deleted */
+    bool recovered; /* ... but it may be the last copy, so it is kept under other names */
 };
 
 struct journal_ops {

@@ -95,3 +95,29 @@ int aside_add(const struct directory *directory, const char *original)
     aside_name(&aside, name);
     return directory_rename(directory, original, name);
 }
+
+static int aside_keep(const struct directory *directory, const struct aside *aside)
+{
+    char name[FS_NAME_MAX], kept[FS_NAME_MAX];
+    bool is_taken = true;
+    int result;
+
+    for (uint64_t number = aside->sequence; is_taken; number++) {
+        snprintf(kept, sizeof(kept), "%s.%" PRIu64 ".kept", aside->original, number);
+        if ((result = directory_has(directory, kept, &is_taken)) != 0)
+            return result;
+    }
+    aside_name(aside, name);
+    return directory_rename(directory, name, kept);
+}
+
+int aside_keep_all(const struct directory *directory)
+{
+    struct aside_list list = {.count = 0};
+    int result = aside_find(directory, &list);
+
+    for (size_t i = list.count; result == 0 && i > 0; i--)
+        result = aside_keep(directory, &list.files[i - 1]);
+    free(list.files);
+    return result;
+}

@@ -3,6 +3,9 @@
  *
  * NAME becomes NAME.SEQUENCE.aside. The sequence is decimal, and counts the files from 1 in the order in
  * which they were set aside. Their bytes do not change.
+ *
+ * After a recovery they become NAME.NUMBER.kept, with the first free number from their sequence on. Nothing
+ * reads or deletes such files.
  */
 #ifndef DECREE_STORE_ASIDE_H
 #define DECREE_STORE_ASIDE_H
@@ -29,5 +32,9 @@ int aside_find(const struct directory *directory, struct aside_list *ret_list);
 
 /* Sets a file aside durably, if it exists. Errors: IO, NOMEM. */
 int aside_add(const struct directory *directory, const char *original);
+
+/* Renames all files that were set aside to NAME.NUMBER.kept, durably. The newest goes first, so a crash
+ * leaves the beginning of a journal. Errors: IO, NOMEM. */
+int aside_keep_all(const struct directory *directory);
 
 #endif

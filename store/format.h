@@ -11,6 +11,7 @@
  *     members                 see members_file.h
  *     synced                  see end_mark.h
  *     NAME.1.aside            set aside after damage; see salvage.h and aside.h
+ *     NAME.1.kept             the same after a recovery; only for the operator
  *     salvaging, erasing      work that was interrupted; see salvage.c and disk_journal_erase.c
  *     NAME.new                being made; worthless after a crash
  *

@@ -20,6 +20,7 @@ static void members_supersede(struct journal_members *members, struct journal_me
     members->contents = later->contents;
     members->binding = members->binding || later->binding;
     members->repaired = members->repaired || later->repaired;
+    members->recovered = members->recovered || later->recovered;
     *later = (struct journal_members){.contents = NULL};
 }
 

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "aside.h"
 #include "bytes.h"
 #include "checksum.h"
 #include "disk_journal_inside.h"
@@ -111,7 +112,9 @@ int members_file_write(struct disk_journal *journal, const struct journal_member
         return store_error_set(ret_error, DECREE_NOMEM, 0, "out of memory");
     members_encode(members->contents, data, half);
     members_encode(members->contents, data + half, half);
-    result = directory_replace(&directory, MEMBERS_NAME, data, 2 * half);
+    result = members->recovered ? aside_keep_all(&directory) : 0;
+    if (result == 0)
+        result = directory_replace(&directory, MEMBERS_NAME, data, 2 * half);
     free(data);
     if (result == 0 && members->binding)
         result = identity_add(journal->fs, journal->directory, &journal->identity, IDENTITY_MEMBERS,

@@ -25,7 +25,8 @@ int members_file_read(struct fs *fs, const char *directory, struct decree_value 
                       struct store_error *ret_error);
 
 /* Replaces the contents durably, at any time after disk_journal_open(), and then does what the flags of
- * members ask for. Errors: IO, NOMEM. */
+ * members ask for. Only `recovered` acts first, so that no start after a crash deletes those files.
+ * Errors: IO, NOMEM. */
 int members_file_write(struct disk_journal *journal, const struct journal_members *members,
                        struct store_error *ret_error);
 

@@ -49,7 +49,7 @@ struct member_part {
     "64 wrong command line; 69 no server answered, or the time is up."
 
 static const char help[] =
-    "Usage: decree member list|status [OPTION...]\n"
+    "Usage: decree member list|status|settle [OPTION...]\n"
     "  or:  decree member replace OLD [NEW=HOST:PORT] [OPTION...]\n"
     "  or:  decree member set NAME[=HOST:PORT],... [OPTION...]\n"
     "  or:  decree member add|remove|update|promote MEMBER [OPTION...]\n"
@@ -59,6 +59,7 @@ static const char help[] =
     "  status    print roles, progress and quorums, and what to do about problems\n"
     "  replace   replace one member, after its machine or its disk is lost\n"
     "  set       go from the present members to any others\n"
+    "  settle    end a change that waits for former voters that are gone for good\n"
     "\n"
     "Single steps, as in etcdctl:\n"
     "  add       add a voter, or a learner, which gets all data but has no vote\n"
@@ -141,6 +142,19 @@ static const struct member_part set_part = {
         "  decree member set n1,n2=10.0.0.2:2380,n3=10.0.0.3:2380\n"
         "  decree member set n4=10.0.1.4:2380,n5=10.0.1.5:2380,n6=10.0.1.6:2380\n"
         "  decree member set n1,n2,n3,n4,n5 --prepare-quorum 4 --vote-quorum 2\n\n" PLAN_DOC,
+};
+
+static const struct member_part settle_part = {
+    .command = "decree member settle",
+    .run = member_run_settle,
+    .doc =
+        "Ends a change whose votes have moved, but which cannot copy the registers, because too many former voters "
+        "are gone for good. `decree member status` names them. If they can return, start them instead.\n\n"
+        "Register versions that only they had are lost, and they must stay off. The command is refused unless a "
+        "change waits for them.\v"
+        "Examples:\n"
+        "  decree member status\n"
+        "  decree member settle",
 };
 
 static const struct member_part add_part = {
@@ -321,7 +335,8 @@ static int member_run(const struct member_part *part, int argc, char **argv)
     return status != EXIT_OK ? status : output_finish();
 }
 
-#define MEMBER_PARTS(X) X(list) X(status) X(replace) X(set) X(add) X(remove) X(update) X(promote)
+#define MEMBER_PARTS(X) \
+    X(list) X(status) X(replace) X(set) X(settle) X(add) X(remove) X(update) X(promote)
 #define PART_FUNCTION(name)                              \
     static int member_main_##name(int argc, char **argv) \
     {                                                    \

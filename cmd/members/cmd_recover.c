@@ -148,7 +148,7 @@ static void recover_print_json(const struct recover *recover)
         fputs(i > 0 ? "," : "", stdout);
         string_json_print(stdout, recover->former[i]->name);
     }
-    printf("],\"start_command\":");
+    printf("],\"damaged_files\":%s,\"start_command\":", log->damaged ? "\"*.kept\"" : "null");
     string_json_print(stdout, recover->start_command);
     printf(",\"grow_command\":");
     string_json_print(stdout, recover->grow_command);
@@ -168,8 +168,9 @@ static void recover_print_losses(const struct recover *recover)
         printf("Slots between them that it lacks, and whose commands are lost: %" PRIu64 ".\n",
                log->missing);
     if (log->damaged)
-        printf(
-            "The folder was damaged, so writes that this member had stored may be missing too.\n");
+        printf("The folder was damaged, so writes that this member had stored may be missing too.\n"
+               "The damaged files are kept as %s/*.kept. They stay until you delete them.\n",
+               recover->data);
     if (recover->result.before.count != 1)
         printf(
             "Writes and register versions that only the other members had stored are missing, even\n"

@@ -34,6 +34,7 @@ int member_run_promote(struct member_arguments *arguments, struct client *client
 /* member_plan.c */
 int member_run_replace(struct member_arguments *arguments, struct client *client);
 int member_run_set(struct member_arguments *arguments, struct client *client);
+int member_run_settle(struct member_arguments *arguments, struct client *client);
 int member_run_status(struct member_arguments *arguments, struct client *client);
 
 /* member_follow.c: shows the progress of the plan until it ends. The client has just returned the plan. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_plan.c -- decree member replace, set and status. A change is asked for only if the cluster does not
+/* member_plan.c -- decree member replace, set, settle and status. A change is asked for only if the cluster does not
  * have its plan yet, so a command can be repeated. */
 #include <string.h>
 
@@ -207,6 +207,15 @@ int member_run_set(struct member_arguments *arguments, struct client *client)
 int member_run_replace(struct member_arguments *arguments, struct client *client)
 {
     return plan_run(arguments, client, true, plan_replace);
+}
+
+int member_run_settle(struct member_arguments *arguments, struct client *client)
+{
+    Decree__V1__MembersReport *plan = NULL;
+    enum grpc_status code = client_members_settle(client, &plan);
+
+    arguments->no_wait = true;
+    return plan_show_answer(arguments, client, code, plan);
 }
 
 int member_run_status(struct member_arguments *arguments, struct client *client)

@@ -41,6 +41,30 @@ static void print_stage(const Decree__V1__MembersReport *report)
         print_voters("The votes have moved to ", report, false);
 }
 
+static bool member_is_awaited(const Decree__V1__MemberReport *member)
+{
+    return member->awaited;
+}
+
+static bool report_is_stuck(const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members; i++)
+        if (report->members[i]->awaited)
+            return true;
+    return false;
+}
+
+static void print_way_out(const Decree__V1__MembersReport *report)
+{
+    if (!report_is_stuck(report))
+        return;
+    printf("The change waits for ");
+    (void)print_member_names(stdout, report, member_is_awaited);
+    printf(
+        ", and so do registers and further changes. Start them. If they are gone for good, keep them off "
+        "and run this, which loses register versions that only they had:\n  decree member settle\n");
+}
+
 static bool takes_over_folder(const Decree__V1__MembersReport *report,
                               const Decree__V1__MemberReport *member)
 {
@@ -112,6 +136,7 @@ int member_print_status(const Decree__V1__MembersReport *report, bool simple)
     print_stage(report);
     for (size_t i = 0; i < report->n_members; i++)
         print_advice(report, report->members[i]);
+    print_way_out(report);
     return EXIT_OK;
 }
 
@@ -133,6 +158,8 @@ void member_print_news(const Decree__V1__MembersReport *before,
     }
     if (before != NULL && !report_is(before, "moving") && report_is(report, "moving"))
         print_stage(report);
+    if (before == NULL || !report_is_stuck(before))
+        print_way_out(report);
 }
 
 void member_print_done(const Decree__V1__MembersReport *report)

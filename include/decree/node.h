@@ -216,7 +216,10 @@ enum decree_change_kind {
     DECREE_CHANGE_REMOVE,      /* member */
     DECREE_CHANGE_UPDATE,      /* member; to: its new "host:port" */
     DECREE_CHANGE_REPLACE,     /* member; to: as for ADD, or NULL for the same name and address */
-    DECREE_CHANGE_SET /* to: all voters, with commas; a present member needs only its name */
+    DECREE_CHANGE_SET, /* to: all voters, with commas; a present member needs only its name */
+    /* Ends a change that waits for former voters that are gone for good. Register versions that only they
+     * had are lost, and they must stay off. */
+    DECREE_CHANGE_SETTLE
 };
 
 struct decree_change {

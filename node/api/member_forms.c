@@ -102,9 +102,10 @@ int member_change_parse(struct roster_change *change, const struct decree_change
         [DECREE_CHANGE_ADD] = ROSTER_ADD,         [DECREE_CHANGE_ADD_LEARNER] = ROSTER_ADD,
         [DECREE_CHANGE_ADD_VOTER] = ROSTER_ADD,   [DECREE_CHANGE_PROMOTE] = ROSTER_PROMOTE,
         [DECREE_CHANGE_REMOVE] = ROSTER_REMOVE,   [DECREE_CHANGE_UPDATE] = ROSTER_UPDATE,
-        [DECREE_CHANGE_REPLACE] = ROSTER_REPLACE, [DECREE_CHANGE_SET] = ROSTER_SET};
+        [DECREE_CHANGE_REPLACE] = ROSTER_REPLACE, [DECREE_CHANGE_SET] = ROSTER_SET,
+        [DECREE_CHANGE_SETTLE] = ROSTER_SETTLE};
 
-    if (given->kind < DECREE_CHANGE_ADD || given->kind > DECREE_CHANGE_SET)
+    if (given->kind < DECREE_CHANGE_ADD || given->kind > DECREE_CHANGE_SETTLE)
         return sentence_fail(error_text, DECREE_INVALID, "invalid kind of change %d",
                              (int)given->kind);
     *change = (struct roster_change){.kind = kinds[given->kind],
@@ -117,7 +118,7 @@ int member_change_parse(struct roster_change *change, const struct decree_change
     if (change->kind != ROSTER_SET && (given->prepare_quorum != 0 || given->vote_quorum != 0))
         return sentence_fail(error_text, DECREE_INVALID, "only DECREE_CHANGE_SET changes quorums");
     if (change->kind == ROSTER_PROMOTE || change->kind == ROSTER_REMOVE ||
-        (change->kind == ROSTER_REPLACE && given->to == NULL))
+        change->kind == ROSTER_SETTLE || (change->kind == ROSTER_REPLACE && given->to == NULL))
         return 0;
     if (given->to == NULL)
         return sentence_fail(error_text, DECREE_INVALID, "the new %s is missing",

@@ -44,6 +44,7 @@ static void members_save(struct engine *engine)
     kept = members_to_keep(&engine->members->standing);
     if (kept.contents == NULL)
         return;
+    kept.recovered = engine->members->recovery.complete;
     journal->ops->keep_members(journal, &kept);
     decree_value_unref(kept.contents);
     engine->members->unsaved = false;

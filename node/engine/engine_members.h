@@ -108,6 +108,7 @@ struct engine_recovery {
     uint64_t kept;       /* commands after it that the node had voted for */
     uint64_t missing;    /* slots between these that it lacks; they stay empty */
     bool damaged;        /* the folder has lost records */
+    bool complete;       /* the new cluster is durable */
 };
 
 struct engine_recovery engine_recovery(const struct engine *engine);

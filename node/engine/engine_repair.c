@@ -59,13 +59,36 @@ void engine_salvage_end(struct engine *engine, decree_slot last_slot)
 
 /* ---- recovery ---- */
 
+static bool repair_read_configuration(const struct decree_pvalue *vote,
+                                      struct decree_members *configuration)
+{
+    const struct decree_value *value = vote->command.value;
+
+    return value != NULL && configuration_is(&vote->command) &&
+           configuration_decode(value->data, value->size, configuration) == 0;
+}
+
+/* Returns true if the node knows the configuration that has added it, or a later one. */
+static bool repair_knows_own_epoch(const struct engine *engine)
+{
+    const struct salvaged_votes *salvaged = &engine->members->repair->salvaged;
+    uint32_t epoch = roster_added_in(engine->self);
+    bool knows = engine_roster(engine)->epoch >= epoch;
+    struct decree_members found;
+
+    for (size_t i = 0; !knows && i < salvaged->count; i++)
+        knows = repair_read_configuration(&salvaged->votes[i], &found) && found.epoch >= epoch;
+    return knows;
+}
+
 bool repair_can_recover(const struct engine *engine)
 {
     const struct engine_members *members = engine->members;
     const struct salvaged_votes *salvaged = &members->repair->salvaged;
     const struct decree_pvalue *first = salvaged_votes_from(salvaged, engine->applied + 1);
 
-    if (follow_lacks_base(members, engine->self, engine->applied + 1))
+    if (follow_lacks_base(members, engine->self, engine->applied + 1) ||
+        !repair_knows_own_epoch(engine))
         return false;
     if (salvaged->last <= engine->applied)
         return members->applied_epoch >= roster_added_in(engine->self);
@@ -85,11 +108,7 @@ static void repair_next_configuration(struct engine *engine, decree_slot slot,
         repair->searched = slot;
     for (; (vote = salvaged_votes_from(&repair->salvaged, repair->searched)) != NULL;
          repair->searched = vote->slot + 1) {
-        const struct decree_value *value = vote->command.value;
-
-        if (value != NULL && configuration_is(&vote->command) &&
-            configuration_decode(value->data, value->size, next) == 0 &&
-            next->epoch > engine->members->applied_epoch)
+        if (repair_read_configuration(vote, next) && next->epoch > engine->members->applied_epoch)
             return;
     }
     *next = (struct decree_members){.epoch = latest->epoch + 1, .count = latest->count};
@@ -243,6 +262,7 @@ static void repair_finish(struct engine *engine, enum engine_event_type end)
     paxos_set_passive(engine->paxos, false);
     if (members->standing.doubt != 0)
         engine_registers_end_doubt(engine);
+    members->recovery.complete = members->standing.recovering;
     members->standing.doubt = 0;
     members->standing.recovering = false;
     members->unsaved = members->has_news = true;

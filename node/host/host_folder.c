@@ -6,6 +6,7 @@
  * makes it anew.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "host_inside.h"
@@ -27,7 +28,7 @@ static int explain_unreadable(const struct store_error *error, char *error_text)
             ? ""
             : "; if a majority of the members runs, empty the directory, run `decree member "
               "replace NAME` against them, and start this member again; otherwise restore a "
-              "backup");
+              "backup or, if only the file \"members\" is lost, run `decree recover`");
 }
 
 static int read_standing(struct fs *fs, const char *data_dir, struct standing *standing,
@@ -53,6 +54,25 @@ static int read_standing(struct fs *fs, const char *data_dir, struct standing *s
 int host_read_standing(const char *data_dir, struct standing *standing, char *error_text)
 {
     return read_standing(fs_system(), data_dir, standing, error_text);
+}
+
+/* Changes start->standing only on success. For a recovery, a damaged one is NOT_FOUND. */
+static int load_standing(const struct host *host, struct host_start *start, char *error_text)
+{
+    struct standing *stored = calloc(1, sizeof(*stored));
+    int error;
+
+    if (stored == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = read_standing(host->fs, host->data_dir, stored, error_text);
+    if (error == 0)
+        start->standing = *stored;
+    free(stored);
+    start->is_lost = error == DECREE_CORRUPT && host->members.force_new_cluster;
+    if (!start->is_lost)
+        return error;
+    error_text[0] = '\0';
+    return DECREE_NOT_FOUND;
 }
 
 static struct disk_journal_options disk_options(const struct host *host,
@@ -168,7 +188,7 @@ static int find_standing(const struct host *host, struct host_start *start, char
         return host_standing_of_options(start, error_text);
     if (host->data_dir == NULL)
         return host_standing_of_newcomer(host, start, error_text);
-    error = read_standing(host->fs, host->data_dir, &start->standing, error_text);
+    error = load_standing(host, start, error_text);
     if (error != 0 && error != DECREE_NOT_FOUND)
         return error;
     start->is_stored = error == 0;
@@ -208,12 +228,18 @@ static int lock_folder(struct host *host, struct host_start *start, char *error_
     if (error != 0 || !host->members.can_change)
         return error;
     host->erases_folder = disk_journal_is_new(host->common.disk);
-    error = read_standing(host->fs, host->data_dir, &start->standing, error_text);
+    error = load_standing(host, start, error_text);
     if (error != 0 && error != DECREE_NOT_FOUND)
         return error;
     if (start->is_stored != (error == 0) || start->is_new != host->erases_folder)
         return sentence_fail(error_text, DECREE_LOCKED,
                              "another process has just changed %s; try again", host->data_dir);
+    if (start->is_lost)
+        return host_find_lost_doubt(host, start, error_text);
+    /* A refused recovery may have stored its guess with the doubt. The repair needs the real founders. */
+    if (host_roster_is_guess(&start->standing.roster) &&
+        !options_are_outdated(host, &start->standing))
+        return host_standing_of_options(start, error_text);
     return 0;
 }
 

@@ -22,8 +22,9 @@ struct host_start {                    /* needed only while the host opens */
     bool is_offline;                   /* for host_recover() */
     char token[IDENTITY_TEXT_MAX + 1]; /* of the data directory's identity */
     struct standing standing;
-    bool is_new;         /* the node has no data */
-    bool is_stored;      /* the standing is from the data directory */
+    bool is_new;    /* the node has no data */
+    bool is_stored; /* the standing is from the data directory */
+    bool is_lost;   /* the stored standing is missing or damaged, which only a recovery accepts */
     bool was_recovering; /* an earlier run has begun a recovery */
     bool is_damaged;
     struct roster_contact contact; /* of this node */
@@ -117,6 +118,12 @@ int host_standing_of_newcomer(const struct host *host, struct host_start *start,
 /* The standing for the recovery of a data directory that does not know its members. */
 int host_standing_of_survivor(struct host_start *start, const struct identity *identity,
                               char *error_text);
+
+/* Returns true for the roster of host_standing_of_survivor(). */
+bool host_roster_is_guess(const struct roster *roster);
+
+/* When the standing is lost, only the files that were set aside show a doubt. */
+int host_find_lost_doubt(const struct host *host, struct host_start *start, char *error_text);
 
 /* Takes over id and roster of the standing, and sets start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);

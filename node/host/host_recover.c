@@ -4,15 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "aside.h"
 #include "directory.h"
 #include "host_inside.h"
 
 #define BASE_NAME "base.snapshot"
+#define SHRUNK_BASE_BYTES 32u /* only its SHA-256 stays when a checkpoint has replaced it */
 #define STALL_NS UINT64_C(60000000000)
 
 /* ---- at the start of a host ---- */
 
-/* The founders are unknown, so every id that one may have had counts as one. */
+/* The founders are unknown, so every id that one may have had counts as one. The first roster in
+ * the checkpoint or the log replaces this guess. A member that was added later is not in it. */
 int host_standing_of_survivor(struct host_start *start, const struct identity *identity,
                               char *error_text)
 {
@@ -23,7 +26,8 @@ int host_standing_of_survivor(struct host_start *start, const struct identity *i
 
     roster_init(roster, DECREE_MEMBERS_MAX, (struct roster_quorums){0, 0});
     roster->wire_id = cluster_identity_read(identity->cluster_token, token);
-    if (roster->wire_id == 0 || identity->member_id > DECREE_MEMBERS_MAX)
+    if (roster->wire_id == 0 || identity->member_id > INT32_MAX ||
+        roster_seat(identity->member_id) == 0)
         return sentence_fail(error_text, DECREE_CORRUPT,
                              "%s has never been part of a running cluster; recover another member",
                              options->data_dir);
@@ -31,11 +35,34 @@ int host_standing_of_survivor(struct host_start *start, const struct identity *i
                                                         : roster->wire_id;
     roster->flags = options->members.has_base ? ROSTER_HAS_BASE : 0;
     roster->count = 1;
-    self->public_id = self->id = start->standing.self = identity->member_id;
+    memcpy(start->token, identity->cluster_token, sizeof(start->token));
+    start->standing.self = identity->member_id;
+    if (roster_added_in(identity->member_id) != 0)
+        return 0;
+    self->public_id = self->id = identity->member_id;
     if (options->self != 0 && options->members.public_ids[options->self - 1] != 0)
         self->public_id = options->members.public_ids[options->self - 1];
     (void)snprintf(self->contact.name, sizeof(self->contact.name), "%.63s", identity->member_name);
-    memcpy(start->token, identity->cluster_token, sizeof(start->token));
+    return 0;
+}
+
+bool host_roster_is_guess(const struct roster *roster)
+{
+    return roster->epoch == 0 && roster->count < roster->founders;
+}
+
+int host_find_lost_doubt(const struct host *host, struct host_start *start, char *error_text)
+{
+    struct store_error store_error = {0};
+    struct directory directory = {host->fs, host->data_dir, &store_error};
+    struct aside_list list;
+    int error = aside_find(&directory, &list);
+
+    if (error != 0)
+        return sentence_fail(error_text, error, "%s", store_error.text);
+    if (list.count > 0)
+        standing_doubt(&start->standing);
+    free(list.files);
     return 0;
 }
 
@@ -98,9 +125,26 @@ static int read_former_roster(const char *data_dir, struct roster *roster, char 
     if (standing == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     error = host_read_standing(data_dir, standing, error_text);
-    if (error == 0 || error == DECREE_NOT_FOUND)
+    memset(roster, 0, sizeof(*roster));
+    if (error == 0 && !host_roster_is_guess(&standing->roster))
         roster_copy(roster, &standing->roster);
     free(standing);
+    if (error != DECREE_NOT_FOUND && error != DECREE_CORRUPT)
+        return error;
+    error_text[0] = '\0';
+    return 0;
+}
+
+static int describe_base(const struct directory *directory, struct host_member_options *members)
+{
+    uint8_t *data;
+    size_t size;
+    int error = directory_read(directory, BASE_NAME, SHRUNK_BASE_BYTES + 1, &data, &size);
+
+    members->has_base = error == 0;
+    members->lacks_base = error != 0 || size <= SHRUNK_BASE_BYTES;
+    if (error == 0)
+        free(data);
     return error == DECREE_NOT_FOUND ? 0 : error;
 }
 
@@ -121,7 +165,7 @@ static int describe_survivor(struct host_options *options,
             "%s is not the data directory of a member: it has no file " IDENTITY_NAME,
             directory.path);
     if (error == 0)
-        error = directory_has(&directory, BASE_NAME, &options->members.has_base);
+        error = describe_base(&directory, &options->members);
     if (error != 0)
         return sentence_fail(error_text, error, "%s", store_error.text);
     (void)snprintf(options->cluster.members[0].name, CLUSTER_NAME_BYTES, "%.63s",

@@ -122,6 +122,8 @@ static int write_doubt(struct host *host, struct host_start *start, char *error_
     struct journal_members members = {.binding = true};
 
     standing_doubt(standing);
+    if (start->is_lost) /* an ordinary start must not find a guess; see host_find_lost_doubt() */
+        return 0;
     standing->recovering = start->was_recovering;
     members.contents = standing_encode(standing);
     standing->recovering = host->is_recovering;

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
+#define NAMES_BYTES 72u /* what a refusal has room for */
+
 struct edit {
     struct roster *next;
     const struct roster_change *change;
@@ -31,6 +33,30 @@ bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal)
 }
 
 /* ---- checks ---- */
+
+static bool edit_refuse_busy(const struct edit *edit)
+{
+    uint32_t awaited = roster_awaited(edit->next, edit->health);
+    char names[NAMES_BYTES] = "";
+    size_t used = 0;
+
+    if (awaited == 0)
+        return roster_refuse(edit->outcome, ROSTER_REFUSED_BUSY);
+    for (; awaited != 0 && used < sizeof(names); awaited &= awaited - 1) {
+        const char *name = edit->next->members[__builtin_ctz(awaited)].contact.name;
+
+        used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s", used > 0 ? "," : "",
+                                 name[0] != '\0' ? name : "(unstarted)");
+    }
+    edit->outcome->refusal = ROSTER_REFUSED_BUSY;
+    (void)snprintf(
+        edit->outcome->text, sizeof(edit->outcome->text),
+        "an earlier change waits for %s%s; if they are gone for good, keep them off and use "
+        "`decree member settle` or the change SETTLE, which loses register versions that "
+        "only they had",
+        names, used < sizeof(names) ? "" : "...");
+    return false;
+}
 
 static bool edit_check_quorums(const struct edit *edit, struct roster_quorums quorums,
                                uint32_t voters)
@@ -358,7 +384,7 @@ bool roster_change_apply(struct roster *next, const struct roster_change *change
     *outcome = (struct roster_outcome){.refusal = ROSTER_ACCEPTED};
     if ((next->flags & ROSTER_MOVING) != 0 && change->kind != ROSTER_UPDATE &&
         change->kind != ROSTER_SETTLE)
-        return roster_refuse(outcome, ROSTER_REFUSED_BUSY);
+        return edit_refuse_busy(&edit);
     for (uint32_t i = 0; i < next->count; i++)
         edit.seats |= 1u << roster_seat(next->members[i].id);
     if (!edit_run(&edit))

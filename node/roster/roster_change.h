@@ -97,6 +97,9 @@ bool roster_advance(struct roster *next, struct roster_health health);
 /* Returns true if too few of the former voters run for the move to end. */
 bool roster_is_stuck(const struct roster *roster, struct roster_health health);
 
+/* The former voters that a stuck move waits for, as a set; 0: it is not stuck. */
+uint32_t roster_awaited(const struct roster *roster, struct roster_health health);
+
 void roster_settle(struct roster *next);
 
 /* Drops a set of members. */

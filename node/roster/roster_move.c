@@ -65,6 +65,13 @@ bool roster_is_stuck(const struct roster *roster, struct roster_health health)
                               roster->quorums_before);
 }
 
+uint32_t roster_awaited(const struct roster *roster, struct roster_health health)
+{
+    if (!roster_is_stuck(roster, health))
+        return 0;
+    return roster_set(roster, ROSTER_WAS_VOTER) & ~roster_set_of_seats(roster, health.running);
+}
+
 bool roster_advance(struct roster *next, struct roster_health health)
 {
     uint32_t voters = roster_due_voters(next, health), count = membership_size(voters);

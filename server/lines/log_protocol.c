@@ -189,6 +189,7 @@ static const struct change_form {
     {"UPDATE", "<member> <host>:<port>", DECREE_CHANGE_UPDATE, true, true},
     {"REPLACE", "<member> [<name>=<host>:<port>]", DECREE_CHANGE_REPLACE, true, true},
     {"SET", "<name>[=<host>:<port>],...", DECREE_CHANGE_SET, false, true},
+    {"SETTLE", "", DECREE_CHANGE_SETTLE, false, false},
     {0},
 };
 
@@ -215,7 +216,7 @@ static void parse_change(struct words *line, struct log_line *ret_line,
     ret_line->change = form->kind;
     if (form->word == NULL)
         log_complain(complaint, LOG_ERROR_SYNTAX,
-                     "a change is ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE or SET");
+                     "a change is ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE, SET or SETTLE");
     else if ((form->has_member && !take_argument(line, &ret_line->member)) ||
              (form->has_to && !take_argument(line, &ret_line->to) &&
               (form->kind != DECREE_CHANGE_REPLACE || ret_line->to.size > 0)))

@@ -12,7 +12,7 @@
 #include "line_server.h"
 #include "ordered_log.h"
 
-#define LOG_SENTENCE_BYTES 192u
+#define LOG_SENTENCE_BYTES 256u
 #define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30) /* more is no size, but a mistake */
 
 /* X(name, word, arguments, help) in the order of HELP */
@@ -28,7 +28,7 @@
     X(MEMBERS, "MEMBERS", "",                                                                    \
       "list the members; answer: MEMBERS <count> <state>, then MEMBER lines")                    \
     X(CHANGE, "CHANGE", "<kind> ...",                                                            \
-      "ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE or SET; answer: CHANGED")                  \
+      "ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE, SET or SETTLE; answer: CHANGED")          \
     X(HELP, "HELP", "", "print this text")                                                       \
     X(QUIT, "QUIT", "", "answer all open requests, then BYE, and close the connection")
 

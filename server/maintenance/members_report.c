@@ -19,7 +19,7 @@ struct report_row {
     Decree__V1__MemberReport message;
     char *urls[CLIENT_URLS_MAX];
     char address[ADDRESS_BYTES], command[COMMAND_BYTES];
-    bool is_heard;
+    bool is_heard, is_in_doubt;
 };
 
 struct report {
@@ -78,6 +78,7 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     if (member->contact.port != 0)
         report_address(row->address, member->contact.host, member->contact.port);
     row->is_heard = progress.heard;
+    row->is_in_doubt = progress.in_doubt;
     message->id = member->public_id;
     message->name = (char *)(uintptr_t)member->contact.name;
     message->address = row->address;
@@ -89,6 +90,20 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     message->client_urls = row->urls;
     for (size_t i = 0; published != NULL && i < published->url_count && i < CLIENT_URLS_MAX; i++)
         row->urls[message->n_client_urls++] = (char *)(uintptr_t)published->urls[i].data;
+}
+
+static void report_mark_awaited(struct report *report)
+{
+    const struct roster *roster = report->roster;
+    struct roster_health health = {0, 0};
+    uint32_t awaited;
+
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (report->rows[i].is_heard && !report->rows[i].is_in_doubt)
+            health.running |= 1u << roster_seat(roster->members[i].id);
+    awaited = roster_awaited(roster, health);
+    for (uint32_t i = 0; i < roster->count; i++)
+        report->rows[i].message.awaited = (awaited >> i & 1) != 0;
 }
 
 /* Suggests a port for clients. If all members have theirs at the same distance from the port for peers, so
@@ -165,6 +180,7 @@ Decree__V1__MembersReport *members_report_new(const struct services *services,
     for (uint32_t i = 0; i < roster->count; i++)
         if (strcmp(report->members[i]->state, "unstarted") == 0)
             report_fill_command(report, i, services->shared_flags);
+    report_mark_awaited(report);
     message = &report->message;
     decree__v1__members_report__init(message);
     message->cluster_id = backend->cluster_id;

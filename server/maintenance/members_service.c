@@ -66,7 +66,7 @@ static int members_status(struct grpc_call *call, const uint8_t *message, size_t
     return 0;
 }
 
-/* ---- Add, Replace, Set ---- */
+/* ---- Add, Replace, Set, Settle ---- */
 
 static enum grpc_status members_refusal_status(enum roster_refusal refusal)
 {
@@ -165,6 +165,15 @@ static int members_set(struct grpc_call *call, const uint8_t *message, size_t si
     return members_change(call, &change);
 }
 
+static int members_settle(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct roster_change change = {.kind = ROSTER_SETTLE};
+
+    if (grpc_decode(call, &decree__v1__members_settle_request__descriptor, message, size) == NULL)
+        return 0;
+    return members_change(call, &change);
+}
+
 /* ---- Observe ---- */
 
 /* A client without room misses this report, and gets a later one. */
@@ -251,11 +260,9 @@ static const struct grpc_stream_handler OBSERVE = {
 };
 
 const struct grpc_route members_routes[] = {
-    {"/decree.v1.Members/Status", members_status},
-    {"/decree.v1.Members/Add", members_add},
-    {"/decree.v1.Members/Replace", members_replace},
-    {"/decree.v1.Members/Set", members_set},
-    {NULL, NULL},
+    {"/decree.v1.Members/Status", members_status},   {"/decree.v1.Members/Add", members_add},
+    {"/decree.v1.Members/Replace", members_replace}, {"/decree.v1.Members/Set", members_set},
+    {"/decree.v1.Members/Settle", members_settle},   {NULL, NULL},
 };
 
 const struct grpc_stream_route members_stream_routes[] = {

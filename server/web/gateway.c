@@ -78,6 +78,7 @@ static const struct gateway_route {
     {"members/add", "/decree.v1.Members/Add"},
     {"members/replace", "/decree.v1.Members/Replace"},
     {"members/set", "/decree.v1.Members/Set"},
+    {"members/settle", "/decree.v1.Members/Settle"},
 };
 
 /* A request while its method is asked. */

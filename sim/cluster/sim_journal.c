@@ -253,6 +253,7 @@ static void journal_keep_members_later(struct journal *port, const struct journa
     kept->contents = decree_value_ref(members->contents);
     kept->binding = kept->binding || members->binding;
     kept->repaired = kept->repaired || members->repaired;
+    kept->recovered = kept->recovered || members->recovered;
     journal->members_lsn = journal->appended_lsn;
     journal_append(port, NULL, 0, journal->appended_lsn);
 }

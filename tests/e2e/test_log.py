@@ -459,6 +459,7 @@ def test_a_log_moves_to_another_member(tmp_path):
         for wrong in ["", "MOVE", "ADD", "ADD n2=", "ADD a\0b", "REMOVE", "REMOVE n1 n2", "UPDATE n1", "SET " + "n" * 9000]:
             assert client.ask(f"CHANGE {wrong}").startswith("ERROR syntax "), wrong
         assert client.ask("CHANGE PROMOTE n7").startswith("ERROR refused there is no such member")
+        assert client.ask("CHANGE SETTLE").startswith("ERROR refused no change waits")
         assert client.ask("change remove #1") == "ERROR refused the last voter cannot be removed"
         assert client.ask(f"CHANGE SET n2=127.0.0.1:{peer_port}") == "CHANGED"
         assert client.members()[0] == "changing"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_member_command.py -- decree member and decree recover. Members are started by the commands that these print."""
 import json
+import pathlib
 import re
 import shlex
 import shutil
@@ -157,6 +158,42 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     read_until(spawn(f"{recovered['start_command']} --listen {n1.endpoint}"), "ready")
     assert decree(f"get city --endpoints {n1.endpoint} --timeout 30s") == "city\nParis\n"
     assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
+
+
+def test_a_recovery_that_is_cut_off_after_keeping_the_damaged_files_can_be_repeated(make_cluster):
+    cluster = make_cluster(2).started()
+    node, other = cluster.nodes
+    folder, at = pathlib.Path(node.data), f"--endpoints {node.endpoint} --timeout 30s"
+    for line in ("register set city Paris", "put city Rome", "put other marker"):
+        decree(f"{line} {at}")
+    node.terminate()
+    other.terminate()
+    segment = folder / "0000000001.journal"
+    damaged = segment.read_bytes().replace(b"marker", b"parker")
+    segment.write_bytes(damaged)
+    cluster.start(node)
+    wait_until(lambda: any(folder.glob("*.aside")), 60, "the repair has begun")
+    node.kill()
+    in_doubt = (folder / "members").read_bytes()
+    assert f"{folder}/*.kept" in decree(f"recover --data {folder}")
+    (folder / "members").write_bytes(in_doubt)
+    assert json.loads(decree(f"recover --json --data {folder}"))["damaged_files"] == "*.kept"
+    cluster.start(node)
+    assert "Rome" in decree(f"get city {at}") and "Paris" in decree(f"register get city {at}")
+    assert (folder / "0000000001.journal.1.kept").read_bytes() == damaged
+
+
+def test_a_move_that_waits_for_a_lost_voter_is_settled(make_cluster):
+    nodes = make_cluster(2, [*STEADY, "--prepare-quorum", "2", "--vote-quorum", "1"]).started().nodes
+    assert "no change waits" in member(nodes[0], "settle", expect=1)
+    seen = report(nodes[0])
+    leader, lost = nodes if seen["leader_id"] == seen["member_id"] else reversed(nodes)
+    lost.kill()
+    member(leader, f"set {leader.name} --vote-quorum 0 --no-wait")
+    wait_until(lambda: f"waits for {lost.name}" in member(leader, "status"), 60, "the move is stuck")
+    assert re.search(f"waits for {lost.name}.*decree member settle", member(leader, f"add n3={address()}", expect=1))
+    assert f"Done: the voters are {leader.name} " in member(leader, "settle")
+    decree(f"register set city Paris --endpoints {leader.endpoint} --timeout 30s")
 
 
 def test_the_server_checks_names_addresses_and_quorums(single):

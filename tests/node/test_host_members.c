@@ -4,6 +4,7 @@
  * The test's thread runs the loops of all hosts. A host opens on another thread, because it asks the others.
  */
 #include <ftw.h>
+#include <glob.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -241,24 +242,59 @@ static const char *path_of(const struct node *node, const char *name)
     return path;
 }
 
-/* Spoils the last vote for a command. */
-static void damage(const struct node *node)
+static void write_file(const struct node *node, const char *name, int size)
+{
+    FILE *file = fopen(path_of(node, name), "w");
+
+    assert_non_null(file);
+    assert_int_equal(fprintf(file, "%*s", size, ""), size);
+    assert_int_equal(fclose(file), 0);
+}
+
+static size_t count_files(const struct node *node, const char *pattern)
+{
+    glob_t found;
+    size_t count = glob(path_of(node, pattern), 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+
+    globfree(&found);
+    return count;
+}
+
+/* Spoils the first or the last record that has the text. */
+static void damage_text(const struct node *node, const char *text, bool first)
 {
     static char data[1u << 20];
     char name[FS_NAME_MAX];
-    size_t at;
+    size_t at = 0, size;
     FILE *file;
 
     segment_name(name, 1);
     file = fopen(path_of(node, name), "r+");
     assert_non_null(file);
-    at = fread(data, 1, sizeof(data) - 6, file);
-    while (at > 0 && memcmp(data + at, "marker", 6) != 0)
-        at--;
+    size = fread(data, 1, sizeof(data) - strlen(text), file);
+    for (size_t i = 0; i < size && !(first && at != 0); i++)
+        if (memcmp(data + i, text, strlen(text)) == 0)
+            at = i;
     assert_true(at > SEGMENT_FRAMES_AT);
     assert_int_equal(fseek(file, (long)at, SEEK_SET), 0);
     assert_int_equal(fputc('p', file), 'p');
     assert_int_equal(fclose(file), 0);
+}
+
+/* Spoils the last vote for a command. */
+static void damage(const struct node *node)
+{
+    damage_text(node, "marker", false);
+}
+
+static void damage_checkpoints(const struct node *node)
+{
+    glob_t found;
+
+    assert_int_equal(glob(path_of(node, "*.checkpoint"), 0, NULL, &found), 0);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        assert_int_equal(truncate(found.gl_pathv[i], 1), 0);
+    globfree(&found);
 }
 
 static int set_up(void **state)
@@ -428,6 +464,139 @@ static void a_damaged_sole_member_needs_a_recovery(void **state)
     propose(n1);
 }
 
+/* Stops all members first. */
+static int recover(struct node *node)
+{
+    static struct host_recovery report;
+
+    for (uint32_t i = 0; i < NODES; i++)
+        stop(&nodes[i]);
+    return host_recover(node->folder, NULL, NULL, &report, node->text);
+}
+
+static void expect_recovery(struct node *node, uint32_t commands)
+{
+    if (recover(node) != 0)
+        fail_msg("%s", node->text);
+    start(node);
+    propose(node);
+    assert_int_equal(node->commands, commands + 1);
+}
+
+static void recoveries_keep_the_damaged_files(void **state)
+{
+    (void)state;
+    found(1);
+    propose(n1);
+    for (size_t round = 1; round <= 2; round++) {
+        stop(n1);
+        damage(n1);
+        expect_recovery(n1, 1);
+        assert_int_equal(count_files(n1, "*01.journal.*.kept"), round);
+        assert_int_equal(count_files(n1, "*.aside"), 0);
+    }
+}
+
+static void refuse_n2_and_repair_it(void)
+{
+    for (uint32_t i = 0; i < NODES; i++) {
+        nodes[i].options.members.has_base = true;
+        nodes[i].options.journal_bytes = 1;
+    }
+    found(3);
+    UNTIL(has_checkpoint(n2));
+    stop(n2);
+    write_file(n2, "base.snapshot", 32);
+    damage_checkpoints(n2);
+    assert_int_equal(recover(n2), DECREE_CORRUPT);
+    assert_non_null(strstr(n2->text, "too little"));
+    n2->options.members.lacks_base = true;
+    for (uint32_t i = 0; i < NODES; i++) {
+        nodes[i].options.members.can_change = true;
+        start(&nodes[i]);
+    }
+    UNTIL(host_trouble(n2->host) == NULL && is_settled(n2, 3) && n2->commands == 1);
+}
+
+static void a_founder_without_its_base_is_not_recovered(void **state)
+{
+    (void)state;
+    refuse_n2_and_repair_it();
+}
+
+static void a_refused_folder_without_a_standing_is_repaired(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++)
+        nodes[i].options.members.can_change = false;
+    refuse_n2_and_repair_it();
+}
+
+/* n1 adds n2, whose name is "latecomer". Each proposes one command. */
+static void found_and_add(void)
+{
+    struct roster_change add = {.kind = ROSTER_ADD,
+                                .learner = true,
+                                .count = 1,
+                                .contacts = {{.name = "latecomer", .host = "127.0.0.1"}}};
+    struct cluster_member *entry = &n2->options.cluster.members[1];
+
+    found(1);
+    memcpy(entry->name, add.contacts[0].name, sizeof(entry->name));
+    add.contacts[0].port = entry->port;
+    change(&add);
+    n2->options.members.join = true;
+    start(n2);
+    UNTIL(is_settled(n1, 2) && is_settled(n2, 2));
+    propose(n2);
+    stop(n2);
+    stop(n1);
+}
+
+static void survivors_need_no_file_of_members(void **state)
+{
+    (void)state;
+    found_and_add();
+    assert_int_equal(unlink(path_of(n2, "members")), 0);
+    assert_int_equal(try_start(n2), DECREE_CORRUPT);
+    expect_recovery(n2, 2);
+    stop(n2);
+    write_file(n2, "members", 100);
+    damage(n2);
+    expect_recovery(n2, 2);
+}
+
+static void a_repair_that_has_lost_its_standing_is_recovered(void **state)
+{
+    (void)state;
+    found(2);
+    propose(n2);
+    stop(n1);
+    stop(n2);
+    damage(n2);
+    start(n2);
+    stop(n2);
+    assert_int_equal(unlink(path_of(n2, "members")), 0);
+    expect_recovery(n2, 1);
+}
+
+static void commands_outlive_the_roster_that_added_their_member(void **state)
+{
+    (void)state;
+    found_and_add();
+    damage_text(n1, "latecomer", true);
+    expect_recovery(n1, 2);
+}
+
+static void commands_outlive_all_rosters_with_their_member(void **state)
+{
+    (void)state;
+    found_and_add();
+    damage_text(n1, "latecomer", true);
+    damage_text(n1, "latecomer", false);
+    expect_recovery(n1, 2);
+}
+
 static void recover_n2(uint32_t known_members)
 {
     static struct host_recovery report;
@@ -520,6 +689,13 @@ int main(void)
         OVER("grpc", an_emptied_member_is_refused_and_replaced),
         OVER("tcp", a_damaged_member_repairs_itself),
         OVER("tcp", a_damaged_sole_member_needs_a_recovery),
+        OVER("tcp", recoveries_keep_the_damaged_files),
+        OVER("tcp", a_founder_without_its_base_is_not_recovered),
+        OVER("tcp", a_refused_folder_without_a_standing_is_repaired),
+        OVER("tcp", survivors_need_no_file_of_members),
+        OVER("tcp", a_repair_that_has_lost_its_standing_is_recovered),
+        OVER("tcp", commands_outlive_the_roster_that_added_their_member),
+        OVER("tcp", commands_outlive_all_rosters_with_their_member),
         OVER("grpc", a_recovered_cluster_supersedes_the_old_one),
         OVER("tcp", a_folder_without_a_standing_is_recovered),
         OVER("tcp", folders_without_a_standing_get_one),
