@@ -41,15 +41,17 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
 }
 
 /* The folder that the peer must have; 0: any. Data of an earlier release cannot be of a cluster that has
- * never had one. */
+ * never had one. A new folder without a roster cannot know that, so it waits until the others have one. */
 static uint64_t greet_expected_folder(const struct engine_members *members,
                                       const struct engine_peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
+    const struct standing *standing = &members->standing;
+    bool is_fresh = standing->roster.identity == 0 ? standing->fresh
+                                                   : (standing->roster.flags & ROSTER_FRESH) != 0;
 
-    if (peer->folder == 0 && (members->standing.roster.flags & ROSTER_FRESH) != 0 &&
-        greeting->identity == 0 && greeting->folder != 0 && greeting->applied > 0 &&
-        (greeting->flags & GREETING_FRESH) == 0)
+    if (peer->folder == 0 && is_fresh && greeting->identity == 0 && greeting->folder != 0 &&
+        greeting->applied > 0 && (greeting->flags & GREETING_FRESH) == 0)
         return NO_SUCH_FOLDER;
     return peer->folder;
 }

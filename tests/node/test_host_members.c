@@ -654,6 +654,41 @@ static void folders_without_a_standing_get_one(void **state)
     assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, 0);
 }
 
+static void a_folder_without_a_standing_joins_no_new_cluster(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++)
+        nodes[i].options.members.can_change = false;
+    found(3);
+    for (uint32_t i = 0; i < NODES; i++) {
+        stop(&nodes[i]);
+        nodes[i].options.members.can_change = true;
+    }
+    remove_tree(n1->folder);
+    remove_tree(n2->folder);
+    start(n3);
+    start(n1);
+    start(n2);
+    UNTIL(n3->fate == ENGINE_FATE_FOREIGN);
+    propose(n1);
+    assert_int_equal(n1->commands, 1);
+}
+
+static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
+{
+    (void)state;
+    n1->options.members.can_change = n2->options.members.can_change = false;
+    start(n1);
+    start(n2);
+    propose(n1);
+    stop(n1);
+    stop(n2);
+    n1->options.members.can_change = n2->options.members.can_change = true;
+    for (uint32_t i = 0; i < NODES; i++)
+        start(&nodes[i]);
+    UNTIL(n3->commands == 1 && is_settled(n3, 3));
+}
+
 static void an_incomplete_first_start_is_harmless(void **state)
 {
     struct disk_journal_options options = {
@@ -699,6 +734,8 @@ int main(void)
         OVER("grpc", a_recovered_cluster_supersedes_the_old_one),
         OVER("tcp", a_folder_without_a_standing_is_recovered),
         OVER("tcp", folders_without_a_standing_get_one),
+        OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
+        OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };
 
