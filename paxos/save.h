@@ -13,7 +13,7 @@
  *                   struct decree_config
  *                   8 bytes: XXH3 of all bytes before, seed 0
  *
- * Numbers are little-endian.
+ * Numbers are little-endian. Commit 17d1314 is the first that writes version 2.
  *
  * WHY A CUT IS SAFE. A node must never forget its incarnation, its promise, or a vote that another
  * node may still ask for. Votes for slots up to the snapshot's need not be kept: these slots are

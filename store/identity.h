@@ -11,7 +11,8 @@
 #define IDENTITY_TEXT_MAX 255u /* bytes of a token or a name */
 
 /* The version of a directory is 1 plus the sum of its features, so a program refuses a directory with a
- * feature that it does not know. Commit 19582cf is the first that writes version 2. */
+ * feature that it does not know. Commit 19582cf is the first that writes version 2, and 90d2e17 the first
+ * with versions 3 and 4. */
 #define IDENTITY_VERSION 1u
 #define IDENTITY_VERSION_MAX 4u
 

@@ -11,7 +11,7 @@
  *     16 + n  8  checksum of the bytes before it: XXH3, 64 bits, seed 0
  *     zeros, up to a multiple of 4096 bytes
  *
- * Numbers are little-endian. All versions have these fields.
+ * Numbers are little-endian. All versions have these fields. Commit 90d2e17 is the first with version 1.
  */
 #ifndef DECREE_STORE_MEMBERS_FILE_H
 #define DECREE_STORE_MEMBERS_FILE_H

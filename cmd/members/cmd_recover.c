@@ -165,7 +165,7 @@ static void recover_print_losses(const struct recover *recover)
            ".\n",
            log->kept);
     if (log->missing > 0)
-        printf("Slots between them that it lacks, and whose commands are lost: %" PRIu64 ".\n",
+        printf("Slots of the log that it lacks, whose commands are lost: %" PRIu64 ".\n",
                log->missing);
     if (log->damaged)
         printf("The folder was damaged, so writes that this member had stored may be missing too.\n"

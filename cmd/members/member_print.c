@@ -95,13 +95,14 @@ static void print_advice(const Decree__V1__MembersReport *report,
             name, name);
     else if (member_is(member, "repairing"))
         printf(
-            "%s has lost records, and votes again when it has repaired itself. Keep it running, and start all "
-            "other members; its log says what it waits for.\n",
+            "%s has lost records, and votes again when it has repaired itself. That may need all other "
+            "members. Its log says what it waits for, or why the repair fails.\n",
             name);
     else if (member_is(member, "unreachable"))
-        printf("%s does not answer at %s. Start it; if its data are lost, first run:\n"
-               "  decree member replace %s\n",
-               name, member->address, name);
+        printf(
+            "%s does not answer at %s. Start it; if its data are lost and a quorum runs, first run:\n"
+            "  decree member replace %s\n",
+            name, member->address, name);
 }
 
 int member_print_status(const Decree__V1__MembersReport *report, bool simple)

@@ -63,7 +63,7 @@ static const struct argp_option own_options[] = {
      "least one running member. It has no effect on a member that has data",
      1},
     {"cluster-token", KEY_TOKEN, "WORD", 0,
-     "A word that all members share; others are refused (default " TOKEN_DEFAULT ")", 1},
+     "A word that all first members share; --join ignores it (default " TOKEN_DEFAULT ")", 1},
     {"listen", KEY_LISTEN, "HOST:PORT,...", 0,
      "Addresses for clients. Port 0 is any free port, which the line 'ready' shows (default " LISTEN_DEFAULT
      ")",

@@ -57,9 +57,10 @@ static void describe_fate(struct host *host, const char *witness)
         (void)snprintf(
             host->fate, sizeof(host->fate),
             "the data directory is not that of %s in the running cluster: it is left over from "
-            "another cluster of the same names, or from an earlier member. Start with the right"
-            " directory; or move this one away, run `decree member replace %s` against the "
-            "running members, and start again",
+            "another cluster or an earlier member, or most other members have lost their data. "
+            "If they have the right data, move this directory away, run "
+            "`decree member replace %s` against the running members, and start again. If this "
+            "one has, stop them and run `decree recover` on it",
             host->name, host->name);
         break;
     case ENGINE_FATE_SUPERSEDED:
@@ -108,7 +109,7 @@ static void note_repair_fails(struct host *host, decree_slot slot)
 {
     (void)snprintf(host->repair, sizeof(host->repair),
                    "the repair fails, because no member has a copy of slot %" PRIu64
-                   "; restore a backup, or stop all members and run `decree recover` on one",
+                   "; restore a snapshot, or stop all members and run `decree recover` on one",
                    slot);
     log_error(host->logger, "repair_fails", "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name,
               slot, host->repair);
@@ -142,7 +143,8 @@ static void log_wrong_folder(const struct host *host, const char *event, const c
 
     (void)snprintf(
         hint, sizeof(hint),
-        "if it should be a member, run `decree member replace %s`, and start it with an empty data directory",
+        "check which of the two has the right data; if this member has, move the peer's directory "
+        "away, run `decree member replace %s`, and start the peer again",
         peer);
     host_reword(&host->members, hint);
     log_warn(host->logger, event, "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"%s\"",
@@ -163,11 +165,11 @@ void host_on_event(void *context, const struct engine_event *event)
         host_update_links(host);
         break;
     case ENGINE_EVENT_PEER_FOREIGN:
-        log_wrong_folder(host, "peer_foreign", peer, "the peer has the data of another cluster");
+        log_wrong_folder(host, "peer_foreign", peer,
+                         "the peer does not have the same cluster as this member");
         break;
     case ENGINE_EVENT_PEER_EMPTIED:
-        log_wrong_folder(host, "peer_emptied", peer,
-                         "the peer has another data directory than before");
+        log_wrong_folder(host, "peer_emptied", peer, "the peer has an unexpected data directory");
         break;
     case ENGINE_EVENT_PEER_OLD_RELEASE:
         log_warn(

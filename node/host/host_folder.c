@@ -27,8 +27,8 @@ static int explain_unreadable(const struct store_error *error, char *error_text)
         error->code != DECREE_CORRUPT
             ? ""
             : "; if a majority of the members runs, empty the directory, run `decree member "
-              "replace NAME` against them, and start this member again; otherwise restore a "
-              "backup or, if only the file \"members\" is lost, run `decree recover`");
+              "replace NAME` against them, and start this member again; otherwise run "
+              "`decree recover` on a member whose file \"identity\" is whole");
 }
 
 static int read_standing(struct fs *fs, const char *data_dir, struct standing *standing,

@@ -56,6 +56,12 @@ void host_take_standing(struct host *host, struct host_start *start)
     memcpy(start->contact.name, host->name, sizeof(host->name));
     if (start->options.self != 0)
         contact_set_address(&start->contact, &host->cluster.members[start->options.self - 1]);
+    if (self != NULL && (self->flags & ROSTER_PINNED) != 0 &&
+        self->contact.port != start->contact.port && start->options.listen_host == NULL)
+        log_warn(host->logger, "address_differs",
+                 "node=%s reason=\"the others call this member at %s, port %u, but its settings "
+                 "have port %u; change the settings, or update the member\"",
+                 host->name, self->contact.host, self->contact.port, start->contact.port);
 }
 
 decree_node_id host_self(const struct host *host)

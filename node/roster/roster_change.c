@@ -68,10 +68,11 @@ static bool edit_check_quorums(const struct edit *edit, struct roster_quorums qu
     if (roster_quorums_fit(quorums, voters))
         return true;
     edit->outcome->refusal = ROSTER_REFUSED_QUORUMS;
-    (void)snprintf(edit->outcome->text, sizeof(edit->outcome->text),
-                   "prepare quorum %u and vote quorum %u do not fit %u voters: their sum must be "
-                   "larger, and neither may be larger alone; set members and quorums together",
-                   sizes.prepare, sizes.vote, voters);
+    (void)snprintf(
+        edit->outcome->text, sizeof(edit->outcome->text),
+        "prepare quorum %u and vote quorum %u do not fit %u voters: their sum must "
+        "exceed that number, and each must be at most that number; set members and quorums together",
+        sizes.prepare, sizes.vote, voters);
     return false;
 }
 

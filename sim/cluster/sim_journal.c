@@ -26,7 +26,8 @@ static void journal_drop(struct sim_journal *journal, size_t count)
     for (size_t i = 0; i < count; i++)
         decree_value_unref(journal->queue[i].pvalue.command.value);
     journal->count -= count;
-    memmove(journal->queue, journal->queue + count, journal->count * sizeof(*journal->queue));
+    if (count > 0)
+        memmove(journal->queue, journal->queue + count, journal->count * sizeof(*journal->queue));
 }
 
 static void journal_push(struct sim_journal *journal, const struct decree_record *record)
