@@ -260,6 +260,19 @@ uint64_t members_wake_at(const struct engine *engine)
     return members->due ? engine->now_ns : members->tick_ns;
 }
 
+/* The first leader proposes the first roster at once: until then, folders are not recognised after a restart. */
+static void members_check_first_leader(struct engine *engine)
+{
+    struct engine_members *members = engine->members;
+    struct decree_status status;
+
+    if (members->standing.roster.identity != 0 || members->has_led)
+        return;
+    decree_paxos_status(engine->paxos, &status);
+    if (status.leading)
+        members->has_led = members->due = true;
+}
+
 void members_turn(struct engine *engine)
 {
     struct engine_members *members = engine->members;
@@ -267,6 +280,7 @@ void members_turn(struct engine *engine)
     if (members == NULL || members->fate != ENGINE_FATE_NONE)
         return;
     members_check_moved(engine);
+    members_check_first_leader(engine);
     if (members->repair == NULL && engine->now_ns < members_wake_at(engine))
         return;
     members->due = false;

@@ -65,6 +65,7 @@ struct engine_members {
     decree_slot recent[2];     /* applied one and two samples ago: the measure of "caught up" */
     uint64_t sampled_ns;
     uint64_t moved_era;
+    bool has_led;        /* in this run, before the first roster */
     bool registers_wait; /* they have no members until a peer has accepted this folder */
 
     struct engine_follow follow;
