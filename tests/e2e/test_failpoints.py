@@ -74,9 +74,9 @@ def armed(make_cluster):
     cluster.members = [leader] + [node for node in cluster.nodes if node is not leader]
     for i in range(10):
         assert put(leader, b"key%d" % i, b"value%d" % i)
-    # Each member has one command of its own, about where it is, and a new leader one about leases: the next decision is to be
-    # that of the test.
-    wait_until(lambda: all_know(cluster) and leader.client.status().raftAppliedIndex >= 14, 60, "they have told of themselves")
+    # Each member has one command of its own, about where it is, and the first leader one about leases and the roster: the
+    # next decision is to be that of the test.
+    wait_until(lambda: all_know(cluster) and leader.client.status().raftAppliedIndex >= 15, 60, "they have told of themselves")
     return cluster
 
 

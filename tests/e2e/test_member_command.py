@@ -179,6 +179,7 @@ def test_a_recovery_that_is_cut_off_after_keeping_the_damaged_files_can_be_repea
     (folder / "members").write_bytes(in_doubt)
     assert json.loads(decree(f"recover --json --data {folder}"))["damaged_files"] == "*.kept"
     cluster.start(node)
+    cluster.wait_for_leader()
     assert "Rome" in decree(f"get city {at}") and "Paris" in decree(f"register get city {at}")
     assert (folder / "0000000001.journal.1.kept").read_bytes() == damaged
 
