@@ -160,15 +160,6 @@ static int checkpoint_damaged(const struct checkpoint_reader *reader, uint64_t o
                            reader->path, offset, why);
 }
 
-/* True if the checksum is that of the same header with this program's version. */
-static bool version_has_rotted(const struct checkpoint_header *header, const uint8_t *data)
-{
-    uint8_t again[CHECKPOINT_HEADER_BYTES];
-
-    checkpoint_header_write(header, again);
-    return memcmp(again + SUMMED_BYTES, data + SUMMED_BYTES, CHECKPOINT_SUM_BYTES) == 0;
-}
-
 static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_t *data,
                                   const struct checkpoint_place *place, uint64_t number,
                                   struct store_error *error)
@@ -189,12 +180,12 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
     header.digest = read_u64(&fields);
     if (magic != MAGIC)
         return checkpoint_damaged(reader, 0, "it does not begin like a checkpoint", error);
-    if (version != CHECKPOINT_VERSION && !version_has_rotted(&header, data))
+    if (read_u64(&fields) != checksum(data, SUMMED_BYTES, 0))
+        return checkpoint_damaged(reader, 0, "the checksum of its header is wrong", error);
+    if (version != CHECKPOINT_VERSION)
         return store_error_set(error, DECREE_VERSION, 0,
                                "%s has version %" PRIu32 "; this program supports version %u",
                                reader->path, version, CHECKPOINT_VERSION);
-    if (read_u64(&fields) != checksum(data, SUMMED_BYTES, 0))
-        return checkpoint_damaged(reader, 0, "the checksum of its header is wrong", error);
     if (header.incarnation != place->incarnation)
         return store_error_set(error, DECREE_IDENTITY, 0, "%s belongs to another data directory",
                                reader->path);

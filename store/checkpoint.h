@@ -17,7 +17,7 @@
  *                  40  8  bytes of the contents
  *                  48  8  digest of the contents: the checksum that ends the last piece
  *                  56  8  checksum of bytes 0 to 55; seed 0
- *                 Bytes 0 to 11 are the same in all versions.
+ *                 All versions have bytes 0 to 11 and this checksum, so rot is not taken for a later one.
  *     byte 64     8 bytes of zeros, which are the checksum before the first piece
  *     byte 72     pieces: 131072 bytes of the contents each, the last may be shorter; behind each the
  *                 checksum of these bytes, seeded with the 8 bytes before the piece

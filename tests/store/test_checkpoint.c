@@ -11,7 +11,9 @@
 
 #include <cmocka.h>
 
+#include "bytes.h"
 #include "checkpoint.h"
+#include "checksum.h"
 #include "fake_disk.h"
 
 #define DIRECTORY "data"
@@ -203,13 +205,20 @@ static void test_a_file_from_elsewhere_is_refused(void **state)
 
 static void test_another_version_is_reported_as_one(void **state)
 {
+    const size_t summed = CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES;
+    struct writer sum;
+    uint8_t *header;
     struct bed bed;
 
     (void)state;
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
-    fake_disk_file(bed.disk, FIRST)->seen[VERSION_AT] = 2;
-    fake_disk_file(bed.disk, FIRST)->seen[CHECKPOINT_HEADER_BYTES - 1] ^= 1; /* its own checksum */
+    header = fake_disk_file(bed.disk, FIRST)->seen;
+    header[VERSION_AT] = 2;
+    header[summed] ^= 1;
+    assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_CORRUPT); /* rot in two places */
+    writer_init(&sum, header + summed, CHECKPOINT_SUM_BYTES);
+    write_u64(&sum, checksum(header, summed, 0));
     assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_VERSION);
     assert_non_null(strstr(bed.error.text, "has version 2; this program supports version 1"));
     bed_release(&bed);
