@@ -21,6 +21,9 @@ protobuf_c_dep = dependency('libprotobuf-c')
 jansson_dep = dependency('jansson')
 xxhash_dep = dependency('libxxhash')
 crypto_dep = dependency('libcrypto')
+ssl_dep = dependency('libssl', version: '>=3.0')
+crypt_dep = dependency('libcrypt')
+yaml_dep = dependency('yaml-0.1')
 thread_dep = dependency('threads')
 cmocka_dep = dependency('cmocka')
 
@@ -34,6 +37,7 @@ subdir('port')
 subdir('store')
 subdir('proto')
 subdir('loop')
+subdir('tls')
 subdir('rpc')
 subdir('net')
 subdir('node')
@@ -41,8 +45,8 @@ subdir('node')
 # The library to embed: everything up to the node, in one piece that shows decree_* and nothing else.
 install_headers('include/decree/broadcast.h', 'include/decree/error.h', 'include/decree/log.h', 'include/decree/node.h', 'include/decree/paxos.h', 'include/decree/register.h', 'include/decree/synod.h', 'include/decree/transport.h',
   subdir: 'decree')
-decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, store_lib, proto_lib, loop_lib, rpc_lib, net_lib, engine_lib, node_lib]
-decree_needs = [uv_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep, thread_dep]
+decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, store_lib, proto_lib, loop_lib, tls_lib, rpc_lib, net_lib, engine_lib, node_lib]
+decree_needs = [uv_dep, ssl_dep, crypto_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep, thread_dep]
 decree_shared = shared_library('decree', link_whole: decree_parts, dependencies: decree_needs,
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'decree.map', link_depends: 'decree.map',
   soversion: '0', version: meson.project_version(), install: true)

@@ -31,7 +31,7 @@ cmd_sources = files(
   'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',
   'watch/cmd_watch.c', 'watch/watch_lines.c', 'watch/watch_program.c', 'watch/watch_task.c',
 )
-cmd_dependencies = [client_dep, server_dep, sim_dep, store_dep, jansson_dep, thread_dep]
+cmd_dependencies = [client_dep, server_dep, sim_dep, store_dep, jansson_dep, yaml_dep, thread_dep]
 
 # All but main() is a library, so that the tests can have it too.
 cmd_lib = static_library('cmd', cmd_sources, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies)

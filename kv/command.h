@@ -172,8 +172,50 @@ struct command_member {
     struct kv_bytes items; /* as decoded: for command_read_url() */
 };
 
+#define AUTH_NAME_BYTES_MAX 256u /* of a user or a role */
+
+enum auth_access { AUTH_READ = 1, AUTH_WRITE, AUTH_READ_WRITE }; /* etcd's numbers, plus 1 */
+
+struct auth_permission {
+    enum auth_access access;
+    struct kv_bytes key, range_end;
+};
+
+enum auth_action {
+    AUTH_ENABLE = 1,
+    AUTH_DISABLE,
+    AUTH_USER_ADD,          /* user, secret: the password's hash, no_password */
+    AUTH_USER_DELETE,       /* user */
+    AUTH_USER_SET_PASSWORD, /* user, secret */
+    AUTH_USER_GRANT_ROLE,   /* user, role */
+    AUTH_USER_REVOKE_ROLE,  /* user, role */
+    AUTH_ROLE_ADD,          /* role */
+    AUTH_ROLE_DELETE,       /* role */
+    AUTH_ROLE_GRANT,        /* role, permission */
+    AUTH_ROLE_REVOKE,       /* role, permission without access */
+    /* secret: the digest of a token of the caller. Changes nothing; members that apply it without an
+     * error note the digest. */
+    AUTH_LOGIN
+};
+
+struct command_auth {
+    enum auth_action action;
+    struct kv_bytes user, role, secret;
+    bool no_password;
+    struct auth_permission permission;
+};
+
+enum command_caller_kind { CALLER_NOBODY = 0, CALLER_USER, CALLER_SERVER };
+
+struct command_caller {
+    enum command_caller_kind kind;
+    struct kv_bytes user; /* CALLER_USER only, like the revision */
+    uint64_t revision;    /* of the users, when the caller's proof was checked */
+};
+
 struct command {
     enum command_op op;
+    struct command_caller caller; /* not of the ops in a txn */
     union {
         struct command_put put;
         struct command_delete_range delete_range;
@@ -188,6 +230,7 @@ struct command {
         int64_t lease_renew;
         struct command_lease_expire lease_expire;
         struct command_member member;
+        struct command_auth auth;
         struct command_ids lease_ids; /* renewals, question */
     } u;
 };

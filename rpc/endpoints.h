@@ -13,10 +13,13 @@
 #define ENDPOINT_HOST_BYTES 256u
 #define ENDPOINT_NAME_BYTES (ENDPOINT_HOST_BYTES + 10u)
 
+struct tls_context;
+
 struct endpoint {
     char host[ENDPOINT_HOST_BYTES];
     char port[6];
     char name[ENDPOINT_NAME_BYTES]; /* "host:port", for messages and for the :authority header */
+    struct tls_context *tls; /* NULL: without TLS; borrowed until the connection has closed */
 };
 
 struct endpoints {

@@ -12,6 +12,6 @@ rpc_lib = static_library('rpc',
   'http2/pool_memory.c',
   'json/base64.c', 'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
   include_directories: rpc_rooms,
-  dependencies: [base_dep, loop_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep], pic: true)
+  dependencies: [base_dep, loop_dep, tls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep], pic: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_rooms,
-  dependencies: [base_dep, loop_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep])
+  dependencies: [base_dep, loop_dep, tls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep])

@@ -3,6 +3,7 @@
 #ifndef DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 #define DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 
+#include "auth_options.h"
 #include "backend.h"
 #include "http2.h"
 
@@ -21,6 +22,7 @@ struct etcd_front_options {
     const char *host_whitelist; /* names that a client may call this host by; NULL or "*": all */
     /* The flags that a new member needs to be like this one, each after a space; borrowed. NULL: none. */
     const char *shared_flags;
+    struct auth_options auth;
 };
 
 #endif

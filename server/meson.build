@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-server_rooms = include_directories('.', 'keys', 'lease', 'lines', 'lock', 'maintenance', 'registers', 'watch', 'web')
+server_rooms = include_directories('.', 'auth', 'keys', 'lease', 'lines', 'lock', 'maintenance', 'registers', 'watch', 'web')
 server_lib = static_library('server',
   'backend.c', 'deferred_calls.c', 'etcd_errors.c', 'etcd_front.c', 'failpoint_port.c', 'kept_call.c', 'kv_backend.c', 'kv_stores.c', 'leader_watch.c', 'notify.c',
   'learner_gate.c', 'serve.c', 'serve_listen.c',
@@ -27,6 +27,6 @@ server_lib = static_library('server',
   'web/metrics_members.c', 'web/proto_files.c', 'web/reflection_service.c', 'web/web.c', 'web/web_access.c',
   descriptor_set_c,
   include_directories: server_rooms,
-  dependencies: [base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep], pic: true)
+  dependencies: [base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep], pic: true)
 server_dep = declare_dependency(link_with: server_lib, include_directories: server_rooms,
-  dependencies: [base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep])
+  dependencies: [base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep])

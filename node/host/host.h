@@ -26,6 +26,7 @@
 #include "logger.h"
 #include "peer_network.h"
 #include "request_queue.h"
+#include "tls_context.h"
 
 struct host;
 
@@ -38,7 +39,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     enum peer_network network; /* between members that have an address; default tcp */
     const char *listen_host;   /* for the other members; NULL: at this one's own address */
     uint16_t listen_port;
-    struct decree_hub *hub;             /* talk through memory instead */
+    struct tls_policy tls;  /* between the members; the owner keeps the context current */
+    struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */
     struct decree_machine machine;
     uint32_t prepare_quorum, vote_quorum;

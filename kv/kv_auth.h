@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_auth.h -- the users, roles and permissions of a store, and the questions that they answer.
+ *
+ * They are a part of the store: commands change them, and images and snapshots hold them. A command names
+ * its caller (command.h), and kv_apply() judges it, so all members agree. While authentication is off,
+ * every question below is answered with KV_OK, and so it is for CALLER_SERVER.
+ *
+ * Bytes and pointers are valid until the next kv_apply().
+ */
+#ifndef DECREE_KV_KV_AUTH_H
+#define DECREE_KV_KV_AUTH_H
+
+#include "kv.h"
+
+struct kv_user {
+    struct kv_bytes name;
+    struct kv_bytes password_hash; /* empty if no_password */
+    bool no_password;
+    uint64_t since; /* the auth revision that has made the user, or has set its password */
+    const struct kv_bytes *roles; /* sorted */
+    size_t role_count;
+};
+
+struct kv_role {
+    struct kv_bytes name;
+    const struct auth_permission *permissions; /* sorted by key, then by end */
+    size_t permission_count;
+};
+
+bool kv_auth_is_enabled(const struct kv *kv);
+uint64_t kv_auth_revision(const struct kv *kv); /* as etcd counts it, from 1 */
+
+/* By name, or by place in the order of names. They return false if there is none. */
+bool kv_user(const struct kv *kv, struct kv_bytes name, struct kv_user *ret_user);
+bool kv_user_at(const struct kv *kv, size_t index, struct kv_user *ret_user);
+bool kv_role(const struct kv *kv, struct kv_bytes name, struct kv_role *ret_role);
+bool kv_role_at(const struct kv *kv, size_t index, struct kv_role *ret_role);
+
+/* Errors of all questions: USER_EMPTY without a caller; OLD_AUTH_REVISION if the user was made, or got
+ * its password, after the caller's revision; PERMISSION_DENIED. */
+enum kv_error kv_permits_user(const struct kv *kv, const struct command_caller *caller);
+
+/* An unknown user is USER_NOT_FOUND here, as in etcd. */
+enum kv_error kv_permits_root(const struct kv *kv, const struct command_caller *caller);
+
+/* key and range_end as in command_delete_range. */
+enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *caller,
+                              enum auth_access access, struct kv_bytes key,
+                              struct kv_bytes range_end);
+
+/* For all keys of the lease; one that does not exist has none. */
+enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller *caller,
+                               enum auth_access access, int64_t lease);
+
+/* The judgement of kv_apply() and kv_query() on an encoded command, if it came now. */
+enum kv_error kv_permits_command(const struct kv *kv, const uint8_t *data, size_t size);
+
+#endif

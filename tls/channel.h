@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: MIT */
+/* channel.h -- a TCP connection of libuv, with or without TLS.
+ *
+ *     channel_init() -> uv_accept()   -> channel_accept()  -> read, write ... -> channel_close()
+ *                    -> uv_tcp_open() -> channel_connect() -/
+ *
+ * The functions are libuv's for streams, with the same callbacks, which get &channel->tcp as their handle.
+ * Without TLS they only pass the call on. With it, the owner sees no byte before the other side has
+ * passed the handshake; a failure arrives as an error of reading.
+ *
+ * All calls and callbacks are on the loop's thread.
+ */
+#ifndef DECREE_TLS_CHANNEL_H
+#define DECREE_TLS_CHANNEL_H
+
+#include <uv.h>
+
+#include "tls_context.h"
+
+#define CHANNEL_ADDRESS_BYTES 56u
+#define CHANNEL_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
+
+struct channel {
+    uv_tcp_t tcp; /* first, so a callback's handle is the channel; tcp.data is the owner's */
+    struct channel_tls *tls;
+};
+
+/* The other side of a connection. */
+struct channel_peer {
+    char address[CHANNEL_ADDRESS_BYTES]; /* "10.0.0.9:40312" */
+    bool has_tls;
+    char common_name[CHANNEL_NAME_BYTES]; /* of a verified certificate, or empty; untrusted text */
+};
+
+/* Functions that return int return libuv's errors. */
+int channel_init(struct channel *channel, uv_loop_t *loop);
+
+/* For an accepted connection, before reading starts. policy is copied. Handshakes are bounded in number
+ * and time, and refused ones are logged. */
+int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2);
+
+/* Begins the handshake on a connected socket; the certificate must be for host. done is called once,
+ * later, unless the channel is closed first. Reading and writing may begin when it reports 0. */
+int channel_connect(struct channel *channel, struct tls_context *context, const char *host,
+                    bool wants_http2, void (*done)(struct channel *channel, int error));
+
+int channel_read_start(struct channel *channel, uv_alloc_cb allocate, uv_read_cb read);
+void channel_read_stop(struct channel *channel);
+
+/* Returns the number of bytes taken, or UV_EAGAIN. */
+int channel_try_write(struct channel *channel, const uv_buf_t *buffers, unsigned count);
+
+/* One write at a time. */
+int channel_write(uv_write_t *write, struct channel *channel, const uv_buf_t *buffers,
+                  unsigned count, uv_write_cb written);
+
+int channel_shutdown(uv_shutdown_t *shutdown, struct channel *channel, uv_shutdown_cb shut);
+void channel_close(struct channel *channel, uv_close_cb closed);
+
+/* Explains an error of this channel to people; borrowed until it is closed. */
+const char *channel_error_text(const struct channel *channel, int error);
+
+void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);
+
+#endif

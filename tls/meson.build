@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: MIT
+# Connections with or without TLS, and their certificates.
+tls_channel_sources = files('channel.c')
+
+tls_context_sources = []
+
+tls_lib = static_library('tls', tls_channel_sources, tls_context_sources,
+  dependencies: [base_dep, loop_dep, ssl_dep, crypto_dep], pic: true)
+tls_dep = declare_dependency(link_with: tls_lib, include_directories: include_directories('.'),
+  dependencies: [base_dep, loop_dep, ssl_dep, crypto_dep])

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_watch.h -- keeps a context current: takes files whose contents have changed, renews a self-signed
+ * pair, and warns of certificates that expire soon. It reads the files off the loop.
+ *
+ * All calls and callbacks are on the loop's thread. */
+#ifndef DECREE_TLS_TLS_WATCH_H
+#define DECREE_TLS_TLS_WATCH_H
+
+#include <uv.h>
+
+#include "tls_context.h"
+
+struct tls_watch;
+
+/* context is borrowed until closed was called. Returns NULL when out of memory. */
+struct tls_watch *tls_watch_start(uv_loop_t *loop, struct tls_context *context);
+
+/* Checks the files without waiting for the next interval, and logs the outcome even if none has changed. */
+void tls_watch_check(struct tls_watch *watch);
+
+/* closed, which may be NULL, is called later; the watch has then freed itself. */
+void tls_watch_close(struct tls_watch *watch, void (*closed)(void *context), void *context);
+
+#endif
