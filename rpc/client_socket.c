@@ -33,8 +33,17 @@ void client_socket_end(struct client_socket *socket, const char *reason)
     (void)snprintf(socket->reason, sizeof(socket->reason), "%s", reason);
     if (socket->dial != NULL)
         dial_cancel(socket->dial);
-    uv_close((uv_handle_t *)&socket->tcp, client_socket_on_tcp_closed);
+    channel_close(&socket->channel, client_socket_on_tcp_closed);
     loop_part_close(&socket->part, client_socket_on_closed, socket);
+}
+
+void client_socket_fail(struct client_socket *socket, int error)
+{
+    assert(error < 0);
+    if (socket->has_ended)
+        return;
+    socket->handshake_failed = channel_handshake_failed(&socket->channel);
+    client_socket_end(socket, channel_error_text(&socket->channel, error));
 }
 
 /* ---- writing ---- */
@@ -45,7 +54,7 @@ static void client_socket_on_written(uv_write_t *write, int status)
 
     byte_buffer_reset(&socket->out, CLIENT_SOCKET_KEPT_BYTES);
     if (status < 0)
-        client_socket_end(socket, uv_strerror(status));
+        client_socket_fail(socket, status);
     if (!socket->has_ended)
         socket->calls->written(socket->context);
 }
@@ -57,10 +66,9 @@ void client_socket_write(struct client_socket *socket, size_t from)
     int error;
 
     assert(from < socket->out.size);
-    error = uv_write(&socket->write, (uv_stream_t *)&socket->tcp, &buffer, 1,
-                     client_socket_on_written);
+    error = channel_write(&socket->write, &socket->channel, &buffer, 1, client_socket_on_written);
     if (error != 0)
-        client_socket_end(socket, uv_strerror(error));
+        client_socket_fail(socket, error);
 }
 
 /* ---- connecting and reading ---- */
@@ -84,21 +92,36 @@ static void client_socket_on_read(uv_stream_t *tcp, ssize_t size, const uv_buf_t
             socket->calls->received_all(socket->context);
         client_socket_end(socket, "the server has closed the connection");
     } else if (size < 0) {
-        client_socket_end(socket, uv_strerror((int)size));
+        client_socket_fail(socket, (int)size);
     }
+}
+
+static void client_socket_on_connected(struct channel *channel, int error)
+{
+    struct client_socket *socket = channel->tcp.data;
+
+    if (error == 0)
+        error = channel_read_start(channel, client_socket_on_allocate, client_socket_on_read);
+    if (error == 0)
+        socket->calls->connected(socket->context);
+    else
+        client_socket_fail(socket, error);
 }
 
 static int client_socket_adopt(struct client_socket *socket, uv_os_sock_t descriptor)
 {
-    int error = uv_tcp_open(&socket->tcp, descriptor);
+    int error = uv_tcp_open(&socket->channel.tcp, descriptor);
 
     if (error != 0) {
         close(descriptor);
         return error;
     }
-    (void)uv_tcp_nodelay(&socket->tcp, 1);
-    return uv_read_start((uv_stream_t *)&socket->tcp, client_socket_on_allocate,
-                         client_socket_on_read);
+    (void)uv_tcp_nodelay(&socket->channel.tcp, 1);
+    if (socket->endpoint.tls != NULL)
+        return channel_connect(&socket->channel, socket->endpoint.tls, socket->endpoint.host,
+                               socket->calls->wants_http2, client_socket_on_connected);
+    client_socket_on_connected(&socket->channel, 0);
+    return 0;
 }
 
 static void client_socket_on_dialled(void *context, int error, uv_os_sock_t descriptor)
@@ -108,10 +131,8 @@ static void client_socket_on_dialled(void *context, int error, uv_os_sock_t desc
     socket->dial = NULL;
     if (error == 0)
         error = client_socket_adopt(socket, descriptor);
-    if (error == 0)
-        socket->calls->connected(socket->context);
-    else
-        client_socket_end(socket, uv_strerror(error));
+    if (error != 0)
+        client_socket_fail(socket, error);
     loop_part_let_go(&socket->part);
 }
 
@@ -126,13 +147,14 @@ bool client_socket_open(struct client_socket *socket, uv_loop_t *loop,
     socket->dial = dial_start(loop, endpoint->host, port, NULL, client_socket_on_dialled, socket);
     if (socket->dial == NULL)
         return false;
+    socket->endpoint = *endpoint;
     socket->calls = calls;
     socket->context = context;
     loop_part_start(&socket->part, loop, &calls->part, context);
     loop_part_hold(&socket->part); /* for the dial */
-    error = uv_tcp_init(loop, &socket->tcp);
+    error = channel_init(&socket->channel, loop);
     assert(error == 0);
-    socket->tcp.data = socket;
-    loop_part_hold(&socket->part); /* for tcp */
+    socket->channel.tcp.data = socket;
+    loop_part_hold(&socket->part); /* for the channel */
     return true;
 }

@@ -5,6 +5,8 @@
  *     client_socket_open() --> connected --> received, written ... --> closed
  *                         \--------- client_socket_end(reason) -------/
  *
+ * If the endpoint has a TLS context, connected is called after the handshake.
+ *
  * The part of the loop that comes with it has a turn and a timer for the protocol above it. All calls and
  * callbacks are on the loop's thread.
  */
@@ -18,13 +20,14 @@
 #include <uv.h>
 
 #include "byte_buffer.h"
+#include "channel.h"
 #include "dial.h"
 #include "endpoints.h"
 #include "loop_part.h"
 
 #define CLIENT_SOCKET_READ_BYTES 65536u
 #define CLIENT_SOCKET_KEPT_BYTES (256u * 1024) /* of out, from one write to the next */
-#define CLIENT_SOCKET_REASON_BYTES 256u
+#define CLIENT_SOCKET_REASON_BYTES 512u
 
 struct client_socket_calls {
     struct loop_part_calls part; /* turn is also called before the socket is connected */
@@ -33,6 +36,7 @@ struct client_socket_calls {
     void (*received_all)(void *context); /* the server has closed the connection; may be NULL */
     void (*written)(void *context);      /* out is empty again */
     void (*closed)(void *context);       /* always the last; may free the struct */
+    bool wants_http2;                    /* the protocol that a TLS handshake asks for */
 };
 
 struct client_socket { /* the owner's memory, until closed was called */
@@ -40,10 +44,12 @@ struct client_socket { /* the owner's memory, until closed was called */
     const struct client_socket_calls *calls;
     void *context;
     struct dial *dial; /* NULL: none is under way */
-    uv_tcp_t tcp;
+    struct endpoint endpoint;
+    struct channel channel;
     uv_write_t write;
     struct byte_buffer out; /* filled by the owner; not to be touched from write to written */
     bool has_ended;
+    bool handshake_failed; /* the cause of the end; see channel_handshake_failed() */
     char reason[CLIENT_SOCKET_REASON_BYTES]; /* of the end */
     char input[CLIENT_SOCKET_READ_BYTES];
 };
@@ -59,5 +65,8 @@ void client_socket_write(struct client_socket *socket, size_t from);
 
 /* Begins to close. Only the first reason counts. */
 void client_socket_end(struct client_socket *socket, const char *reason);
+
+/* Likewise, for an error that the channel has reported. */
+void client_socket_fail(struct client_socket *socket, int error);
 
 #endif

@@ -20,7 +20,7 @@
 static const char PREFACE[SNIFFED_BYTES + 1] = "PRI ";
 
 struct newcomer {
-    uv_tcp_t tcp; /* first: the sink frees the memory by this address */
+    struct channel channel; /* first: the sink frees the memory by this address */
     struct http_port *port;
     struct list_link link;
     uint64_t accepted_ms;
@@ -57,7 +57,7 @@ static void newcomer_on_closed(uv_handle_t *handle)
 static void newcomer_close(struct newcomer *newcomer)
 {
     newcomer_remove(newcomer);
-    uv_close((uv_handle_t *)&newcomer->tcp, newcomer_on_closed);
+    channel_close(&newcomer->channel, newcomer_on_closed);
 }
 
 /* ---- the first bytes ---- */
@@ -78,8 +78,8 @@ static void newcomer_hand_on(struct newcomer *newcomer, size_t size, bool is_htt
     struct http_port *port = newcomer->port;
 
     newcomer_remove(newcomer);
-    uv_read_stop((uv_stream_t *)&newcomer->tcp);
-    port->sink.take(port->sink.context, &newcomer->tcp, is_http2, port->read_bytes, size);
+    channel_read_stop(&newcomer->channel);
+    port->sink.take(port->sink.context, &newcomer->channel, is_http2, port->read_bytes, size);
     loop_part_let_go(&port->part);
 }
 
@@ -96,7 +96,7 @@ static void newcomer_wait(struct newcomer *newcomer, size_t size, bool is_http2)
     memcpy(newcomer->waiting, port->read_bytes, size);
     newcomer->size = size;
     newcomer->is_http2 = is_http2;
-    uv_read_stop((uv_stream_t *)&newcomer->tcp);
+    channel_read_stop(&newcomer->channel);
     list_remove(&newcomer->link);
     list_append(&port->waiting, &newcomer->link);
     loop_part_stay_awake(&port->part, true);
@@ -174,21 +174,22 @@ static int listener_accept(struct http_port_listener *listener)
     newcomer->port = port;
     newcomer->accepted_ms = uv_now(port->loop);
     list_init(&newcomer->link);
-    if (uv_tcp_init(port->loop, &newcomer->tcp) != 0) {
+    if (channel_init(&newcomer->channel, port->loop) != 0) {
         free(newcomer);
         return DECREE_NOMEM;
     }
     list_append(&port->newcomers, &newcomer->link);
     port->newcomer_count++;
     loop_part_hold(&port->part);
-    if (uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)&newcomer->tcp) != 0 ||
+    if (uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)&newcomer->channel.tcp) != 0 ||
         port->sink.connections(port->sink.context) + port->newcomer_count > port->connections_max ||
-        uv_read_start((uv_stream_t *)&newcomer->tcp, newcomer_on_allocate, newcomer_on_read) != 0) {
+        channel_accept(&newcomer->channel, &listener->tls, port->sink.takes_http2) != 0 ||
+        channel_read_start(&newcomer->channel, newcomer_on_allocate, newcomer_on_read) != 0) {
         newcomer_close(newcomer);
         return DECREE_FULL;
     }
-    uv_tcp_nodelay(&newcomer->tcp, 1);
-    uv_tcp_keepalive(&newcomer->tcp, 1, KEEPALIVE_SECONDS);
+    uv_tcp_nodelay(&newcomer->channel.tcp, 1);
+    uv_tcp_keepalive(&newcomer->channel.tcp, 1, KEEPALIVE_SECONDS);
     return 0;
 }
 
@@ -287,7 +288,7 @@ static int listener_listen(struct http_port_listener *listener, const char *host
 
 /* A listener that failed keeps its place until the port is closed. */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
-                     uint16_t *ret_number)
+                     const struct tls_policy *tls, uint16_t *ret_number)
 {
     struct http_port_listener *listener = &port->listeners[port->listener_count];
 
@@ -297,6 +298,7 @@ int http_port_listen(struct http_port *port, const char *host, uint16_t number,
     if (uv_tcp_init(port->loop, &listener->tcp) != 0)
         return UV_ENOMEM;
     listener->port = port;
+    listener->tls = tls != NULL ? *tls : (struct tls_policy){0};
     listener->tcp.data = listener;
     port->listener_count++;
     loop_part_hold(&port->part);

@@ -16,6 +16,7 @@
 
 #include <uv.h>
 
+#include "channel.h"
 #include "linked_list.h"
 #include "logger.h"
 #include "loop_part.h"
@@ -28,15 +29,18 @@ struct http_port;
 struct http_port_listener {
     uv_tcp_t tcp;
     struct http_port *port;
+    struct tls_policy tls;
     bool owes_accept; /* libuv holds a connection that there was no memory or no time to accept */
 };
 
 struct http_port_sink {
     void *context;
     uint32_t (*connections)(void *context); /* how many of those taken are open */
-    /* Takes a connection and the bytes that it has sent already. The callee owns tcp: it closes the handle
-     * with uv_close(), then frees its memory with free(). */
-    void (*take)(void *context, uv_tcp_t *tcp, bool is_http2, const uint8_t *bytes, size_t size);
+    /* Takes a connection and the bytes that it has sent already. The callee owns channel: it closes it
+     * with channel_close(), then frees its memory with free(). */
+    void (*take)(void *context, struct channel *channel, bool is_http2, const uint8_t *bytes,
+                 size_t size);
+    bool takes_http2;
 };
 
 struct http_port {
@@ -60,10 +64,10 @@ struct http_port {
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms);
 
-/* Accepts connections on one more numeric address; number 0 takes a free port. Returns 0 or libuv's error;
- * UV_EMFILE: there are HTTP_PORT_LISTENERS_MAX. */
+/* Accepts connections on one more numeric address; number 0 takes a free port. tls is copied; NULL: without
+ * TLS. Returns 0 or libuv's error; UV_EMFILE: there are HTTP_PORT_LISTENERS_MAX. */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
-                     uint16_t *ret_number);
+                     const struct tls_policy *tls, uint16_t *ret_number);
 
 /* Closes the listeners and the newcomers. closed(context) is called from the loop. */
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context);

@@ -272,15 +272,16 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     return 0;
 }
 
-int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port, uint16_t *ret_port)
+int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
+                      const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return grpc_listen(front->grpc, host, port, ret_port);
+    return grpc_listen(front->grpc, host, port, tls, ret_port);
 }
 
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
-                              uint16_t *ret_port)
+                              const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return web_listen_metrics(&front->web, host, port, ret_port);
+    return web_listen_metrics(&front->web, host, port, tls, ret_port);
 }
 
 void etcd_front_flush(struct etcd_front *front)

@@ -2,7 +2,7 @@
 /* etcd_front.h -- the client port of a member: etcd's API over a backend. All clients come in here.
  *
  *     etcd_front_open(&front, loop, &options);
- *     etcd_front_listen(front, "127.0.0.1", 2379, &port);
+ *     etcd_front_listen(front, "127.0.0.1", 2379, NULL, &port);
  *     ... the loop runs ...
  *     etcd_front_close(front, 1000, closed, context);   accepts no more, lets open calls end
  *     ... closed() was called; then the node is closed, and completes with LOST what it still had ...
@@ -26,12 +26,12 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
 /* Listens on a numeric address; may be called for several. Port 0 takes a free one. Returns 0 or
  * libuv's error. */
 int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
-                      uint16_t *ret_port);
+                      const struct tls_policy *tls, uint16_t *ret_port);
 
 /* The same for a port that serves only /metrics and the health of the member. Not after
  * etcd_front_close(). */
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
-                              uint16_t *ret_port);
+                              const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Writes all responses now. Does nothing once the front is closed. */
 void etcd_front_flush(struct etcd_front *front);

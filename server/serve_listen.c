@@ -31,7 +31,7 @@ static int resolve(char *numeric, const char *name)
 
 /* etcd_front_listen() or etcd_front_listen_metrics(). */
 typedef int listen_function(struct etcd_front *front, const char *host, uint16_t port,
-                            uint16_t *ret_port);
+                            const struct tls_policy *tls, uint16_t *ret_port);
 
 static int listen_on(struct etcd_front *front, const struct serve_address *address,
                      listen_function *listen_at, uint16_t *ret_port, char *error_text)
@@ -42,7 +42,7 @@ static int listen_on(struct etcd_front *front, const struct serve_address *addre
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot listen on '%s': %s", address->host,
                              gai_strerror(error));
-    error = listen_at(front, numeric, address->port, ret_port);
+    error = listen_at(front, numeric, address->port, NULL, ret_port);
     if (error == 0)
         return 0;
     return sentence_fail(error_text, DECREE_IO, "cannot listen for clients on %s:%u: %s",

@@ -60,6 +60,10 @@ void channel_close(struct channel *channel, uv_close_cb closed);
 /* Explains an error of this channel to people; borrowed until it is closed. */
 const char *channel_error_text(const struct channel *channel, int error);
 
+/* Returns true if the channel has failed in its handshake. In TLS 1.3 a client learns only by its first read
+ * that the server refuses its certificate; that counts too. */
+bool channel_handshake_failed(const struct channel *channel);
+
 void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);
 
 #endif

@@ -74,7 +74,7 @@ int call_server_open(struct call_transport *transport, char *error_text)
         return error;
     error = find_listen_host(links, host);
     if (error == 0)
-        error = grpc_listen(transport->grpc, host, links->config.listen_port, &links->port);
+        error = grpc_listen(transport->grpc, host, links->config.listen_port, NULL, &links->port);
     return error == 0 ? 0 : peer_links_listen_failed(links, error, error_text);
 }
 

@@ -458,9 +458,10 @@ int grpc_open(struct grpc_server **ret_server, uv_loop_t *loop, const struct grp
     return 0;
 }
 
-int grpc_listen(struct grpc_server *server, const char *host, uint16_t port, uint16_t *ret_port)
+int grpc_listen(struct grpc_server *server, const char *host, uint16_t port,
+                const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return http2_listen(server->http2, host, port, ret_port);
+    return http2_listen(server->http2, host, port, tls, ret_port);
 }
 
 void grpc_flush(struct grpc_server *server)

@@ -124,7 +124,8 @@ struct grpc_options { /* limits is copied, the rest borrowed until grpc_free() *
 int grpc_open(struct grpc_server **ret_server, uv_loop_t *loop, const struct grpc_options *options);
 
 /* See http2.h for these four. */
-int grpc_listen(struct grpc_server *server, const char *host, uint16_t port, uint16_t *ret_port);
+int grpc_listen(struct grpc_server *server, const char *host, uint16_t port,
+                const struct tls_policy *tls, uint16_t *ret_port);
 void grpc_flush(struct grpc_server *server);
 void grpc_close(struct grpc_server *server, uint32_t grace_ms, void (*closed)(void *context),
                 void *context);

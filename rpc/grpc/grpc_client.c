@@ -35,14 +35,14 @@ static void grpc_client_write_out(struct grpc_client *client)
 {
     struct byte_buffer *out = &client->socket.out;
     uv_buf_t buffer = uv_buf_init((char *)out->data, (unsigned)out->size);
-    int written = uv_try_write((uv_stream_t *)&client->socket.tcp, &buffer, 1);
+    int written = channel_try_write(&client->socket.channel, &buffer, 1);
 
     if (written == (int)out->size)
         byte_buffer_reset(out, CLIENT_SOCKET_KEPT_BYTES);
     else if (written >= 0 || written == UV_EAGAIN)
         client_socket_write(&client->socket, written > 0 ? (size_t)written : 0);
     else
-        client_socket_end(&client->socket, uv_strerror(written));
+        client_socket_fail(&client->socket, written);
 }
 
 /* Sends all that nghttp2 has to say, and ends a connection that has nothing more to say or hear. */
@@ -148,6 +148,7 @@ struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *end
         .received = grpc_client_on_received,
         .written = grpc_client_on_written,
         .closed = grpc_client_on_closed,
+        .wants_http2 = true,
     };
     struct grpc_client *client = calloc(1, sizeof(*client));
 
@@ -158,7 +159,6 @@ struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *end
         free(client);
         return NULL;
     }
-    client->endpoint = *endpoint;
     client->sink = *sink;
     list_init(&client->calls);
     return client;
@@ -166,7 +166,12 @@ struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *end
 
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client)
 {
-    return &client->socket.tcp;
+    return &client->socket.channel.tcp;
+}
+
+bool grpc_client_handshake_failed(const struct grpc_client *client)
+{
+    return client->socket.handshake_failed;
 }
 
 void grpc_client_close(struct grpc_client *client, const char *reason)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_client.h -- one HTTP/2 connection to a server, in clear text and with prior knowledge,
- * for gRPC calls.
+/* grpc_client.h -- one HTTP/2 connection to a server, for gRPC calls: with TLS if the endpoint has a
+ * context, otherwise in clear text and with prior knowledge.
  *
  *     grpc_client_open() --> sink.ready --> grpc_client_start() ... call.done
  *                      \--> sink.closed    (always the last; the client has then freed itself)
@@ -46,6 +46,7 @@ struct grpc_client_call {
     size_t body_size;
     uint64_t timeout_ms;  /* sent to the server; the caller has its own timer; 0: none */
     bool requires_leader; /* a member that knows no leader refuses the call */
+    const char *token;    /* of a login; copied by grpc_client_start(); NULL or empty: none */
     void (*done)(struct grpc_client_call *call);
     void *context;
 
@@ -74,6 +75,10 @@ void grpc_client_close(struct grpc_client *client, const char *reason);
 
 /* Begins a call; the client must be ready. done may come before this returns. */
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call);
+
+/* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no
+ * request. May be called until sink.closed returns. */
+bool grpc_client_handshake_failed(const struct grpc_client *client);
 
 /* For socket_progress.h; borrowed. The client must be ready. */
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client);

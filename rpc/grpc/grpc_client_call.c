@@ -174,10 +174,19 @@ static nghttp2_nv header_field(const char *name, const char *value)
                         .valuelen = strlen(value)};
 }
 
+/* The field stays out of the compression table, where the sizes of frames could betray it. */
+static nghttp2_nv secret_field(const char *name, const char *value)
+{
+    nghttp2_nv field = header_field(name, value);
+
+    field.flags = NGHTTP2_NV_FLAG_NO_INDEX;
+    return field;
+}
+
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call)
 {
     char timeout[32];
-    nghttp2_nv fields[9];
+    nghttp2_nv fields[10];
     size_t count = 0;
     nghttp2_data_provider body = {.read_callback = client_call_read_body};
 
@@ -196,9 +205,10 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     snprintf(timeout, sizeof(timeout), "%llum",
              (unsigned long long)(call->timeout_ms % 100000000u));
     fields[count++] = header_field(":method", "POST");
-    fields[count++] = header_field(":scheme", "http");
+    fields[count++] = header_field(":scheme",
+                                   client->socket.endpoint.tls != NULL ? "https" : "http");
     fields[count++] = header_field(":path", call->path);
-    fields[count++] = header_field(":authority", client->endpoint.name);
+    fields[count++] = header_field(":authority", client->socket.endpoint.name);
     fields[count++] = header_field("te", "trailers");
     fields[count++] = header_field("content-type", "application/grpc");
     fields[count++] = header_field("user-agent", "decree");
@@ -206,6 +216,8 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
         fields[count++] = header_field("grpc-timeout", timeout);
     if (call->requires_leader)
         fields[count++] = header_field("hasleader", "true");
+    if (call->token != NULL && call->token[0] != '\0')
+        fields[count++] = secret_field("token", call->token);
     call->stream_id = nghttp2_submit_request(client->session, NULL, fields, count, &body, call);
     if (client->socket.has_ended || call->stream_id < 0 || call->out.failed) {
         reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection accepts no more calls");

@@ -16,7 +16,6 @@
 
 struct grpc_client {
     struct client_socket socket; /* awake while nghttp2 may have something to send */
-    struct endpoint endpoint;
     struct grpc_client_sink sink;
     nghttp2_session *session; /* NULL: not connected yet */
     struct list_link calls;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1.h -- an HTTP/1.1 server in clear text, on a libuv loop: http-parser reads, this answers.
+/* http1.h -- an HTTP/1.1 server with or without TLS, on a libuv loop: http-parser reads, this answers.
  *
  *     socket -> http-parser -> request -> route -> handler(call)
  *     socket <- out         <- http1_answer(), or a stream of chunks
@@ -33,6 +33,7 @@
 
 #include <uv.h>
 
+#include "channel.h"
 #include "logger.h"
 
 #define HTTP1_EXTRA_BYTES_MAX 200
@@ -62,6 +63,7 @@ struct http1_request {
 struct http1_limits {          /* 0 takes the default */
     uint32_t connections_max;  /* default 20,000 */
     uint32_t header_bytes_max; /* request line and headers; default 32 KiB */
+    uint32_t header_count_max; /* of one request; default 256 */
     uint32_t body_bytes_max;   /* of one request; default 4 MiB */
     size_t request_bytes_max;  /* bodies kept, of all connections; default 256 MiB */
     size_t unsent_bytes_max;   /* of a stream, and of pipelined answers; default 1 MiB */
@@ -84,9 +86,11 @@ struct http1_options {                 /* limits is copied, the rest borrowed un
 int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                const struct http1_options *options);
 
-/* Starts to accept on a numeric address, one of a few; port 0 takes a free one. Returns 0 or libuv's
- * error. A server that shares a port with gRPC (grpc_options.http1) does not listen itself. */
-int http1_listen(struct http1_server *server, const char *host, uint16_t port, uint16_t *ret_port);
+/* Starts to accept on a numeric address, one of a few; port 0 takes a free one. tls is copied; NULL: without
+ * TLS. Returns 0 or libuv's error. A server that shares a port with gRPC (grpc_options.http1) does not
+ * listen itself. */
+int http1_listen(struct http1_server *server, const char *host, uint16_t port,
+                 const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Stops to accept, closes what is idle, lets open calls end for at most grace_ms, then closes.
  * closed(context) is called from the loop when no connection is left. */
@@ -102,14 +106,18 @@ uint32_t http1_connections(const struct http1_server *server);
 /* How many were closed for what they sent. */
 uint64_t http1_broken(const struct http1_server *server);
 
-/* For a port that is shared: takes over a connection, with what it has sent already. Owns tcp from
+/* For a port that is shared: takes over a connection, with what it has sent already. Owns channel from
  * here on, see http_port.h. */
-void http1_adopt(struct http1_server *server, uv_tcp_t *tcp, const uint8_t *bytes, size_t size);
+void http1_adopt(struct http1_server *server, struct channel *channel, const uint8_t *bytes,
+                 size_t size);
 
 /* ---- for handlers ---- */
 
 void *http1_context(const struct http1_call *call);
 const struct http1_request *http1_request_of(const struct http1_call *call);
+
+/* The client of a call; borrowed while the call lives. */
+const struct channel_peer *http1_call_peer(const struct http1_call *call);
 
 /* The value of a header, whose name is given in lower case; NULL: there is none. */
 const char *http1_header(const struct http1_call *call, const char *name);

@@ -167,7 +167,7 @@ bool http1_resume(struct http1_call *call)
     call->kept--;
     if (!connection->closing)
         return true;
-    if (connection->tcp == NULL && call->kept == 0)
+    if (connection->channel == NULL && call->kept == 0)
         http1_connection_free(connection);
     return false;
 }

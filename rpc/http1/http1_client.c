@@ -35,7 +35,6 @@ struct client_request {
 
 struct http1_client {
     struct client_socket socket;
-    struct endpoint endpoint;
     struct http1_client_sink sink;
     struct http1_client_options options;
     http_parser parser;
@@ -114,7 +113,7 @@ static int client_request_write_head(const struct http1_client *client,
                  request->content_type != NULL ? request->content_type : "application/octet-stream",
                  request->body_size);
     return snprintf(head, HEAD_BYTES_MAX, "%s %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", request->method,
-                    request->path, client->endpoint.name, body);
+                    request->path, client->socket.endpoint.name, body);
 }
 
 int http1_client_send(struct http1_client *client, const struct http1_client_request *request)
@@ -291,7 +290,6 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
         free(client);
         return NULL;
     }
-    client->endpoint = *endpoint;
     client->sink = *sink;
     http1_client_set_options(client, options);
     list_init(&client->waiting);
@@ -303,7 +301,12 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
 
 const uv_tcp_t *http1_client_socket(const struct http1_client *client)
 {
-    return &client->socket.tcp;
+    return &client->socket.channel.tcp;
+}
+
+bool http1_client_handshake_failed(const struct http1_client *client)
+{
+    return client->socket.handshake_failed;
 }
 
 void http1_client_close(struct http1_client *client, const char *reason)

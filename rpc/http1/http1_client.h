@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_client.h -- one kept HTTP/1.1 connection to a server, in clear text.
+/* http1_client.h -- one kept HTTP/1.1 connection to a server, with TLS if the endpoint has a context.
  *
  *     http1_client_open() --> sink.ready --> http1_client_send() ... request.done
  *                      \--> sink.closed      (always the last; the client has then freed itself)
@@ -11,6 +11,7 @@
 #ifndef DECREE_RPC_HTTP1_CLIENT_H
 #define DECREE_RPC_HTTP1_CLIENT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -22,7 +23,7 @@ struct http1_client;
 
 struct http1_client_sink {
     void *context;
-    void (*ready)(void *context);                      /* TCP is connected; may be NULL */
+    void (*ready)(void *context);                      /* connected; may be NULL */
     void (*closed)(void *context, const char *reason); /* reason is borrowed for the call */
 };
 
@@ -53,6 +54,10 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
 /* FULL: too much is unsent, and nothing was taken; if no request waits, one of any size is taken. NOMEM.
  * CLOSED: the connection has ended, and sink.closed comes soon. */
 int http1_client_send(struct http1_client *client, const struct http1_client_request *request);
+
+/* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no
+ * request. May be called until sink.closed returns. */
+bool http1_client_handshake_failed(const struct http1_client *client);
 
 /* For socket_progress.h; borrowed. The connection must be ready. */
 const uv_tcp_t *http1_client_socket(const struct http1_client *client);

@@ -35,6 +35,11 @@ void http1_connection_forget_body(struct http1_connection *connection)
     connection->call.request.body_size = 0;
 }
 
+const struct channel_peer *http1_call_peer(const struct http1_call *call)
+{
+    return &((const struct http1_connection *)call)->peer;
+}
+
 /* ---- writing ---- */
 
 static void on_written(uv_write_t *write, int status);
@@ -44,7 +49,7 @@ static void write_rest(struct http1_connection *connection)
     uv_buf_t buffer = uv_buf_init((char *)connection->writing.data + connection->writing_at,
                                   (unsigned)(connection->writing.size - connection->writing_at));
 
-    if (uv_write(&connection->write, (uv_stream_t *)connection->tcp, &buffer, 1, on_written) == 0)
+    if (channel_write(&connection->write, connection->channel, &buffer, 1, on_written) == 0)
         return;
     connection->writing.size = connection->writing_at = 0;
     connection->failed = true;
@@ -54,7 +59,7 @@ static void write_rest(struct http1_connection *connection)
 static void write_out(struct http1_connection *connection)
 {
     uv_buf_t buffer = uv_buf_init((char *)connection->out.data, (unsigned)connection->out.size);
-    int written = uv_try_write((uv_stream_t *)connection->tcp, &buffer, 1);
+    int written = channel_try_write(connection->channel, &buffer, 1);
     struct byte_buffer spare = connection->writing;
 
     if (written < 0 && written != UV_EAGAIN) {
@@ -87,7 +92,7 @@ static void take_leave(struct http1_connection *connection)
     connection->since_ms = uv_now(connection->server->loop);
     connection->shut = true;
     if (connection->saw_end ||
-        uv_shutdown(&connection->shutdown, (uv_stream_t *)connection->tcp, on_shut) != 0)
+        channel_shutdown(&connection->shutdown, connection->channel, on_shut) != 0)
         connection->failed = true;
 }
 
@@ -111,8 +116,8 @@ static void pace_reading(struct http1_connection *connection)
         return;
     connection->reading = read;
     if (!read)
-        uv_read_stop((uv_stream_t *)connection->tcp);
-    else if (uv_read_start((uv_stream_t *)connection->tcp, on_room, on_read) != 0)
+        channel_read_stop(connection->channel);
+    else if (channel_read_start(connection->channel, on_room, on_read) != 0)
         connection->failed = true;
 }
 
@@ -226,7 +231,7 @@ static void on_end(struct http1_connection *connection, int error)
 {
     connection->saw_end = true;
     connection->reading = false;
-    uv_read_stop((uv_stream_t *)connection->tcp);
+    channel_read_stop(connection->channel);
     if (error != UV_EOF || connection->call.events != NULL || connection->shut)
         http1_connection_close(connection);
     else
@@ -271,7 +276,7 @@ static void on_written(uv_write_t *write, int status)
 
 void http1_connection_free(struct http1_connection *connection)
 {
-    assert(connection->tcp == NULL);
+    assert(connection->channel == NULL);
     byte_buffer_release(&connection->head);
     byte_buffer_release(&connection->body);
     byte_buffer_release(&connection->pending);
@@ -285,8 +290,8 @@ static void on_closed(uv_handle_t *handle)
     struct http1_connection *connection = connection_of(handle);
     struct http1_server *server = connection->server;
 
-    free(connection->tcp);
-    connection->tcp = NULL;
+    free(connection->channel);
+    connection->channel = NULL;
     list_remove(&connection->link);
     http1_connection_forget_body(connection);
     http1_answer_gone(connection);
@@ -300,7 +305,7 @@ void http1_connection_close(struct http1_connection *connection)
     if (connection->closing)
         return;
     connection->closing = true;
-    uv_close((uv_handle_t *)connection->tcp, on_closed);
+    channel_close(connection->channel, on_closed);
 }
 
 static void on_dropped_closed(uv_handle_t *handle)
@@ -311,19 +316,21 @@ static void on_dropped_closed(uv_handle_t *handle)
     http1_server_connection_gone(server);
 }
 
-void http1_adopt(struct http1_server *server, uv_tcp_t *tcp, const uint8_t *bytes, size_t size)
+void http1_adopt(struct http1_server *server, struct channel *channel, const uint8_t *bytes,
+                 size_t size)
 {
     struct http1_connection *connection = calloc(1, sizeof(*connection));
 
     http1_server_connection_came(server);
     if (connection == NULL) {
-        tcp->data = server;
-        uv_close((uv_handle_t *)tcp, on_dropped_closed);
+        channel->tcp.data = server;
+        channel_close(channel, on_dropped_closed);
         return;
     }
     connection->server = server;
-    connection->tcp = tcp;
-    tcp->data = connection;
+    connection->channel = channel;
+    channel->tcp.data = connection;
+    channel_peer(channel, &connection->peer);
     connection->phase = HTTP1_READING;
     connection->since_ms = uv_now(server->loop);
     connection->progress_ms = connection->since_ms;

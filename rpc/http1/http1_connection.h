@@ -58,8 +58,8 @@ struct http1_call {
 };
 
 struct http1_connection {
-    struct http1_call call; /* first: one at a time */
-    uv_tcp_t *tcp;          /* the connection frees it; NULL once it is closed */
+    struct http1_call call;  /* first: one at a time */
+    struct channel *channel; /* the connection frees it; NULL once it is closed */
     uv_write_t write;
     uv_shutdown_t shutdown;
     struct http1_server *server;
@@ -87,6 +87,7 @@ struct http1_connection {
     bool reading, saw_end, shut;
     bool failed;  /* to be closed */
     bool closing; /* its handle is */
+    struct channel_peer peer;
 };
 
 /* http1_server.c */

@@ -127,11 +127,11 @@ static uint32_t http1_server_count_connections(void *context)
     return ((const struct http1_server *)context)->connection_count;
 }
 
-static void http1_server_take(void *context, uv_tcp_t *tcp, bool is_http2, const uint8_t *bytes,
-                              size_t size)
+static void http1_server_take(void *context, struct channel *channel, bool is_http2,
+                              const uint8_t *bytes, size_t size)
 {
     (void)is_http2; /* the parser refuses it */
-    http1_adopt(context, tcp, bytes, size);
+    http1_adopt(context, channel, bytes, size);
 }
 
 int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
@@ -139,7 +139,7 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
 {
     static const struct loop_part_calls calls = {.timer = http1_server_on_timer};
     struct http1_server *server = calloc(1, sizeof(*server));
-    struct http_port_sink sink = {server, http1_server_count_connections, http1_server_take};
+    struct http_port_sink sink = {server, http1_server_count_connections, http1_server_take, false};
 
     if (server == NULL)
         return DECREE_NOMEM;
@@ -157,9 +157,10 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
     return 0;
 }
 
-int http1_listen(struct http1_server *server, const char *host, uint16_t port, uint16_t *ret_port)
+int http1_listen(struct http1_server *server, const char *host, uint16_t port,
+                 const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return http_port_listen(&server->port, host, port, ret_port);
+    return http_port_listen(&server->port, host, port, tls, ret_port);
 }
 
 uint32_t http1_connections(const struct http1_server *server)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2.h -- an HTTP/2 server in clear text (prior knowledge), on a libuv loop: nghttp2 speaks,
- * this listens.
+/* http2.h -- an HTTP/2 server with TLS or in clear text (prior knowledge), on a libuv loop: nghttp2
+ * speaks, this listens.
  *
  *     socket -> nghttp2 -> stream.in -> ready list -> handler.request()
  *     socket <- nghttp2 <- stream.out <- http2_answer()
@@ -22,6 +22,7 @@
 #include <uv.h>
 
 #include "byte_buffer.h"
+#include "channel.h"
 #include "linked_list.h"
 #include "logger.h"
 
@@ -79,12 +80,14 @@ struct http2_limits {                    /* 0 takes the default */
     uint32_t streams_max;                /* of all connections; default 262,144 */
     uint32_t connection_streams_max;     /* default 8192 */
     uint32_t header_bytes_max;           /* of one request, as HTTP/2 counts them; default 64 KiB */
+    uint32_t header_count_max;           /* of one request; default 256 */
     size_t request_bytes_max;            /* bodies kept, of all connections; default 512 MiB */
     size_t connection_request_bytes_max; /* default 64 MiB */
     size_t answer_bytes_max;             /* unsent, of all connections; default 1 GiB */
     size_t connection_answer_bytes_max;  /* default 16 MiB; one answer may be larger */
     uint32_t control_frames_max;         /* in a second that nothing was asked in; default 10,000 */
     uint32_t greeting_ms;                /* for the client's preface to arrive; default 10,000 */
+    uint32_t request_ms; /* for headers, and a body that is not in pieces; default 30,000 */
 };
 
 struct http2_counters {
@@ -101,9 +104,10 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger);
 
-/* Starts to accept on a numeric address, one of a few; port 0 takes a free one. Returns 0 or libuv's
- * error. */
-int http2_listen(struct http2_server *server, const char *host, uint16_t port, uint16_t *ret_port);
+/* Starts to accept on a numeric address, one of a few; port 0 takes a free one. tls is copied; NULL: without
+ * TLS. Returns 0 or libuv's error. */
+int http2_listen(struct http2_server *server, const char *host, uint16_t port,
+                 const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Writes what there is to write now, instead of at the end of the loop's turn. Not from a
  * handler. */
@@ -118,6 +122,9 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
 void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
+
+/* The client of a stream; borrowed until handler.closed(). From then on its fields are empty. */
+const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 
 /* Gives the answer, once: headers, what is in stream->out, trailers if there are any. headers are
  * borrowed for the call; their bytes are copied unless flagged otherwise. trailers live as long as

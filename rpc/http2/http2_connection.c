@@ -75,9 +75,8 @@ static void http2_connection_on_written(uv_write_t *write, int status)
 static void http2_connection_write_out(struct http2_connection *connection, const uint8_t *data,
                                        size_t size)
 {
-    uv_stream_t *stream = (uv_stream_t *)connection->tcp;
     uv_buf_t buffer = uv_buf_init((char *)(uintptr_t)data, (unsigned)size);
-    int written = uv_try_write(stream, &buffer, 1);
+    int written = channel_try_write(connection->channel, &buffer, 1);
     size_t left = written > 0 ? size - (size_t)written : size;
 
     assert(connection->writing == NULL);
@@ -92,7 +91,8 @@ static void http2_connection_write_out(struct http2_connection *connection, cons
     }
     memcpy(connection->writing, data + (size - left), left);
     buffer = uv_buf_init((char *)connection->writing, (unsigned)left);
-    if (uv_write(&connection->write, stream, &buffer, 1, http2_connection_on_written) != 0) {
+    if (channel_write(&connection->write, connection->channel, &buffer, 1,
+                      http2_connection_on_written) != 0) {
         free(connection->writing);
         connection->writing = NULL;
         connection->failed = true;
@@ -211,9 +211,9 @@ static void http2_connection_pace_reading(struct http2_connection *connection)
         return;
     connection->reading = read;
     if (!read)
-        uv_read_stop((uv_stream_t *)connection->tcp);
-    else if (uv_read_start((uv_stream_t *)connection->tcp, http2_connection_on_allocate,
-                           http2_connection_on_read) != 0)
+        channel_read_stop(connection->channel);
+    else if (channel_read_start(connection->channel, http2_connection_on_allocate,
+                                http2_connection_on_read) != 0)
         connection->failed = true;
 }
 
@@ -263,7 +263,7 @@ static void http2_connection_on_closed(uv_handle_t *handle)
     assert(list_alone(&connection->streams));
     nghttp2_session_del(connection->session);
     list_remove(&connection->link);
-    free(connection->tcp);
+    free(connection->channel);
     free(connection);
     http2_server_connection_gone(server);
 }
@@ -277,7 +277,7 @@ void http2_connection_close(struct http2_connection *connection)
     list_remove(&connection->turn_link);
     while (!list_alone(&connection->streams))
         http2_stream_detach(list_owner(connection->streams.next, struct http2_stream, link));
-    uv_close((uv_handle_t *)connection->tcp, http2_connection_on_closed);
+    channel_close(connection->channel, http2_connection_on_closed);
 }
 
 void http2_connection_go_away(struct http2_connection *connection)
@@ -315,33 +315,34 @@ static int open_session(struct http2_connection *connection)
                                                  HTTP2_CONNECTION_WINDOW_BYTES);
 }
 
-static struct http2_connection *new_connection(struct http2_server *server, uv_tcp_t *tcp)
+static struct http2_connection *new_connection(struct http2_server *server, struct channel *channel)
 {
     struct http2_connection *connection = calloc(1, sizeof(*connection));
 
     if (connection == NULL)
         return NULL;
     connection->server = server;
-    connection->tcp = tcp;
+    connection->channel = channel;
     connection->accepted_ms = uv_now(server->loop);
     list_init(&connection->link);
     list_init(&connection->turn_link);
     list_init(&connection->streams);
     list_init(&connection->ready);
-    tcp->data = connection;
+    channel->tcp.data = connection;
+    channel_peer(channel, &connection->peer);
     list_append(&server->newcomers, &connection->link);
     server->counters.connections++;
     return connection;
 }
 
 /* Takes over a connection from the port, with the bytes that it has sent already. */
-void http2_connection_adopt(struct http2_server *server, uv_tcp_t *tcp, const uint8_t *bytes,
-                            size_t size)
+void http2_connection_adopt(struct http2_server *server, struct channel *channel,
+                            const uint8_t *bytes, size_t size)
 {
-    struct http2_connection *connection = new_connection(server, tcp);
+    struct http2_connection *connection = new_connection(server, channel);
 
     if (connection == NULL) {
-        http2_server_drop(server, tcp);
+        http2_server_drop(server, channel);
         return;
     }
     if (open_session(connection) != 0) {

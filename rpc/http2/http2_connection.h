@@ -59,7 +59,7 @@ struct http2_server {
 };
 
 struct http2_connection {
-    uv_tcp_t *tcp; /* allocated by the port; the connection frees it */
+    struct channel *channel; /* allocated by the port; the connection frees it */
     uv_write_t write;
     struct http2_server *server;
     nghttp2_session *session;
@@ -80,6 +80,7 @@ struct http2_connection {
     bool broken;  /* by its client, which is counted */
     bool failed;  /* to be closed */
     bool closing; /* its handle is */
+    struct channel_peer peer;
 };
 
 /* http2_server.c */
@@ -88,12 +89,12 @@ void http2_server_note_gone(struct http2_server *server, struct http2_connection
 void http2_server_note_stalled(struct http2_server *server, struct http2_connection *connection);
 struct http2_stream *http2_server_take_stream(struct http2_server *server); /* NULL: no room */
 void http2_server_give_stream(struct http2_server *server, struct http2_stream *stream);
-void http2_server_drop(struct http2_server *server, uv_tcp_t *tcp);
+void http2_server_drop(struct http2_server *server, struct channel *channel);
 void http2_server_connection_gone(struct http2_server *server);
 
 /* http2_connection.c */
-void http2_connection_adopt(struct http2_server *server, uv_tcp_t *tcp, const uint8_t *bytes,
-                            size_t size);
+void http2_connection_adopt(struct http2_server *server, struct channel *channel,
+                            const uint8_t *bytes, size_t size);
 void http2_connection_flush(struct http2_connection *connection);
 void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);

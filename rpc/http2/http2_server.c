@@ -134,7 +134,7 @@ void http2_server_note_gone(struct http2_server *server, struct http2_connection
 {
     if (connection->closing)
         return;
-    uv_read_stop((uv_stream_t *)connection->tcp);
+    channel_read_stop(connection->channel);
     connection->failed = true;
     list_remove(&connection->turn_link);
     list_append(&server->gone, &connection->turn_link);
@@ -204,41 +204,42 @@ static void http2_server_on_dropped(uv_handle_t *handle)
 }
 
 /* Closes a connection that the port has handed on, and that no protocol here can take. */
-void http2_server_drop(struct http2_server *server, uv_tcp_t *tcp)
+void http2_server_drop(struct http2_server *server, struct channel *channel)
 {
     server->counters.connections++;
-    tcp->data = server;
-    uv_close((uv_handle_t *)tcp, http2_server_on_dropped);
+    channel->tcp.data = server;
+    channel_close(channel, http2_server_on_dropped);
 }
 
 /* The client speaks HTTP/1, or no HTTP at all, and this port takes HTTP/2 only. */
-static void refuse_http1(struct http2_server *server, uv_tcp_t *tcp, uint8_t first_byte)
+static void refuse_http1(struct http2_server *server, struct channel *channel, uint8_t first_byte)
 {
     uv_buf_t answer = uv_buf_init((char *)(uintptr_t)NO_HTTP1, sizeof(NO_HTTP1) - 1);
 
     server->counters.broken++;
     if (first_byte >= 'A' && first_byte <= 'Z')
-        uv_try_write((uv_stream_t *)tcp, &answer, 1);
-    http2_server_drop(server, tcp);
+        channel_try_write(channel, &answer, 1);
+    http2_server_drop(server, channel);
 }
 
-static void http2_server_take(void *context, uv_tcp_t *tcp, bool is_http2, const uint8_t *bytes,
-                              size_t size)
+static void http2_server_take(void *context, struct channel *channel, bool is_http2,
+                              const uint8_t *bytes, size_t size)
 {
     struct http2_server *server = context;
 
     assert(!server->closing);
     if (is_http2)
-        http2_connection_adopt(server, tcp, bytes, size);
+        http2_connection_adopt(server, channel, bytes, size);
     else if (server->http1 != NULL)
-        http1_adopt(server->http1, tcp, bytes, size);
+        http1_adopt(server->http1, channel, bytes, size);
     else
-        refuse_http1(server, tcp, bytes[0]);
+        refuse_http1(server, channel, bytes[0]);
 }
 
-int http2_listen(struct http2_server *server, const char *host, uint16_t port, uint16_t *ret_port)
+int http2_listen(struct http2_server *server, const char *host, uint16_t port,
+                 const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return http_port_listen(&server->port, host, port, ret_port);
+    return http_port_listen(&server->port, host, port, tls, ret_port);
 }
 
 /* ---- opening and closing ---- */
@@ -330,7 +331,7 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
 {
     static const struct loop_part_calls calls = {http2_server_on_turn, http2_server_on_timer};
     struct http2_server *server = calloc(1, sizeof(*server));
-    struct http_port_sink sink = {server, http2_server_count_connections, http2_server_take};
+    struct http_port_sink sink = {server, http2_server_count_connections, http2_server_take, true};
 
     if (server == NULL)
         return DECREE_NOMEM;

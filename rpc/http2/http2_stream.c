@@ -333,6 +333,13 @@ void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks)
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
 }
 
+const struct channel_peer *http2_stream_peer(const struct http2_stream *stream)
+{
+    static const struct channel_peer unknown;
+
+    return stream->connection != NULL ? &stream->connection->peer : &unknown;
+}
+
 void http2_stream_ref(struct http2_stream *stream)
 {
     assert(stream->refs > 0);

@@ -77,13 +77,14 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
     return error;
 }
 
-int web_listen_metrics(struct web *web, const char *host, uint16_t port, uint16_t *ret_port)
+int web_listen_metrics(struct web *web, const char *host, uint16_t port,
+                       const struct tls_policy *tls, uint16_t *ret_port)
 {
     struct http1_options http1 = {.context = web, .routes = METRICS_ROUTES, .logger = web->logger};
 
     if (web->metrics == NULL && http1_open(&web->metrics, web->loop, &http1) != 0)
         return UV_ENOMEM;
-    return http1_listen(web->metrics, host, port, ret_port);
+    return http1_listen(web->metrics, host, port, tls, ret_port);
 }
 
 void web_serve(struct web *web, struct grpc_server *grpc, struct watch_hub *watch_hub)

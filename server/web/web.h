@@ -38,7 +38,8 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
 
 /* Where metrics are served beside; see http1_listen(). web->metrics is to be closed by the caller, with
  * the gRPC server, and then freed by web_release(). */
-int web_listen_metrics(struct web *web, const char *host, uint16_t port, uint16_t *ret_port);
+int web_listen_metrics(struct web *web, const char *host, uint16_t port,
+                       const struct tls_policy *tls, uint16_t *ret_port);
 
 /* What is served: the server whose methods are asked, and the watches that are counted; before
  * anybody connects. */

@@ -111,8 +111,8 @@ static int open_grpc(struct rpc_server *server)
 static int listen_on(struct rpc_server *server)
 {
     uint16_t port = 0;
-    int error = server->grpc != NULL ? grpc_listen(server->grpc, "127.0.0.1", 0, &port)
-                                     : http1_listen(server->http1, "127.0.0.1", 0, &port);
+    int error = server->grpc != NULL ? grpc_listen(server->grpc, "127.0.0.1", 0, NULL, &port)
+                                     : http1_listen(server->http1, "127.0.0.1", 0, NULL, &port);
 
     printf("listening on %u\n", (unsigned)port);
     fflush(stdout);

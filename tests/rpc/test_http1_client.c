@@ -77,7 +77,7 @@ static int set_up(void **state)
     bed = (struct bed){0};
     uv_loop_init(&bed.loop);
     assert_int_equal(http1_open(&bed.server, &bed.loop, &options), 0);
-    assert_int_equal(http1_listen(bed.server, "127.0.0.1", 0, &port), 0);
+    assert_int_equal(http1_listen(bed.server, "127.0.0.1", 0, NULL, &port), 0);
     set_endpoint(&bed, port);
     *state = &bed;
     return 0;

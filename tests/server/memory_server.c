@@ -174,7 +174,7 @@ int main(int argc, char **argv)
     program->backend.receiving = option(argv, "receiving") != 0;
     if (etcd_front_open(&program->front, &program->loop, &options) != 0)
         return 1;
-    error = etcd_front_listen(program->front, "127.0.0.1", port, &port);
+    error = etcd_front_listen(program->front, "127.0.0.1", port, NULL, &port);
     if (error != 0) {
         fprintf(stderr, "cannot listen: %s\n", uv_strerror(error));
         return 1;

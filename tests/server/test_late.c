@@ -71,7 +71,7 @@ static void complete_late(const char *path, const char *body)
     world->backend.held = true;
     world->backend.leader_id = 2; /* else the lessor here has something to say, too */
     assert_int_equal(etcd_front_open(&world->front, &world->loop, &options), 0);
-    assert_int_equal(etcd_front_listen(world->front, HOST, 0, &port), 0);
+    assert_int_equal(etcd_front_listen(world->front, HOST, 0, NULL, &port), 0);
     snprintf(world->request, sizeof(world->request),
              "POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: %zu\r\n\r\n%s", path, strlen(body),
              body);
