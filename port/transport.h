@@ -32,6 +32,7 @@ struct transport_ops {
 struct peer_traffic {
     uint64_t bytes_sent, bytes_received;
     bool connected;   /* now: what is sent goes out at once */
+    bool is_plain;    /* a connection to it is open, and has no TLS */
     uint64_t dropped; /* messages for it, or packets of them, that did not go out */
 };
 

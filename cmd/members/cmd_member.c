@@ -28,10 +28,10 @@ struct member_part {
     const char *doc;
 };
 
-#define OPTION_PEER_URLS                                                         \
-    {                                                                            \
-        "peer-urls", KEY_PEER_URLS, "URL,...", 0,                                \
-            "The member's address for the other members, as http://HOST:PORT", 1 \
+#define OPTION_PEER_URLS                                                            \
+    {                                                                               \
+        "peer-urls", KEY_PEER_URLS, "URL,...", 0,                                   \
+            "The member's address for the other members, as http[s]://HOST:PORT", 1 \
     }
 #define OPTION_NO_WAIT                                                                   \
     {                                                                                    \

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster_spec.h"
 #include "backend.h"
 #include "command_line.h"
 #include "commands.h"
@@ -91,11 +92,12 @@ static void recover_find_former(struct recover *recover)
 
 static void recover_write_contact(FILE *stream, const struct roster_contact *contact)
 {
-    if (contact->port == 0)
-        fprintf(stream, "%s=HOST:PORT", contact->name);
-    else
-        fprintf(stream, strchr(contact->host, ':') != NULL ? "%s=[%s]:%u" : "%s=%s:%u",
-                contact->name, contact->host, contact->port);
+    char address[CLUSTER_ADDRESS_BYTES] = "HOST:PORT";
+
+    if (contact->port != 0)
+        cluster_address_write(contact->host, contact->port, roster_contact_is_https(contact),
+                              address);
+    fprintf(stream, "%s=%s", contact->name, address);
 }
 
 static void recover_write_start(FILE *stream, const struct recover *recover)
@@ -111,6 +113,8 @@ static void recover_write_start(FILE *stream, const struct recover *recover)
         else
             fputc(*at, stream);
     fputs(quote, stream);
+    if (roster_contact_is_https(recover->self))
+        fprintf(stream, " --certs certs/%s", recover->self->name);
 }
 
 static void recover_write_grow(FILE *stream, const struct recover *recover)

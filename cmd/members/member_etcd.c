@@ -11,7 +11,6 @@
 #include "table.h"
 
 #define URLS_BYTES 512u
-#define SCHEME "http://"
 
 static uint64_t member_cluster_id(const Etcdserverpb__ResponseHeader *header)
 {
@@ -160,6 +159,11 @@ static int add_print_report(const struct member_arguments *arguments, struct cli
     return status;
 }
 
+static const char *url_without_http(const char *url)
+{
+    return strncmp(url, "http://", strlen("http://")) == 0 ? url + strlen("http://") : url;
+}
+
 /* etcd's call has neither a name nor the promotion. */
 static int add_with_name(const struct member_arguments *arguments, struct client *client)
 {
@@ -169,13 +173,14 @@ static int add_with_name(const struct member_arguments *arguments, struct client
     enum grpc_status code;
     int status;
 
-    if (arguments->list == NULL && strncmp(arguments->urls[0], SCHEME, strlen(SCHEME)) != 0) {
-        fprintf(stderr, "decree member add: '%s' is not " SCHEME "HOST:PORT\n", arguments->urls[0]);
+    if (arguments->list == NULL && strstr(arguments->urls[0], "://") == NULL) {
+        fprintf(stderr, "decree member add: '%s' is not http://HOST:PORT or https://HOST:PORT\n",
+                arguments->urls[0]);
         return EXIT_USAGE;
     }
-    if (arguments->list == NULL)
+    if (arguments->list == NULL) /* earlier releases take no scheme here */
         snprintf(entry, sizeof(entry), "%s=%s", arguments->member,
-                 arguments->urls[0] + strlen(SCHEME));
+                 url_without_http(arguments->urls[0]));
     request.member = arguments->list != NULL ? arguments->list : entry;
     request.learner = arguments->learner;
     request.auto_promote = arguments->auto_promote;
@@ -282,8 +287,12 @@ int member_run_update(struct member_arguments *arguments, struct client *client)
 
     if (status != EXIT_OK)
         return status;
-    if (arguments->list != NULL)
-        snprintf(url, sizeof(url), SCHEME "%s", arguments->list + strlen(arguments->member) + 1);
+    if (arguments->list != NULL) {
+        const char *address = arguments->list + strlen(arguments->member) + 1;
+
+        snprintf(url, sizeof(url), "%s%s", strstr(address, "://") == NULL ? "http://" : "",
+                 address);
+    }
     request.peerurls = arguments->list != NULL ? urls : arguments->urls;
     request.n_peerurls = arguments->list != NULL ? 1 : arguments->url_count;
     code = client_member_update(client, &request, &response);

@@ -33,14 +33,14 @@ const char *member_label(const Decree__V1__MemberReport *member)
 
 bool member_matches(const Decree__V1__MemberReport *member, const struct cluster_member *entry)
 {
-    char host[CLUSTER_HOST_BYTES], error_text[SENTENCE_BYTES];
-    uint16_t port;
+    char error_text[SENTENCE_BYTES];
+    struct cluster_member listed;
 
     if (strcmp(member->name, entry->name) != 0)
         return false;
     return entry->port == 0 ||
-           (cluster_address_parse(host, &port, member->address, false, error_text) == 0 &&
-            port == entry->port && strcasecmp(host, entry->host) == 0);
+           (cluster_member_parse_address(&listed, member->address, error_text) == 0 &&
+            listed.port == entry->port && strcasecmp(listed.host, entry->host) == 0);
 }
 
 bool member_id_parse(const char *text, uint64_t *ret_id)

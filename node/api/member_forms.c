@@ -72,26 +72,19 @@ void member_list_note_progress(struct decree_member_list *list, const struct hos
 
 static int member_parse_contacts(struct roster_change *change, const char *text, char *error_text)
 {
-    struct cluster_spec spec;
+    struct cluster_spec spec = {.count = 1};
+    int error = change->kind == ROSTER_UPDATE
+                    ? cluster_member_parse_address(&spec.members[0], text, error_text)
+                    : cluster_spec_parse(&spec, text, true, error_text);
 
-    if (change->kind == ROSTER_UPDATE) {
-        change->count = 1;
-        return cluster_address_parse(change->contacts[0].host, &change->contacts[0].port, text,
-                                     false, error_text);
-    }
-    if (cluster_spec_parse(&spec, text, true, error_text) != 0)
-        return DECREE_INVALID;
+    if (error != 0)
+        return error;
     if (spec.count > 1 && change->kind != ROSTER_SET)
         return sentence_fail(error_text, DECREE_INVALID, "this change takes one new member, not %u",
                              spec.count);
     change->count = spec.count;
-    for (uint32_t i = 0; i < spec.count; i++) {
-        struct roster_contact *contact = &change->contacts[i];
-
-        memcpy(contact->name, spec.members[i].name, sizeof(contact->name));
-        memcpy(contact->host, spec.members[i].host, sizeof(contact->host));
-        contact->port = spec.members[i].port;
-    }
+    for (uint32_t i = 0; i < spec.count; i++)
+        cluster_member_contact(&spec.members[i], &change->contacts[i]);
     return 0;
 }
 

@@ -35,7 +35,9 @@ static bool steward_note_member(struct roster_member *member, const struct greet
         memcpy(member->contact.name, contact->name, sizeof(contact->name));
     }
     if ((member->flags & ROSTER_PINNED) != 0 || contact->port == 0 ||
-        (member->contact.port == contact->port && strcmp(member->contact.host, contact->host) == 0))
+        (member->contact.port == contact->port &&
+         strcmp(member->contact.host, contact->host) == 0 &&
+         roster_contact_is_https(&member->contact) == roster_contact_is_https(contact)))
         return changed;
     member->contact = *contact;
     return true;

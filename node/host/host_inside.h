@@ -39,7 +39,8 @@ struct host {
 
     struct engine *engine;
     struct transport *peers; /* the transport over a network, without failpoints; else NULL */
-    bool links_due;          /* they differ from the engine's peers, for lack of memory */
+    bool is_tls_only;
+    bool links_due; /* they differ from the engine's peers, for lack of memory */
     bool (*poll_transport)(struct transport *transport); /* NULL if the transport needs no polls */
 
     struct request_queue requests;

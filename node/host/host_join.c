@@ -31,12 +31,7 @@ static void describe_founders(const struct host_options *options, struct roster 
     roster->public_id = members->public_id != 0 ? members->public_id : roster->wire_id;
     roster->flags = members->has_base ? ROSTER_HAS_BASE : 0;
     for (uint32_t i = 0; i < roster->count; i++) {
-        const struct cluster_member *entry = &options->cluster.members[i];
-        struct roster_contact *contact = &roster->members[i].contact;
-
-        memcpy(contact->name, entry->name, sizeof(contact->name));
-        memcpy(contact->host, entry->host, sizeof(contact->host));
-        contact->port = entry->port;
+        cluster_member_contact(&options->cluster.members[i], &roster->members[i].contact);
         if (members->public_ids[i] != 0)
             roster->members[i].public_id = members->public_ids[i];
     }

@@ -12,22 +12,29 @@
 static void contact_set_address(struct roster_contact *contact, const struct cluster_member *entry)
 {
     if (entry->port == 0 ||
-        (entry->port == contact->port && strcmp(entry->host, contact->host) == 0))
+        (entry->port == contact->port && strcmp(entry->host, contact->host) == 0 &&
+         entry->is_https == roster_contact_is_https(contact)))
         return;
     memcpy(contact->host, entry->host, sizeof(contact->host));
     contact->port = entry->port;
     contact->urls[0] = '\0';
+    if (entry->is_https)
+        cluster_address_write(entry->host, entry->port, true, contact->urls);
 }
 
+/* The cache has the addresses that this node uses, which depend on its settings. */
 static void cache_roster(const struct host *host, const struct roster *roster)
 {
     roster_copy(host->roster, roster);
     for (uint32_t i = 0; i < roster->count; i++) {
+        struct roster_contact *contact = &host->roster->members[i].contact;
         const struct cluster_member *entry = admission_override(&host->cluster, roster,
                                                                 &roster->members[i]);
 
         if (entry != NULL)
-            contact_set_address(&host->roster->members[i].contact, entry);
+            contact_set_address(contact, entry);
+        if (host->is_tls_only && contact->port != 0 && contact->urls[0] == '\0')
+            cluster_address_write(contact->host, contact->port, true, contact->urls);
     }
 }
 

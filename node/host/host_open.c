@@ -124,6 +124,18 @@ static int check_options(const struct host_options *options, char *sentence)
     return check_member_options(&options->members, sentence);
 }
 
+static int check_schemes(const struct host_options *options, char *sentence)
+{
+    for (uint32_t i = 0; options->tls.context == NULL && i < options->cluster.count; i++)
+        if (options->cluster.members[i].is_https)
+            return sentence_fail(
+                sentence, DECREE_INVALID,
+                "the address of '%s' begins with https://, but this member has no peer certificate; "
+                "give it a certificate, its key and the members' CA",
+                options->cluster.members[i].name);
+    return 0;
+}
+
 static int open_parts(struct host *host, uv_loop_t *loop, struct host_start *start, char *sentence)
 {
     const char *data_dir = start->options.data_dir;
@@ -172,6 +184,7 @@ static struct host *new_host(const struct host_options *options)
     host->thread = uv_thread_self();
     host->timer_at_ns = UINT64_MAX;
     host->cluster = options->cluster;
+    host->is_tls_only = options->tls.context != NULL && !options->tls.allows_plain;
     (void)snprintf(host->name, sizeof(host->name), "%s",
                    options->self == 0 ? options->members.name
                                       : cluster_spec_name(&options->cluster, options->self));
@@ -228,6 +241,8 @@ int host_open_as(struct host **ret_host, uv_loop_t *loop, const struct host_opti
     start->is_offline = is_offline;
     complete_options(&start->options);
     error = check_options(&start->options, error_text);
+    if (error == 0 && !is_offline)
+        error = check_schemes(&start->options, error_text);
     if (error == 0)
         error = open_and_start(ret_host, loop, start, error_text);
     if (error != 0)

@@ -14,6 +14,8 @@
 
 #define ENTRY_BYTES_MAX 512u
 #define ID_DIGITS 16u
+#define HTTP "http://"
+#define HTTPS "https://"
 
 static bool is_name(const char *text, size_t size)
 {
@@ -89,6 +91,36 @@ int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, 
     return 0;
 }
 
+void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text)
+{
+    (void)snprintf(ret_text, CLUSTER_ADDRESS_BYTES,
+                   strchr(host, ':') != NULL ? "%s[%s]:%u" : "%s%s:%u", is_https ? HTTPS : "", host,
+                   (unsigned)port);
+}
+
+int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence)
+{
+    member->is_https = strncmp(text, HTTPS, strlen(HTTPS)) == 0;
+    if (member->is_https)
+        text += strlen(HTTPS);
+    else if (strncmp(text, HTTP, strlen(HTTP)) == 0)
+        text += strlen(HTTP);
+    return cluster_address_parse(member->host, &member->port, text, false, sentence);
+}
+
+void cluster_member_contact(const struct cluster_member *member, struct roster_contact *ret_contact)
+{
+    _Static_assert(CLUSTER_NAME_BYTES == ROSTER_NAME_BYTES &&
+                       CLUSTER_HOST_BYTES == ROSTER_HOST_BYTES &&
+                       CLUSTER_ADDRESS_BYTES <= ROSTER_URLS_BYTES,
+                   "the texts fit");
+    *ret_contact = (struct roster_contact){.port = member->port};
+    memcpy(ret_contact->name, member->name, sizeof(member->name));
+    memcpy(ret_contact->host, member->host, sizeof(member->host));
+    if (member->is_https)
+        cluster_address_write(member->host, member->port, true, ret_contact->urls);
+}
+
 static int parse_member(struct cluster_member *member, const char *entry, bool address_optional,
                         char *sentence)
 {
@@ -110,8 +142,7 @@ static int parse_member(struct cluster_member *member, const char *entry, bool a
     member->name[name_size] = '\0';
     if (entry[name_size] == '\0')
         return 0;
-    return cluster_address_parse(member->host, &member->port, entry + name_size + 1, false,
-                                 sentence);
+    return cluster_member_parse_address(member, entry + name_size + 1, sentence);
 }
 
 /* The newest member must differ from those before it. */

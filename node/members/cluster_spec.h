@@ -4,6 +4,7 @@
  * The members get the ids 1, 2, ... in the order of the string, which must be the same on all
  * nodes. A name is
  * 1 to 63 of letters, digits, '-', '_' and '.'; a host is a name or an address, one of IPv6 in brackets.
+ * An address may begin with http://, which means nothing, or with https://. Ids do not depend on addresses.
  */
 #ifndef DECREE_NODE_CLUSTER_SPEC_H
 #define DECREE_NODE_CLUSTER_SPEC_H
@@ -12,16 +13,19 @@
 
 #include <decree/paxos.h>
 
+#include "roster.h"
 #include "sentence.h"
 
 #define CLUSTER_NAME_BYTES 64u /* with the zero at the end */
 #define CLUSTER_HOST_BYTES 254u
 #define CLUSTER_IDENTITY_BYTES 128u
+#define CLUSTER_ADDRESS_BYTES (CLUSTER_HOST_BYTES + sizeof("https://[]:65535"))
 
 struct cluster_member {
     char name[CLUSTER_NAME_BYTES];
     char host[CLUSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                 /* 0: it has no address */
+    bool is_https;                 /* it is never called without TLS */
 };
 
 struct cluster_spec {
@@ -40,6 +44,15 @@ bool cluster_name_is_valid(const char *name);
 /* Reads "host:port" or "[host]:port"; port 0 is allowed when port_zero is. Errors as above. */
 int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
                           char *sentence);
+
+/* Reads an address, which may have a scheme, into a member. Errors as above. */
+int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence);
+
+void cluster_member_contact(const struct cluster_member *member,
+                            struct roster_contact *ret_contact);
+
+/* Writes "host:port" or "https://host:port" into CLUSTER_ADDRESS_BYTES. */
+void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text);
 
 /* The id of the member with that name; 0: there is none. */
 decree_node_id cluster_spec_find(const struct cluster_spec *spec, const char *name);

@@ -139,6 +139,9 @@ bool roster_decode(const void *data, size_t size, struct roster *roster);
 
 bool roster_contact_is_valid(const struct roster_contact *contact);
 
+/* Returns true if the first URL, which members call, demands TLS. */
+bool roster_contact_is_https(const struct roster_contact *contact);
+
 /* The roster alone, and the value of the command that sets it. NULL without memory. */
 struct decree_value *roster_encode(const struct roster *roster);
 struct decree_value *roster_command(const struct roster *roster);

@@ -169,6 +169,13 @@ bool roster_contact_is_valid(const struct roster_contact *contact)
            roster_text_is_valid(contact->urls) && (contact->port == 0 || contact->host[0] != '\0');
 }
 
+bool roster_contact_is_https(const struct roster_contact *contact)
+{
+    static const char scheme[] = "https://";
+
+    return memcmp(contact->urls, scheme, sizeof(scheme) - 1) == 0;
+}
+
 bool roster_contact_read(struct reader *reader, struct roster_contact *contact)
 {
     roster_read_text(reader, contact->name, ROSTER_NAME_BYTES);

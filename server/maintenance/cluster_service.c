@@ -210,8 +210,9 @@ static bool change_read_urls(struct grpc_call *call, char *const *urls, size_t c
     if (verdict == PEER_URLS_INVALID)
         etcd_fail(call, ETCD_MEMBER_URLS);
     else if (verdict == PEER_URLS_UNSUPPORTED)
-        grpc_fail(call, GRPC_INVALID_ARGUMENT,
-                  "decree: members use neither TLS nor unix sockets; write http://host:port");
+        grpc_fail(
+            call, GRPC_INVALID_ARGUMENT,
+            "decree: members do not use unix sockets; write http://host:port or https://host:port");
     return verdict == PEER_URLS_VALID;
 }
 

@@ -11,14 +11,13 @@
 
 #define CLIENT_URLS_MAX 8u
 #define CLIENT_PORT_DEFAULT 2379
-#define ADDRESS_BYTES (ROSTER_HOST_BYTES + sizeof("[]:65535"))
 #define COMMAND_PEERS_MAX 5u /* one that runs is enough */
 #define COMMAND_BYTES 4096u
 
 struct report_row {
     Decree__V1__MemberReport message;
     char *urls[CLIENT_URLS_MAX];
-    char address[ADDRESS_BYTES], command[COMMAND_BYTES];
+    char address[CLUSTER_ADDRESS_BYTES], command[COMMAND_BYTES];
     bool is_heard, is_in_doubt;
 };
 
@@ -28,12 +27,6 @@ struct report {
     Decree__V1__MemberReport *members[DECREE_MEMBERS_MAX];
     struct report_row rows[];
 };
-
-static void report_address(char *address, const char *host, long port)
-{
-    snprintf(address, ADDRESS_BYTES, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
-             (uint16_t)port);
-}
 
 static const char *report_role(uint32_t flags)
 {
@@ -76,7 +69,8 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
 
     decree__v1__member_report__init(message);
     if (member->contact.port != 0)
-        report_address(row->address, member->contact.host, member->contact.port);
+        cluster_address_write(member->contact.host, member->contact.port,
+                              roster_contact_is_https(&member->contact), row->address);
     row->is_heard = progress.heard;
     row->is_in_doubt = progress.in_doubt;
     message->id = member->public_id;
@@ -138,7 +132,7 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
     const char *name = contact->name[0] != '\0' ? contact->name : "NAME";
     struct report_row *row = &report->rows[index];
     FILE *stream = fmemopen(row->command, sizeof(row->command) - 1, "w");
-    char listen[ADDRESS_BYTES];
+    char listen[CLUSTER_ADDRESS_BYTES];
 
     if (stream == NULL)
         return;
@@ -155,9 +149,12 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
                 peer->message.name, peer->address);
         peers++;
     }
-    report_address(listen, contact->host, report_client_port(report, contact));
+    cluster_address_write(contact->host, (uint16_t)report_client_port(report, contact), false,
+                          listen);
     fprintf(stream, "%s=%s --listen %s --data %s.data%s", name, row->address, listen, name,
             shared_flags != NULL ? shared_flags : "");
+    if (roster_contact_is_https(contact))
+        fprintf(stream, " --certs certs/%s", name);
     fclose(stream);
 }
 

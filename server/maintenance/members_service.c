@@ -113,16 +113,8 @@ static bool members_parse(struct grpc_call *call, const char *text, struct roste
         return false;
     }
     change->count = spec.count;
-    for (uint32_t i = 0; i < spec.count; i++) {
-        struct roster_contact *contact = &change->contacts[i];
-
-        _Static_assert(CLUSTER_NAME_BYTES == ROSTER_NAME_BYTES &&
-                           CLUSTER_HOST_BYTES == ROSTER_HOST_BYTES,
-                       "the texts fit");
-        memcpy(contact->name, spec.members[i].name, sizeof(contact->name));
-        memcpy(contact->host, spec.members[i].host, sizeof(contact->host));
-        contact->port = spec.members[i].port;
-    }
+    for (uint32_t i = 0; i < spec.count; i++)
+        cluster_member_contact(&spec.members[i], &change->contacts[i]);
     return true;
 }
 

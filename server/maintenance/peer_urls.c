@@ -16,20 +16,20 @@ static bool url_has_scheme(const char *url, const char *scheme)
 
 static enum peer_urls_verdict peer_urls_append(struct roster_contact *contact, const char *url)
 {
-    char host[CLUSTER_HOST_BYTES], error_text[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     size_t used = strlen(contact->urls);
-    uint16_t port;
+    struct cluster_member entry;
 
-    _Static_assert(sizeof(host) == sizeof(contact->host), "a contact has room for any host");
-    if (url_has_scheme(url, "https://") || url_has_scheme(url, "unix:") ||
-        url_has_scheme(url, "unixs:"))
+    _Static_assert(sizeof(entry.host) == sizeof(contact->host), "a contact has room for any host");
+    if (url_has_scheme(url, "unix:") || url_has_scheme(url, "unixs:"))
         return PEER_URLS_UNSUPPORTED;
-    if (!url_has_scheme(url, HTTP) || used + 1 + strlen(url) >= sizeof(contact->urls) ||
-        cluster_address_parse(host, &port, url + strlen(HTTP), false, error_text) != 0)
+    if (used + 1 + strlen(url) >= sizeof(contact->urls) ||
+        cluster_member_parse_address(&entry, url, error_text) != 0 ||
+        !(entry.is_https || url_has_scheme(url, HTTP)))
         return PEER_URLS_INVALID;
     if (used == 0) {
-        memcpy(contact->host, host, strlen(host) + 1);
-        contact->port = port;
+        memcpy(contact->host, entry.host, strlen(entry.host) + 1);
+        contact->port = entry.port;
     } else {
         contact->urls[used++] = ',';
     }

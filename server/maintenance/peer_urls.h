@@ -11,7 +11,7 @@
 enum peer_urls_verdict {
     PEER_URLS_VALID = 1,
     PEER_URLS_INVALID,
-    PEER_URLS_UNSUPPORTED /* TLS or a unix socket */
+    PEER_URLS_UNSUPPORTED /* a unix socket */
 };
 
 struct peer_urls { /* points into itself */

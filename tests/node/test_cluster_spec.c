@@ -34,6 +34,25 @@ static void reads_names_and_addresses_in_order(void **state)
     assert_string_equal(cluster_spec_name(&spec, 0), "?");
 }
 
+static void a_scheme_reaches_the_contact_and_leaves_the_id(void **state)
+{
+    struct cluster_spec with, without;
+    struct roster_contact contact;
+    char sentence[SENTENCE_BYTES];
+
+    (void)state;
+    assert_int_equal(cluster_spec_parse(&with, "a=https://[::1]:1,b=http://h:2", false, sentence),
+                     0);
+    assert_int_equal(cluster_spec_parse(&without, "a=[::1]:1,b=h:2", false, sentence), 0);
+    assert_int_equal(cluster_spec_id(&with, "t", 2, 2), cluster_spec_id(&without, "t", 2, 2));
+    cluster_member_contact(&with.members[0], &contact);
+    assert_string_equal(contact.host, "::1");
+    assert_string_equal(contact.urls, "https://[::1]:1");
+    cluster_member_contact(&with.members[1], &contact);
+    assert_string_equal(contact.host, "h");
+    assert_false(roster_contact_is_https(&contact));
+}
+
 static void says_what_is_wrong(void **state)
 {
     static const struct {
@@ -117,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_names_and_addresses_in_order),
+        cmocka_unit_test(a_scheme_reaches_the_contact_and_leaves_the_id),
         cmocka_unit_test(says_what_is_wrong),
         cmocka_unit_test(bounds_members_and_lengths),
         cmocka_unit_test(only_equal_clusters_have_equal_ids),

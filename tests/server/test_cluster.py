@@ -52,8 +52,8 @@ def test_urls_are_checked(ask):
                      ["http://" + "x" * 5000 + ":1"], [URL] * 100, ["http://a\nb:1"]):
             assert failure(lambda: ask(verb, peerURLs=urls, **fields)) == (
                 "INVALID_ARGUMENT", "etcdserver: given member URLs are invalid")
-        for url in "https://127.0.0.1:1", "unix://socket:1":
-            assert "neither TLS nor unix sockets" in failure(lambda: ask(verb, peerURLs=[url], **fields))[1]
+        for url in "unixs://socket:1", "unix://socket:1":
+            assert "do not use unix sockets" in failure(lambda: ask(verb, peerURLs=[url], **fields))[1]
 
 
 def test_the_gateway_changes_members(server):
