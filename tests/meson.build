@@ -1,5 +1,6 @@
 subdir('base')
 subdir('loop')
+subdir('tls')
 subdir('paxos')
 subdir('register')
 subdir('paper')

@@ -2,7 +2,7 @@
 # Connections with or without TLS, and their certificates.
 tls_channel_sources = files('channel.c')
 
-tls_context_sources = []
+tls_context_sources = files('tls_certificate.c', 'tls_folder.c', 'tls_issue.c', 'tls_save.c')
 
 tls_lib = static_library('tls', tls_channel_sources, tls_context_sources,
   dependencies: [base_dep, loop_dep, ssl_dep, crypto_dep], pic: true)

@@ -70,4 +70,8 @@ bool tls_context_reload(struct tls_context *context);
 
 void tls_context_status(const struct tls_context *context, struct tls_status *ret_status);
 
+/* Returns true if the CA files of both contexts have a CA in common, or if one holds the issuer of a CA in
+ * the other. */
+bool tls_context_shares_ca(const struct tls_context *context, const struct tls_context *other);
+
 #endif

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_certificate.c -- see tls_certificate.h. Any certificate may come from a stranger. */
+#include "tls_certificate.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <string.h>
+#include <time.h>
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include "utf8.h"
+
+static bool name_common_part(const X509_NAME *name, char ret_name[static TLS_NAME_BYTES])
+{
+    int index = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
+    unsigned char *text = NULL;
+    int size;
+
+    ret_name[0] = '\0';
+    if (index < 0 || X509_NAME_get_index_by_NID(name, NID_commonName, index) >= 0)
+        return false;
+    ERR_set_mark();
+    size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, index)));
+    ERR_pop_to_mark();
+    if (size > 0 && size < (int)TLS_NAME_BYTES && memchr(text, 0, (size_t)size) == NULL) {
+        memcpy(ret_name, text, (size_t)size);
+        ret_name[size] = '\0';
+    }
+    OPENSSL_free(text);
+    return ret_name[0] != '\0';
+}
+
+bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
+{
+    return name_common_part(X509_get_subject_name(certificate), ret_name);
+}
+
+static bool alternative_name_text(const GENERAL_NAME *name, char ret_text[static TLS_NAME_BYTES])
+{
+    int type;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &type);
+    const unsigned char *bytes;
+    size_t size;
+
+    if (type != GEN_DNS && type != GEN_IPADD)
+        return false;
+    bytes = ASN1_STRING_get0_data(value);
+    size = (size_t)ASN1_STRING_length(value);
+    if (type == GEN_IPADD)
+        return (size == 4 || size == 16) &&
+               inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, ret_text, TLS_NAME_BYTES) != NULL;
+    if (size == 0 || size >= TLS_NAME_BYTES)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        ret_text[i] = bytes[i] == 0 ? '?' : (char)bytes[i];
+    ret_text[size] = '\0';
+    return true;
+}
+
+bool tls_certificate_hosts(const X509 *certificate, char *ret_hosts, size_t size)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    char host[TLS_NAME_BYTES];
+    size_t used = 0;
+
+    assert(size > 0);
+    ret_hosts[0] = '\0';
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && used < size; i++)
+        if (alternative_name_text(sk_GENERAL_NAME_value(names, i), host))
+            used += (size_t)snprintf(ret_hosts + used, size - used, "%s%s", used > 0 ? "," : "",
+                                     host);
+    GENERAL_NAMES_free(names);
+    return used < size;
+}
+
+size_t tls_host_address(const char *host, uint8_t ret_address[static 16])
+{
+    const char *start = host + (host[0] == '[');
+    size_t size = strcspn(start, "%]");
+    char bare[INET6_ADDRSTRLEN];
+
+    if (inet_pton(AF_INET, host, ret_address) == 1)
+        return 4;
+    if (size >= sizeof(bare))
+        return 0;
+    memcpy(bare, start, size);
+    bare[size] = '\0';
+    return inet_pton(AF_INET6, bare, ret_address) == 1 ? 16 : 0;
+}
+
+bool tls_certificate_is_for(X509 *certificate, const char *host)
+{
+    const unsigned flags = X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
+                           X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+    uint8_t address[16];
+    size_t size = tls_host_address(host, address);
+
+    if (size > 0)
+        return X509_check_ip(certificate, address, size, 0) == 1;
+    size = strlen(host);
+    if (size == 0 || host[0] == '.') /* OpenSSL takes a leading dot for "any subdomain" */
+        return false;
+    return X509_check_host(certificate, host, size - (host[size - 1] == '.'), flags, NULL) == 1;
+}
+
+bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer)
+{
+    bool is_signed;
+
+    ERR_set_mark();
+    is_signed = X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(issuer)) ==
+                    0 &&
+                X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
+    ERR_pop_to_mark();
+    return is_signed;
+}
+
+bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls)
+{
+    X509_REVOKED *entry;
+
+    for (int i = 0; i < sk_X509_CRL_num(crls); i++)
+        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(crls, i), &entry, certificate) == 1)
+            return true;
+    return false;
+}
+
+int64_t tls_time_seconds(const ASN1_TIME *time)
+{
+    struct tm parts;
+
+    return time != NULL && ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
+}
+
+int64_t tls_certificate_start(const X509 *certificate)
+{
+    return tls_time_seconds(X509_get0_notBefore(certificate));
+}
+
+int64_t tls_certificate_end(const X509 *certificate)
+{
+    return tls_time_seconds(X509_get0_notAfter(certificate));
+}
+
+/* Controls of ASCII and Latin-1, and the blocks with Unicode's line breaks and changes of direction. */
+static bool character_is_control(const uint8_t *at)
+{
+    return at[0] < 0x20 || at[0] == 0x7f || (at[0] == 0xc2 && at[1] < 0xa0) ||
+           (at[0] == 0xe2 && at[1] <= 0x81);
+}
+
+void tls_text_clean(char *text)
+{
+    for (uint8_t *at = (uint8_t *)text; *at != 0;) {
+        size_t size = utf8_character(at, 4);
+
+        if (*at == '"')
+            *at++ = '\'';
+        else if (size == 0 || *at == '\\' || character_is_control(at))
+            *at++ = '?';
+        else
+            at += size;
+    }
+}
+
+struct tls_words tls_words_of(const char *text)
+{
+    struct tls_words words;
+
+    if (snprintf(words.text, sizeof(words.text), "%s", text) >= (int)sizeof(words.text))
+        memcpy(words.text + sizeof(words.text) - 4, "...", 4);
+    tls_text_clean(words.text);
+    return words;
+}
+
+static struct tls_words words_of_name(const X509_NAME *name)
+{
+    char text[TLS_NAME_BYTES];
+
+    if (!name_common_part(name, text) && X509_NAME_oneline(name, text, sizeof(text)) == NULL)
+        text[0] = '\0';
+    return tls_words_of(text);
+}
+
+struct tls_words tls_words_subject(const X509 *certificate)
+{
+    return words_of_name(X509_get_subject_name(certificate));
+}
+
+struct tls_words tls_words_issuer(const X509 *certificate)
+{
+    return words_of_name(X509_get_issuer_name(certificate));
+}
+
+struct tls_words tls_words_hosts(const X509 *certificate)
+{
+    char hosts[TLS_NAME_BYTES];
+
+    (void)tls_certificate_hosts(certificate, hosts, sizeof(hosts));
+    return tls_words_of(hosts);
+}
+
+struct tls_words tls_words_time(int64_t seconds)
+{
+    struct tls_words words = {"?"};
+    time_t value = (time_t)seconds;
+    struct tm parts;
+
+    if (gmtime_r(&value, &parts) != NULL)
+        (void)strftime(words.text, sizeof(words.text), "%Y-%m-%dT%H:%M:%SZ", &parts);
+    return words;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_certificate.h -- the names and times in a certificate, for decisions and for messages. */
+#ifndef DECREE_TLS_TLS_CERTIFICATE_H
+#define DECREE_TLS_TLS_CERTIFICATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <openssl/x509.h>
+
+#define TLS_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
+#define TLS_DAY_SECONDS INT64_C(86400)
+
+/* A part of a message; it is returned by value, so a call can be an argument of printf(). */
+struct tls_words {
+    char text[132];
+};
+
+/* Writes an empty name and returns false unless the subject has exactly one common name, which fits and
+ * has no zero byte. The name is untrusted text. */
+bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES]);
+
+/* Writes the names and addresses of the SAN, with commas. Returns false if they were cut. */
+bool tls_certificate_hosts(const X509 *certificate, char *ret_hosts, size_t size);
+
+/* Matches a name or an address against the SAN; the common name does not count. */
+bool tls_certificate_is_for(X509 *certificate, const char *host);
+
+bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer);
+
+/* Compares issuer and serial number. crls may be NULL. */
+bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls);
+
+/* Seconds since 1970. */
+int64_t tls_certificate_start(const X509 *certificate);
+int64_t tls_certificate_end(const X509 *certificate);
+int64_t tls_time_seconds(const ASN1_TIME *time); /* 0 if it is NULL or malformed */
+
+/* Returns the size of an address, 4 or 16, or 0 for a name. Ignores brackets and a zone. */
+size_t tls_host_address(const char *host, uint8_t ret_address[static 16]);
+
+/* These texts are safe for logs and terminals; long ones end with dots. */
+struct tls_words tls_words_of(const char *text);
+struct tls_words tls_words_subject(const X509 *certificate);
+struct tls_words tls_words_issuer(const X509 *certificate);
+struct tls_words tls_words_hosts(const X509 *certificate);
+struct tls_words tls_words_time(int64_t seconds);
+
+/* Replaces double quotes, backslashes, control characters and bytes that are not UTF-8. */
+void tls_text_clean(char *text);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_folder.h -- the settings that a folder of `decree cert` stands for.
+ *
+ *     a member's folder:  ca.pem server.pem server-key.pem  peer-ca.pem peer.pem peer-key.pem  [crl.pem]
+ *     a client's folder:  ca.pem [client.pem client-key.pem]  [crl.pem]
+ *
+ * Only settings that are NULL or empty are filled, so single flags override the folder.
+ * error_text holds SENTENCE_BYTES. Errors: INVALID. */
+#ifndef DECREE_TLS_TLS_FOLDER_H
+#define DECREE_TLS_TLS_FOLDER_H
+
+#include "tls_context.h"
+
+#define TLS_FOLDER_PATH_BYTES 1024u
+
+struct tls_folder { /* the settings point into this struct */
+    struct tls_folder_side {
+        char ca[TLS_FOLDER_PATH_BYTES], crl[TLS_FOLDER_PATH_BYTES];
+        char cert[TLS_FOLDER_PATH_BYTES], key[TLS_FOLDER_PATH_BYTES];
+    } client, peer;
+};
+
+/* Either of the settings may be NULL. Sets client_cert_auth in both; a caller lifts the demand by
+ * clearing that flag and ca_file. */
+int tls_folder_member(struct tls_folder *folder, const char *path, struct tls_settings *client,
+                      struct tls_settings *peer, char *error_text);
+
+int tls_folder_client(struct tls_folder *folder, const char *path, struct tls_settings *settings,
+                      char *error_text);
+
+#endif

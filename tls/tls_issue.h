@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_issue.h -- makes keys (ECDSA P-256), certificates and revocation lists, in memory. */
+#ifndef DECREE_TLS_TLS_ISSUE_H
+#define DECREE_TLS_TLS_ISSUE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <openssl/x509.h>
+
+#define TLS_BACKDATE_SECONDS 3600 /* for new certificates, since another machine's clock may lag */
+
+struct tls_pair {
+    X509 *certificate;
+    EVP_PKEY *key;
+};
+
+struct tls_request {
+    const char *common_name; /* may be NULL */
+    const char *hosts;       /* names and addresses, with commas; may be NULL */
+    bool is_ca, is_server, is_client;
+    int64_t start, end; /* seconds since 1970 */
+};
+
+/* Without an issuer, the certificate is self-signed. Returns false if OpenSSL fails. */
+bool tls_issue(const struct tls_pair *issuer, const struct tls_request *request,
+               struct tls_pair *ret_pair);
+
+void tls_pair_release(struct tls_pair *pair);
+
+/* A list of the certificates in revoked that issuer has signed. It lasts as long as the issuer. Returns
+ * NULL if OpenSSL fails. */
+X509_CRL *tls_issue_crl(const struct tls_pair *issuer, const STACK_OF(X509) *revoked);
+
+#endif

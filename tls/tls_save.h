@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_save.h -- writes certificates, keys and revocation lists as PEM. A file is replaced atomically, and
+ * is durable afterwards. Only its owner may read a key.
+ *
+ * error_text holds SENTENCE_BYTES. Errors: IO, NOMEM. */
+#ifndef DECREE_TLS_TLS_SAVE_H
+#define DECREE_TLS_TLS_SAVE_H
+
+#include "tls_issue.h"
+
+/* Makes a folder for its owner alone, and the missing folders above it. */
+int tls_save_folder(const char *path, char *error_text);
+
+/* Writes the key first. */
+int tls_save_pair(const char *cert_path, const char *key_path, const struct tls_pair *pair,
+                  char *error_text);
+
+/* Writes several pairs to one file. */
+int tls_save_pairs(const char *path, const struct tls_pair *pairs, size_t count, char *error_text);
+
+int tls_save_certificates(const char *path, const STACK_OF(X509) *certificates, char *error_text);
+int tls_save_crls(const char *path, const STACK_OF(X509_CRL) *crls, char *error_text);
+
+#endif
