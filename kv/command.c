@@ -69,6 +69,20 @@ static size_t member_size(const struct command_member *member)
     return size;
 }
 
+static size_t auth_size(const struct command_auth *auth)
+{
+    return 3 + sized_bytes_size(auth->user) + sized_bytes_size(auth->role) +
+           sized_bytes_size(auth->secret) +
+           span_size(auth->permission.key, auth->permission.range_end);
+}
+
+static size_t caller_size(const struct command_caller *caller)
+{
+    if (caller->kind == CALLER_USER)
+        return 1 + sized_bytes_size(caller->user) + varint_size(caller->revision);
+    return caller->kind == CALLER_NOBODY ? 0 : 1;
+}
+
 static size_t body_size(const struct command *op)
 {
     const struct command_range *range = &op->u.range;
@@ -103,6 +117,8 @@ static size_t body_size(const struct command *op)
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
         return varint_size(op->u.lease_ids.id_count) + op->u.lease_ids.id_count * NUMBER_BYTES;
+    case COMMAND_AUTH:
+        return auth_size(&op->u.auth);
     }
     assert(false);
     return 0;
@@ -115,7 +131,7 @@ static size_t op_size(const struct command *op)
 
 size_t command_size(const struct command *command)
 {
-    return 1 + op_size(command);
+    return 1 + op_size(command) + caller_size(&command->caller);
 }
 
 /* ---- bytes ---- */
@@ -162,6 +178,7 @@ static unsigned flags_of(const struct command *op)
     case COMMAND_MEMBER:
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
+    case COMMAND_AUTH:
         return 0;
     }
     assert(false);
@@ -247,10 +264,35 @@ static void write_ids(struct writer *writer, const struct command_ids *ids)
         write_u64(writer, (uint64_t)ids->ids[i]);
 }
 
+static void write_auth(struct writer *writer, const struct command_auth *auth)
+{
+    unsigned access = auth->permission.access;
+
+    write_u8(writer, (uint8_t)auth->action);
+    write_sized_bytes(writer, auth->user);
+    write_sized_bytes(writer, auth->role);
+    write_sized_bytes(writer, auth->secret);
+    write_u8(writer, auth->no_password);
+    write_u8(writer, (uint8_t)(access <= AUTH_READ_WRITE ? access : 0));
+    write_sized_bytes(writer, auth->permission.key);
+    write_sized_bytes(writer, auth->permission.range_end);
+}
+
+static void write_caller(struct writer *writer, const struct command_caller *caller)
+{
+    write_u8(writer, (uint8_t)caller->kind);
+    if (caller->kind != CALLER_USER)
+        return;
+    write_sized_bytes(writer, caller->user);
+    write_varint(writer, caller->revision);
+}
+
 static void write_op(struct writer *writer, const struct command *op, unsigned depth)
 {
+    bool has_caller = depth == 0 && op->caller.kind != CALLER_NOBODY;
+
     write_u8(writer, (uint8_t)op->op);
-    write_u8(writer, (uint8_t)flags_of(op));
+    write_u8(writer, (uint8_t)(flags_of(op) | (has_caller ? COMMAND_HAS_CALLER : 0u)));
     switch (op->op) {
     case COMMAND_PUT:
         write_put(writer, &op->u.put);
@@ -294,7 +336,12 @@ static void write_op(struct writer *writer, const struct command *op, unsigned d
     case COMMAND_LEASE_QUESTION:
         write_ids(writer, &op->u.lease_ids);
         break;
+    case COMMAND_AUTH:
+        write_auth(writer, &op->u.auth);
+        break;
     }
+    if (has_caller)
+        write_caller(writer, &op->caller);
 }
 
 void command_encode(const struct command *command, uint8_t *data, size_t size)

@@ -3,6 +3,7 @@
  *
  *   byte 0     COMMAND_MACHINE_KV: for the key-value store, in this version of the form
  *   then       OP
+ *   then       CALLER, if that OP has the flag COMMAND_HAS_CALLER
  *
  *   OP         byte enum command_op, byte flags, and by the op:
  *   put            BYTES key, BYTES value, [8 bytes lease]
@@ -23,7 +24,11 @@
  *   lease_renewals  varint leases, for each: 8 bytes id; each renewed, those that are not there passed over
  *   lease_question  varint leases, for each: 8 bytes id; changes nothing: who leads is to write down
  *                  what is left of them, by a lease_checkpoint
+ *   auth           byte enum auth_action, BYTES user, BYTES role, BYTES secret, byte no_password (0, 1),
+ *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
+ *                  action ignores the fields that it does not use
  *
+ *   CALLER     byte enum command_caller_kind, not 0; for a user: BYTES name, varint revision
  *   COMPARE    byte enum compare_target, byte enum compare_result, BYTES key, BYTES range_end, and
  *              BYTES value for COMPARE_VALUE, else 8 bytes number
  *   BYTES      varint size, then as many bytes
@@ -60,7 +65,8 @@ enum command_op {
     COMMAND_LEASE_EXPIRE,
     COMMAND_MEMBER,
     COMMAND_LEASE_RENEWALS,
-    COMMAND_LEASE_QUESTION
+    COMMAND_LEASE_QUESTION,
+    COMMAND_AUTH
 };
 
 enum command_flag {
@@ -70,7 +76,8 @@ enum command_flag {
     COMMAND_HAS_LEASE = 0x08,    /* put: a lease follows the value */
     COMMAND_KEYS_ONLY = 0x10,    /* range: without values */
     COMMAND_COUNT_ONLY = 0x20,   /* range: without pairs */
-    COMMAND_ACTIVATE = 0x40      /* alarm: it rings; else it is silenced */
+    COMMAND_ACTIVATE = 0x40,     /* alarm: it rings; else it is silenced */
+    COMMAND_HAS_CALLER = 0x80    /* any op that is not in a txn */
 };
 
 /* As etcd numbers them. A target or result that is none of these compares as true. */
@@ -186,7 +193,7 @@ enum auth_action {
     AUTH_DISABLE,
     AUTH_USER_ADD,          /* user, secret: the password's hash, no_password */
     AUTH_USER_DELETE,       /* user */
-    AUTH_USER_SET_PASSWORD, /* user, secret */
+    AUTH_USER_SET_PASSWORD, /* user, secret, no_password: replaces both */
     AUTH_USER_GRANT_ROLE,   /* user, role */
     AUTH_USER_REVOKE_ROLE,  /* user, role */
     AUTH_ROLE_ADD,          /* role */

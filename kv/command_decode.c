@@ -169,6 +169,35 @@ static void read_alarm(struct reader *reader, unsigned flags, struct command_ala
         reader->failed = true;
 }
 
+static void read_auth(struct reader *reader, struct command_auth *ret_auth)
+{
+    unsigned action = read_u8(reader), no_password, access;
+
+    ret_auth->action = (enum auth_action)action;
+    ret_auth->user = read_sized_bytes(reader);
+    ret_auth->role = read_sized_bytes(reader);
+    ret_auth->secret = read_sized_bytes(reader);
+    no_password = read_u8(reader);
+    access = read_u8(reader);
+    ret_auth->no_password = no_password == 1;
+    ret_auth->permission.access = (enum auth_access)access;
+    ret_auth->permission.key = read_sized_bytes(reader);
+    ret_auth->permission.range_end = read_sized_bytes(reader);
+    if (action < AUTH_ENABLE || action > AUTH_LOGIN || no_password > 1 || access > AUTH_READ_WRITE)
+        reader->failed = true;
+}
+
+static void read_caller(struct reader *reader, struct command_caller *ret_caller)
+{
+    ret_caller->kind = (enum command_caller_kind)read_u8(reader);
+    if (ret_caller->kind == CALLER_USER) {
+        ret_caller->user = read_sized_bytes(reader);
+        ret_caller->revision = read_varint(reader);
+    } else if (ret_caller->kind != CALLER_SERVER) {
+        reader->failed = true;
+    }
+}
+
 static unsigned flags_known(unsigned op)
 {
     switch (op) {
@@ -196,9 +225,10 @@ static bool op_belongs(unsigned op, unsigned depth)
 static struct command read_op(struct reader *reader, unsigned depth)
 {
     unsigned op = read_u8(reader), flags = read_u8(reader);
+    unsigned known = flags_known(op) | (depth == 0 ? COMMAND_HAS_CALLER : 0u);
     struct command command = {.op = op};
 
-    if (reader->failed || (flags & ~flags_known(op)) != 0 || !op_belongs(op, depth)) {
+    if (reader->failed || (flags & ~known) != 0 || !op_belongs(op, depth)) {
         reader->failed = true;
         return command;
     }
@@ -244,9 +274,14 @@ static struct command read_op(struct reader *reader, unsigned depth)
     case COMMAND_LEASE_QUESTION:
         read_ids(reader, &command.u.lease_ids);
         break;
+    case COMMAND_AUTH:
+        read_auth(reader, &command.u.auth);
+        break;
     default: /* no op of ours */
         reader->failed = true;
     }
+    if ((flags & COMMAND_HAS_CALLER) != 0)
+        read_caller(reader, &command.caller);
     return command;
 }
 

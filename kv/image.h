@@ -31,7 +31,8 @@
  *     16     the contents
  *
  * CONTENTS, in this order
- *     rest      the next part of a snapshot of the store that has no records (snapshot.h)
+ *     rest      the next part of a snapshot of the store that has no records (snapshot.h). It holds
+ *               the users, so its version makes builds without users refuse the image
  *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full
  *     records   the next part of the slab: records (kv_record.h) by revision, without gaps. A record
  *               may begin in one chunk and end in another

@@ -51,6 +51,7 @@ struct kv *kv_new(const struct kv_options *options)
     index_init(&kv->index, &kv->allocator, &kv->store);
     leases_init(&kv->leases, &kv->allocator, options != NULL ? options->seed : 0);
     members_init(&kv->members, &kv->allocator);
+    accounts_init(&kv->accounts, &kv->allocator);
     return kv;
 }
 
@@ -78,6 +79,7 @@ void kv_free(struct kv *kv)
     free_ops(kv);
     kv_forget_deletions(kv);
     allocator_free(&kv->allocator, kv->alarms, kv->alarm_capacity * sizeof(kv->alarms[0]));
+    accounts_release(&kv->accounts);
     members_release(&kv->members);
     leases_release(&kv->leases);
     index_release(&kv->index);
@@ -180,6 +182,8 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
     case COMMAND_MEMBER:
         apply_member(kv, &command->u.member);
         return KV_OK;
+    case COMMAND_AUTH:
+        return accounts_change(&kv->accounts, &command->u.auth);
     case COMMAND_RANGE:
         break;
     }
@@ -194,6 +198,8 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     begin_command(kv);
     if (command_decode(data, size, &command)) {
         ret_result->error = kv_check_alarms(kv, &command);
+        if (ret_result->error == KV_OK && kv->accounts.is_enabled)
+            ret_result->error = kv_judge(kv, &command);
         if (ret_result->error == KV_OK)
             ret_result->error = perform(kv, &command, ret_result);
     }
@@ -208,6 +214,8 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     begin_command(kv);
     if (command_decode(data, size, &command) && command.op == COMMAND_TXN &&
         !kv_txn_writes(&command.u.txn_body))
+        ret_result->error = kv_judge(kv, &command);
+    if (ret_result->error == KV_OK)
         ret_result->error = kv_txn(kv, &command.u.txn_body, ret_result);
     assert(kv->sub == 0);
     end_command(kv, ret_result);

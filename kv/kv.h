@@ -18,6 +18,7 @@
  *     range         reads, at once or in slices                         range.c
  *     compaction    removes the past, in slices                         compaction.c
  *     members       the addresses where clients reach each member       member_list.c
+ *     auth          users, roles, and the judgement of commands         kv_auth.h
  *     index         an ordered B+-tree from keys to their key_index     index.c
  *     key_index     one key's revisions, as positions in the store      key_index.c
  *     store         all changes as records, in slabs of memory          store.c
@@ -47,7 +48,26 @@
     X(COMPACTED, -5, "mvcc: required revision has been compacted")                         \
     X(LEASE_EXISTS, -6, "lease already exists")                                            \
     X(NO_SPACE, -7, "mvcc: database space exceeded")                                       \
-    X(CORRUPT, -8, "corrupt cluster")
+    X(CORRUPT, -8, "corrupt cluster")                                                      \
+    X(USER_EMPTY, -9, "user name is empty")                                                \
+    X(PERMISSION_DENIED, -10, "permission denied")                                         \
+    X(OLD_AUTH_REVISION, -11, "revision of auth store is old")                             \
+    X(USER_NOT_FOUND, -12, "user name not found")                                          \
+    X(USER_EXISTS, -13, "user name already exists")                                        \
+    X(ROLE_EMPTY, -14, "role name is empty")                                               \
+    X(ROLE_NOT_FOUND, -15, "role name not found")                                          \
+    X(ROLE_EXISTS, -16, "role name already exists")                                        \
+    X(ROLE_NOT_GRANTED, -17, "role is not granted to the user")                            \
+    X(PERMISSION_NOT_GRANTED, -18, "permission is not granted to the role")                \
+    X(NO_ROOT_USER, -19, "root user does not exist")                                       \
+    X(NO_ROOT_ROLE, -20, "root user does not have root role")                              \
+    X(AUTH_MANAGEMENT, -21, "invalid auth management")                                     \
+    X(AUTH_NOT_ENABLED, -22, "authentication is not enabled")                              \
+    X(AUTH_TOO_LONG, -23, "name or password hash is longer than 256 bytes")                \
+    X(TOO_MANY_NAMES, -24, "limit of 10000 users or roles is reached; delete some")        \
+    X(TOO_MANY_ROLES, -25, "limit of 256 roles for a user is reached; revoke some")        \
+    X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
+    X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")
 
 enum kv_error {
     KV_OK = 0,

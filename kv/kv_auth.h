@@ -12,6 +12,15 @@
 
 #include "kv.h"
 
+/* Changes of users are accepted under the NOSPACE alarm, so they have limits of their own. The limits
+ * decide the results of commands: members with other limits would diverge. */
+#define AUTH_HASH_BYTES_MAX 256u
+#define AUTH_NAMES_MAX 10000u /* users, and as many roles */
+#define AUTH_USER_ROLES_MAX 256u
+#define AUTH_ROLE_PERMISSIONS_MAX 10000u
+/* Of all permissions of roles and all roles of users. Each counts its keys, its names, and 64 bytes. */
+#define AUTH_GRANTS_BYTES_MAX ((size_t)8 << 20)
+
 struct kv_user {
     struct kv_bytes name;
     struct kv_bytes password_hash; /* empty if no_password */
@@ -43,7 +52,8 @@ enum kv_error kv_permits_user(const struct kv *kv, const struct command_caller *
 /* An unknown user is USER_NOT_FOUND here, as in etcd. */
 enum kv_error kv_permits_root(const struct kv *kv, const struct command_caller *caller);
 
-/* key and range_end as in command_delete_range. */
+/* key and range_end as in command_delete_range. As in etcd, a range that ends at or before its
+ * key needs the right for that key. */
 enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *caller,
                               enum auth_access access, struct kv_bytes key,
                               struct kv_bytes range_end);

@@ -2,18 +2,20 @@
 /* kv_inside.h -- the inside of struct kv, and the functions that work on it, from the top down.
  *
  *     kv.c                            takes a command apart, and calls the others
+ *       kv_auth.c                     judges it by the rights of its caller
  *       txn.c   kv_lease.c   kv_alarm.c      a txn; leases; alarms
  *         change.c                    puts and deletions of keys
  *           range.c   compaction.c    reads; removal of the past
  *             deletion.c              deletions of very many keys
  *               span.c                the keys of a range
- *                 index.h   store.h   lease.h
+ *                 index.h   store.h   lease.h   accounts.h
  *
  * A file calls only files below it.
  */
 #ifndef DECREE_KV_KV_INSIDE_H
 #define DECREE_KV_KV_INSIDE_H
 
+#include "accounts.h"
 #include "allocator.h"
 #include "index.h"
 #include "key_index.h"
@@ -46,6 +48,7 @@ struct kv {
     struct kv_alarm *alarms;
     size_t alarm_count, alarm_capacity;
     struct members members;
+    struct accounts accounts;
     struct kv_counters counters;
     /* Of the last command: */
     struct kv_pair *pairs;
@@ -55,6 +58,11 @@ struct kv {
     uint8_t *path; /* for each txn, nested ones too, in order: whether its compares hold */
     size_t path_count, path_capacity;
 };
+
+/* ---- kv_auth.c ---- */
+
+/* Whether the caller of a decoded command has the rights for all of it. */
+enum kv_error kv_judge(const struct kv *kv, const struct command *command);
 
 /* ---- txn.c ---- */
 
@@ -73,6 +81,9 @@ void kv_lease_renewals(struct kv *kv, const struct command_ids *ids);
 enum kv_error kv_lease_expire(struct kv *kv, const struct command_lease_expire *expire,
                               uint64_t *ret_deleted);
 void kv_lease_checkpoint(struct kv *kv, const struct command_checkpoint *checkpoint);
+
+/* Returns false for a key that a lease still lists although a large deletion has deleted it. */
+bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key);
 
 /* ---- kv_alarm.c ---- */
 

@@ -30,6 +30,13 @@ static struct key_index *find_alive(const struct kv *kv, struct kv_bytes key,
     return key_index_alive(*key_index) ? key_index : NULL;
 }
 
+bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key)
+{
+    struct index_cursor cursor;
+
+    return kv->deletions == NULL || find_alive(kv, key, &cursor) != NULL;
+}
+
 static uint64_t delete_keys_now(struct kv *kv, const struct lease *lease)
 {
     struct lease_keys_place place = {0};
@@ -154,11 +161,10 @@ void kv_lease_keys(const struct kv *kv, int64_t id,
 {
     const struct lease *lease = leases_find(&kv->leases, id);
     struct lease_keys_place place = {0};
-    struct index_cursor cursor;
     struct kv_bytes key;
 
     while (lease != NULL && lease_keys_next(&lease->keys, &place, &key))
-        if (kv->deletions == NULL || find_alive(kv, key, &cursor) != NULL)
+        if (kv_lease_key_exists(kv, key))
             visit(context, key);
 }
 

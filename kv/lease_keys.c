@@ -238,6 +238,20 @@ bool lease_keys_next(const struct lease_keys *keys, struct lease_keys_place *pla
     return true;
 }
 
+struct lease_keys_place lease_keys_seek(const struct lease_keys *keys, struct kv_bytes key)
+{
+    struct lease_keys_place place = {0};
+    bool found;
+
+    if (keys->count == 0)
+        return place;
+    place.block = find_block(keys, key);
+    place.at = find_key(&keys->blocks[place.block], key, &found);
+    if (place.at == keys->blocks[place.block].count)
+        return (struct lease_keys_place){.block = place.block + 1};
+    return place;
+}
+
 bool lease_keys_skip(const struct lease_keys *keys, struct lease_keys_place *place, uint32_t count)
 {
     for (; place->block < keys->block_count; place->block++, place->at = 0) {

@@ -53,6 +53,9 @@ void lease_keys_release(struct lease_keys *keys, struct allocator *allocator);
 bool lease_keys_next(const struct lease_keys *keys, struct lease_keys_place *place,
                      struct kv_bytes *ret_key);
 
+/* The place of the first key that is not below this one. */
+struct lease_keys_place lease_keys_seek(const struct lease_keys *keys, struct kv_bytes key);
+
 /* Skips count keys. Returns false if there are not more than these, and the place is of no use then. */
 bool lease_keys_skip(const struct lease_keys *keys, struct lease_keys_place *place, uint32_t count);
 

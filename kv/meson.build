@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 kv_lib = static_library('kv',
+  'accounts.c', 'kv_auth.c', 'name_table.c', 'permissions.c', 'snapshot_auth.c',
   'change.c', 'command.c', 'command_decode.c', 'compaction.c', 'deletion.c', 'hash.c', 'image_leaves.c', 'image_load.c',
   'image_load_leaves.c', 'image_load_records.c', 'image_out.c', 'image_slabs.c', 'image_write.c', 'index.c', 'index_inner.c',
   'index_leaf.c', 'key_index.c', 'kv.c', 'kv_alarm.c', 'kv_lease.c', 'kv_record.c', 'kv_restore.c', 'lease.c', 'lease_keys.c',

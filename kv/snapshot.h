@@ -6,7 +6,7 @@
  *     loader:  new -> add ... add -> finish -> a kv
  *     reader:  the same without a store: checks the bytes, and hands out what they tell
  *
- * A snapshot is of one moment, that of snapshot_writer_new(): of the leases, alarms and members a
+ * A snapshot is of one moment, that of snapshot_writer_new(): of the leases, alarms, members and users a
  * copy is made then; the records up to the revision of that moment stay in the store, because what
  * a compaction gives up meanwhile is kept until the last writer is freed. So all its work can be
  * done in slices. Stores that applied the same commands write the same bytes.
@@ -15,7 +15,7 @@
  *
  * HEADER
  *      0  8  "decreeK\n"
- *      8  4  version of the form: 1
+ *      8  4  version of the form: 1 if the store never had a user or a role, else 2
  *     12  4  zero
  *     16  8  bytes in all, a multiple of 512
  *     24  8  revision
@@ -26,7 +26,9 @@
  *     64  8  number of alarms
  *     72  8  number of leases
  *     80  8  number of records
- *     88 32  zero
+ *     88  8  version 2: the auth revision, at least 2; version 1: zero
+ *     96  8  version 2: number of auth entries; version 1: zero
+ *    104 16  zero
  *    120  8  checksum of bytes 0 to 119; seed 0
  *     Bytes 0 to 11 are the same in all versions.
  *
@@ -34,13 +36,16 @@
  * more, or when its kind is over; a kind without entries has none.
  *      0  4  bytes of its entries
  *      4  4  number of entries, at least 1
- *      8  1  kind: 1 members, 2 alarms, 3 leases, 4 records, 5 the end; in this order
+ *      8  1  kind: 0 auth, 1 members, 2 alarms, 3 leases, 4 records, 5 the end; in this order
  *      9  7  zero
  *     16  8  checksum of bytes 0 to 15 and of the entries; seeded with that of the chunk before, of
  *            the first with the header's: so no chunk can be lost, or come twice
  *     24     the entries, without gaps
  *
  * ENTRIES
+ *     auth     4 bytes size, an auth command (command.h), 8 bytes: `since` of the user that it adds
+ *              (kv_auth.h), else zero. The commands make the users anew: each role and its permissions,
+ *              then each user and its roles, all sorted; then AUTH_ENABLE if authentication is on
  *     member   varint size, the command that told of it (command.h); in the order of first telling
  *     alarm    8 bytes member, 1 byte type; in the order of raising
  *     lease    8 bytes id, 8 granted, 8 remaining, 8 stamp; by id
@@ -103,6 +108,7 @@ struct snapshot_header {
     int64_t revision, compacted;
     uint64_t lease_stamp, leases_begun;
     uint64_t member_count, alarm_count, lease_count, record_count;
+    uint64_t auth_revision, auth_count; /* 1 and 0 in version 1 */
 };
 
 struct snapshot_lease {
@@ -119,6 +125,7 @@ struct snapshot_visitor {
     const char *(*alarm)(void *context, const struct kv_alarm *alarm);
     const char *(*lease)(void *context, const struct snapshot_lease *lease);
     const char *(*change)(void *context, const struct kv_change *change);
+    const char *(*auth)(void *context, const struct command_auth *change, uint64_t since);
 };
 
 struct snapshot_reader;

@@ -8,6 +8,7 @@
 #include "checksum.h"
 
 #define VERSION 1u
+#define VERSION_WITH_USERS 2u
 #define HEADER_SUMMED 120u
 #define CHUNK_SUMMED 16u
 
@@ -17,12 +18,13 @@ enum entry_flag { TOMBSTONE = 1, HAS_SUB = 2, OVERWRITES = 4, HAS_LEASE = 8 };
 
 void snapshot_header_write(const struct snapshot_header *header, uint8_t *data)
 {
+    bool has_users = header->auth_revision > 1;
     struct writer writer;
 
     memset(data, 0, SNAPSHOT_HEADER_BYTES);
     writer_init(&writer, data, SNAPSHOT_HEADER_BYTES);
     write_bytes(&writer, MAGIC, sizeof(MAGIC));
-    write_u32(&writer, VERSION);
+    write_u32(&writer, has_users ? VERSION_WITH_USERS : VERSION);
     write_u32(&writer, 0);
     write_u64(&writer, header->bytes);
     write_u64(&writer, (uint64_t)header->revision);
@@ -33,6 +35,8 @@ void snapshot_header_write(const struct snapshot_header *header, uint8_t *data)
     write_u64(&writer, header->alarm_count);
     write_u64(&writer, header->lease_count);
     write_u64(&writer, header->record_count);
+    write_u64(&writer, has_users ? header->auth_revision : 0);
+    write_u64(&writer, header->auth_count);
     writer_init(&writer, data + HEADER_SUMMED, 8);
     write_u64(&writer, checksum(data, HEADER_SUMMED, 0));
     assert(!writer.failed);
@@ -46,8 +50,11 @@ uint64_t snapshot_header_checksum(const uint8_t *data)
     return read_u64(&reader);
 }
 
-static bool header_makes_sense(const struct snapshot_header *header)
+static bool header_makes_sense(const struct snapshot_header *header, uint32_t version)
 {
+    if (version == VERSION_WITH_USERS &&
+        (header->auth_revision < 2 || header->auth_revision >= (uint64_t)SNAPSHOT_NUMBER_MAX))
+        return false;
     return header->bytes % SNAPSHOT_UNIT == 0 && header->bytes > SNAPSHOT_HEADER_BYTES &&
            header->revision >= 1 && header->revision < SNAPSHOT_NUMBER_MAX &&
            header->compacted >= -1 && header->compacted <= header->revision &&
@@ -59,13 +66,15 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
                                          const char **ret_reason)
 {
     struct reader reader;
+    uint32_t version;
 
     *ret_reason = "this is no snapshot of decree";
     if (memcmp(data, MAGIC, sizeof(MAGIC)) != 0)
         return SNAPSHOT_FOREIGN;
     reader_init(&reader, data + sizeof(MAGIC), SNAPSHOT_HEADER_BYTES - sizeof(MAGIC));
     *ret_reason = "it was written by a later version of decree";
-    if (read_u32(&reader) != VERSION)
+    version = read_u32(&reader);
+    if (version != VERSION && version != VERSION_WITH_USERS)
         return SNAPSHOT_VERSION;
     *ret_reason = "the checksum of the header is wrong";
     if (snapshot_header_checksum(data) != checksum(data, HEADER_SUMMED, 0))
@@ -80,9 +89,11 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
     ret_header->alarm_count = read_u64(&reader);
     ret_header->lease_count = read_u64(&reader);
     ret_header->record_count = read_u64(&reader);
+    ret_header->auth_revision = version == VERSION ? 1 : read_u64(&reader);
+    ret_header->auth_count = version == VERSION ? 0 : read_u64(&reader);
     assert(!reader.failed);
     *ret_reason = "the header contradicts itself";
-    return header_makes_sense(ret_header) ? SNAPSHOT_OK : SNAPSHOT_DAMAGED;
+    return header_makes_sense(ret_header, version) ? SNAPSHOT_OK : SNAPSHOT_DAMAGED;
 }
 
 /* ---- chunks ---- */
@@ -128,8 +139,8 @@ bool snapshot_chunk_read(const uint8_t *chunk, struct chunk_head *ret_head)
     ret_head->checksum = read_u64(&reader);
     if (kind == SNAPSHOT_END)
         return ret_head->count == 1 && ret_head->bytes < SNAPSHOT_UNIT;
-    return kind >= SNAPSHOT_MEMBERS && kind < SNAPSHOT_END && ret_head->count > 0 &&
-           ret_head->count <= ret_head->bytes && ret_head->bytes <= SNAPSHOT_ENTRIES_BYTES_MAX;
+    return kind < SNAPSHOT_END && ret_head->count > 0 && ret_head->count <= ret_head->bytes &&
+           ret_head->bytes <= SNAPSHOT_ENTRIES_BYTES_MAX;
 }
 
 uint32_t snapshot_padding(uint64_t bytes)

@@ -16,7 +16,8 @@
 #define SNAPSHOT_NUMBER_MAX ((int64_t)1 << 62) /* revisions go on from here without overflow */
 
 enum snapshot_kind {
-    SNAPSHOT_MEMBERS = 1,
+    SNAPSHOT_AUTH = 0, /* kinds come in the order of their numbers, and the end has 5 */
+    SNAPSHOT_MEMBERS,
     SNAPSHOT_ALARMS,
     SNAPSHOT_LEASES,
     SNAPSHOT_RECORDS,
@@ -52,6 +53,20 @@ struct record snapshot_record_read(struct reader *reader, int64_t last_main);
 
 void snapshot_lease_write(struct writer *writer, const struct snapshot_lease *lease);
 struct snapshot_lease snapshot_lease_read(struct reader *reader);
+
+struct snapshot_auth { /* all auth entries of a store */
+    uint8_t *data;     /* for free() */
+    size_t size;
+    uint64_t count;
+};
+
+/* Returns false when out of memory. */
+bool snapshot_auth_copy(const struct kv *kv, struct snapshot_auth *ret_auth);
+size_t snapshot_auth_entry_size(const uint8_t *entry);
+
+/* Returns false if the entry cannot be one of a store with that auth revision. */
+bool snapshot_auth_read(struct reader *reader, uint64_t revision, struct command_auth *ret_change,
+                        uint64_t *ret_since);
 
 /* The writer of a snapshot that has no records, for images. */
 struct snapshot_writer *snapshot_writer_new_bare(const struct kv *kv);

@@ -25,6 +25,20 @@ static const char *take_header(void *context, const struct snapshot_header *head
     kv->trimmed = header->compacted + 1;
     kv->lease_stamp = header->lease_stamp;
     kv->leases_begun = header->leases_begun;
+    kv->accounts.revision = header->auth_revision;
+    return NULL;
+}
+
+static const char *take_auth(void *context, const struct command_auth *change, uint64_t since)
+{
+    struct accounts *accounts = &((struct snapshot_loader *)context)->kv->accounts;
+    uint64_t revision = accounts->revision;
+
+    if (accounts_change(accounts, change) != KV_OK)
+        return "the users and roles contradict each other, or exceed a limit";
+    accounts->revision = revision;
+    if (change->action == AUTH_USER_ADD)
+        ((struct account *)name_table_get(&accounts->users, change->user))->since = since;
     return NULL;
 }
 
@@ -153,8 +167,8 @@ static bool attach_leases(struct kv *kv)
 struct snapshot_loader *snapshot_loader_new(const struct kv_options *options)
 {
     struct snapshot_loader *loader = calloc(1, sizeof(*loader));
-    struct snapshot_visitor visitor = {loader,     take_header, take_member,
-                                       take_alarm, take_lease,  take_change};
+    struct snapshot_visitor visitor = {loader,     take_header, take_member, take_alarm,
+                                       take_lease, take_change, take_auth};
 
     if (loader == NULL)
         return NULL;

@@ -66,6 +66,17 @@ static void check(struct snapshot_reader *reader, const char *reason)
 
 /* ---- entries ---- */
 
+static void read_auth_entry(struct snapshot_reader *reader, struct reader *entries)
+{
+    struct command_auth change;
+    uint64_t since;
+
+    if (!snapshot_auth_read(entries, reader->header.auth_revision, &change, &since))
+        check(reader, "a user or a role makes no sense");
+    else if (reader->visitor.auth != NULL)
+        check(reader, reader->visitor.auth(reader->visitor.context, &change, since));
+}
+
 static void read_member(struct snapshot_reader *reader, struct reader *entries)
 {
     uint64_t size = read_varint(entries);
@@ -138,7 +149,8 @@ static void read_record(struct snapshot_reader *reader, struct reader *entries)
 
 static bool counts_are_right(const struct snapshot_reader *reader)
 {
-    return reader->counts[SNAPSHOT_MEMBERS] == reader->header.member_count &&
+    return reader->counts[SNAPSHOT_AUTH] == reader->header.auth_count &&
+           reader->counts[SNAPSHOT_MEMBERS] == reader->header.member_count &&
            reader->counts[SNAPSHOT_ALARMS] == reader->header.alarm_count &&
            reader->counts[SNAPSHOT_LEASES] == reader->header.lease_count &&
            reader->counts[SNAPSHOT_RECORDS] == reader->header.record_count;
@@ -158,6 +170,9 @@ static void read_entry(struct snapshot_reader *reader, enum snapshot_kind kind,
                        struct reader *entries)
 {
     switch (kind) {
+    case SNAPSHOT_AUTH:
+        read_auth_entry(reader, entries);
+        break;
     case SNAPSHOT_MEMBERS:
         read_member(reader, entries);
         break;

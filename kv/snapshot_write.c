@@ -35,6 +35,8 @@ struct snapshot_writer {
     uint64_t lease_count, leases_unheaped;
     uint8_t *small; /* the entries of the members, then those of the alarms */
     size_t members_bytes, small_bytes;
+    struct snapshot_auth auth;
+    size_t auth_added; /* bytes, in this walk */
 
     enum snapshot_kind kind; /* what comes next */
     uint64_t position;       /* of the walk */
@@ -226,6 +228,21 @@ static bool add_small(struct snapshot_writer *writer, size_t from, size_t to, ui
     return false;
 }
 
+static bool add_auth(struct snapshot_writer *writer, uint32_t *visits)
+{
+    for (; *visits > 0 && writer->auth_added < writer->auth.size && !chunk_is_full(writer);
+         --*visits) {
+        const uint8_t *entry = writer->auth.data + writer->auth_added;
+        size_t size = snapshot_auth_entry_size(entry);
+        uint8_t *room = add_entries(writer, 1, size);
+
+        if (room != NULL)
+            memcpy(room, entry, size);
+        writer->auth_added += size;
+    }
+    return writer->auth_added < writer->auth.size;
+}
+
 static bool add_leases(struct snapshot_writer *writer)
 {
     while (writer->lease_count > 0 && !chunk_is_full(writer)) {
@@ -339,6 +356,8 @@ static bool add_end(struct snapshot_writer *writer)
 static bool add_some(struct snapshot_writer *writer, uint32_t *visits)
 {
     switch (writer->kind) {
+    case SNAPSHOT_AUTH:
+        return add_auth(writer, visits);
     case SNAPSHOT_MEMBERS:
         return add_small(writer, 0, writer->members_bytes, writer->header.member_count);
     case SNAPSHOT_ALARMS:
@@ -376,7 +395,8 @@ static bool make_chunk(struct snapshot_writer *writer, uint32_t *visits)
 
 static void begin_walk(struct snapshot_writer *writer)
 {
-    writer->kind = SNAPSHOT_MEMBERS;
+    writer->kind = SNAPSHOT_AUTH;
+    writer->auth_added = 0;
     writer->position = 0;
     writer->last_main = 0;
     writer->lease_count = writer->header.lease_count;
@@ -394,11 +414,13 @@ struct snapshot_writer *snapshot_writer_new(const struct kv *kv)
     writer->header = (struct snapshot_header){.revision = kv->revision,
                                               .compacted = kv->compacted,
                                               .lease_stamp = kv->lease_stamp,
-                                              .leases_begun = kv->leases_begun};
-    if (!copy_leases(writer) || !copy_small(writer)) {
+                                              .leases_begun = kv->leases_begun,
+                                              .auth_revision = kv->accounts.revision};
+    if (!copy_leases(writer) || !copy_small(writer) || !snapshot_auth_copy(kv, &writer->auth)) {
         snapshot_writer_free(writer);
         return NULL;
     }
+    writer->header.auth_count = writer->auth.count;
     begin_walk(writer);
     return writer;
 }
@@ -419,6 +441,7 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     kv_unpin(writer->kv);
     free(writer->leases);
     free(writer->small);
+    free(writer->auth.data);
     free(writer->answers.bits);
     free(writer->chunk.data);
     free(writer);

@@ -134,6 +134,7 @@ static void check_op(struct kv *kv, const struct command *op, struct txn_errors 
     case COMMAND_MEMBER:
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
+    case COMMAND_AUTH:
         break;
     }
     assert(false && "command_decode() lets none of these into a txn");
@@ -242,6 +243,7 @@ static void perform_op(struct kv *kv, const struct command *op, size_t *path_at)
     case COMMAND_MEMBER:
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
+    case COMMAND_AUTH:
         assert(false);
     }
     result.revision = kv_revision_within(kv);

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT */
+/* accounts.h -- the users and roles of a store, and the commands that change them.
+ *
+ * A user points to its roles and holds no copy of their permissions, so a change of a role's permissions
+ * touches no user.
+ */
+#ifndef DECREE_KV_ACCOUNTS_H
+#define DECREE_KV_ACCOUNTS_H
+
+#include "kv_auth.h"
+#include "name_table.h"
+#include "permissions.h"
+
+struct account_role {
+    struct kv_bytes name;
+    struct permissions permissions;
+    uint8_t name_bytes[];
+};
+
+struct account {
+    struct kv_bytes name;
+    struct name_table roles; /* struct account_role; NULL for root, which need not exist */
+    uint64_t since;          /* as in kv_user */
+    bool no_password;
+    size_t hash_size;
+    uint8_t hash[AUTH_HASH_BYTES_MAX];
+    uint8_t name_bytes[];
+};
+
+struct accounts {
+    struct allocator *allocator;
+    bool is_enabled; /* if so, the user root exists and has the role root */
+    uint64_t revision;
+    struct name_table users; /* struct account */
+    struct name_table roles; /* struct account_role */
+    size_t grants_bytes;     /* as AUTH_GRANTS_BYTES_MAX counts them */
+};
+
+void accounts_init(struct accounts *accounts, struct allocator *allocator);
+void accounts_release(struct accounts *accounts);
+
+/* Performs the change, or on an error nothing. Does not judge the caller. */
+enum kv_error accounts_change(struct accounts *accounts, const struct command_auth *change);
+
+bool account_is_root(const struct account *user);
+
+#endif

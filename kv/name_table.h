@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* name_table.h -- a sorted array of names, each with a pointer. The table owns neither. */
+#ifndef DECREE_KV_NAME_TABLE_H
+#define DECREE_KV_NAME_TABLE_H
+
+#include "allocator.h"
+#include "command.h"
+
+struct name_table { /* all zero: empty */
+    struct kv_bytes *names;
+    void **values;
+    size_t count, capacity;
+};
+
+bool name_table_has(const struct name_table *table, struct kv_bytes name);
+
+/* Returns NULL if the name is missing. */
+void *name_table_get(const struct name_table *table, struct kv_bytes name);
+
+/* The name must be new. Its bytes are borrowed until it is removed. */
+void name_table_add(struct name_table *table, struct allocator *allocator, struct kv_bytes name,
+                    void *value);
+
+/* Returns false if the name is missing. */
+bool name_table_remove(struct name_table *table, struct kv_bytes name);
+
+void name_table_release(struct name_table *table, struct allocator *allocator);
+
+#endif
