@@ -30,7 +30,7 @@
  *     96  8  version 2: number of auth entries; version 1: zero
  *    104 16  zero
  *    120  8  checksum of bytes 0 to 119; seed 0
- *     Bytes 0 to 11 are the same in all versions.
+ *     Bytes 0 to 11 are the same in all versions. Commit 258a547 is the first that reads version 2.
  *
  * CHUNK, one after the other until the end. A chunk is closed when it has SNAPSHOT_CHUNK_BYTES or
  * more, or when its kind is over; a kind without entries has none.

@@ -27,7 +27,7 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
                  (engine->registers != NULL ? GREETING_REGISTERS : 0u) |
                  (members->config.lacks_base ? GREETING_LACKS_BASE : 0u) |
                  (standing->fresh ? GREETING_FRESH : 0u) |
-                 (repair_wants_renewal(engine) ? GREETING_RENEW : 0u),
+                 (repair_wants_renewal(engine) ? GREETING_RENEW : 0u) | GREETING_USERS,
         .identity = standing->roster.identity,
         .former = standing->roster.former,
         .epoch = standing->roster.epoch,

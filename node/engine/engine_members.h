@@ -103,6 +103,11 @@ struct engine_progress { /* of a member, as this node sees it */
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
+/* Returns false if a member may run a release that skips the commands of users, and so would diverge.
+ * *ret_name is then that member's name, or NULL if none is known yet. A silent member counts only until
+ * the cluster has an identity, which locks out releases without greetings. */
+bool engine_all_know_users(const struct engine *engine, const char **ret_name);
+
 struct engine_recovery {
     decree_slot decided; /* the node knew all slots up to this one as decided */
     uint64_t kept;       /* commands after it that the node had voted for */

@@ -205,3 +205,27 @@ struct roster_health peers_health(const struct engine *engine)
     }
     return health;
 }
+
+bool engine_all_know_users(const struct engine *engine, const char **ret_name)
+{
+    const struct roster *roster = engine_roster(engine);
+    bool all = true;
+
+    *ret_name = NULL;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        const struct engine_peer *peer = peers_find(engine->members, member->id);
+        bool has_greeted;
+
+        if (peer == NULL || !peer->is_member)
+            continue;
+        has_greeted = peer->greeting.mark.run != 0;
+        if ((has_greeted && (peer->greeting.flags & GREETING_USERS) == 0) ||
+            (peer->state == PEER_OLD_RELEASE && roster->identity == 0)) {
+            *ret_name = member->contact.name;
+            return false;
+        }
+        all = all && (has_greeted || roster->identity != 0);
+    }
+    return all;
+}

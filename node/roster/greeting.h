@@ -13,12 +13,13 @@
 #include "roster.h"
 
 enum greeting_flag {
-    GREETING_ASKS = 1 << 0,      /* for a greeting in return */
-    GREETING_LOADS = 1 << 1,     /* the sender can load a checkpoint */
-    GREETING_REGISTERS = 1 << 2, /* it serves registers */
-    GREETING_FRESH = 1 << 3,     /* see standing.h */
-    GREETING_RENEW = 1 << 4,     /* it is in doubt, and asks the leader for a move */
-    GREETING_LACKS_BASE = 1 << 5 /* see engine_members.h */
+    GREETING_ASKS = 1 << 0,       /* for a greeting in return */
+    GREETING_LOADS = 1 << 1,      /* the sender can load a checkpoint */
+    GREETING_REGISTERS = 1 << 2,  /* it serves registers */
+    GREETING_FRESH = 1 << 3,      /* see standing.h */
+    GREETING_RENEW = 1 << 4,      /* it is in doubt, and asks the leader for a move */
+    GREETING_LACKS_BASE = 1 << 5, /* see engine_members.h */
+    GREETING_USERS = 1 << 6 /* its release applies commands of users; see engine_all_know_users() */
 };
 
 struct greeting_mark {    /* how far a node's journal has come */
