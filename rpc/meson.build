@@ -3,7 +3,7 @@
 rpc_rooms = include_directories('.', 'grpc', 'http1', 'http2', 'json')
 rpc_lib = static_library('rpc',
   'arena.c', 'client_socket.c', 'endpoints.c', 'http_port.c',
-  'grpc/deadline_wheel.c', 'grpc/grpc.c', 'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_counters.c',
+  'grpc/deadline_wheel.c', 'grpc/grpc.c', 'grpc/grpc_admission.c', 'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_counters.c',
   'grpc/grpc_deadline.c', 'grpc/grpc_local.c', 'grpc/grpc_local_stream.c', 'grpc/grpc_methods.c',
   'grpc/grpc_parse.c', 'grpc/grpc_status.c', 'grpc/grpc_stream.c', 'grpc/reply.c',
   'http1/http1_answer.c', 'http1/http1_client.c', 'http1/http1_connection.c', 'http1/http1_parse.c',

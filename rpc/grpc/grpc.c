@@ -137,6 +137,7 @@ static void grpc_on_begin(struct http2_stream *stream)
     call->has_timeout = false;
     call->requires_leader = false;
     call->is_own = false;
+    call->has_admission = false;
     call->bad_version = false;
     call->version = 0;
     assert(!call->counted);
@@ -176,6 +177,8 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
     case 5:
         if (memcmp(name, ":path", 5) == 0)
             set_path(call, value, value_size);
+        else if (memcmp(name, "token", 5) == 0)
+            grpc_token_set(call, value, value_size);
         break;
     case 7:
         if (memcmp(name, ":method", 7) == 0)
@@ -192,6 +195,10 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
             call->has_timeout = grpc_parse_timeout(value, value_size, &call->timeout_ms);
             call->bad_timeout = !call->has_timeout;
         }
+        break;
+    case 13:
+        if (memcmp(name, "authorization", 13) == 0 && !call->has_token)
+            grpc_token_set(call, value, value_size);
         break;
     case 18:
         if (memcmp(name, "client-api-version", 18) == 0)
@@ -322,10 +329,8 @@ static int grpc_on_request(struct http2_stream *stream)
         grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
         return 0;
     }
-    if (!server->options.admit(call)) {
-        assert(stream->answered);
+    if (!server->options.admit(call))
         return 0;
-    }
     error = call->method->handle(call, stream->in.data + GRPC_PREFIX_BYTES,
                                  size - GRPC_PREFIX_BYTES);
     arena_reset(&server->arena);
@@ -341,6 +346,8 @@ static void grpc_on_stream_closed(struct http2_stream *stream)
     deadline_disarm(&call->server->wheel, &call->deadline);
     if (stream->in_parts)
         grpc_stream_closed(call);
+    if (call->has_token || call->has_admission)
+        grpc_dismiss(call);
 }
 
 /* ---- for handlers ---- */
@@ -495,6 +502,7 @@ void grpc_free(struct grpc_server *server)
 {
     assert(server->wheel.count == 0);
     http2_free(server->http2);
+    grpc_spare_tokens_free(server);
     grpc_counters_release(&server->counters);
     grpc_methods_release(&server->methods);
     arena_release(&server->arena);

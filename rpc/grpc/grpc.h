@@ -33,7 +33,9 @@
 #include "grpc_status.h"
 #include "http2.h"
 
-#define GRPC_STATE_BYTES 160u /* of a service, in each call */
+#define GRPC_STATE_BYTES 160u     /* of a service, in each call */
+#define GRPC_ADMISSION_BYTES 304u /* of admit(), likewise */
+#define GRPC_TOKEN_BYTES_MAX 4096u
 #define GRPC_PATH_BYTES_MAX 127u
 #define GRPC_ROOM_BYTES 5u /* of a message's prefix */
 
@@ -41,6 +43,7 @@ struct grpc_server;
 struct grpc_method;
 struct grpc_ending;
 struct grpc_local;
+struct grpc_token;
 
 struct grpc_call {
     struct http2_stream stream;
@@ -54,6 +57,8 @@ struct grpc_call {
     bool bad_timeout;
     bool has_timeout;
     bool requires_leader;
+    bool has_token;
+    bool has_admission;           /* set by admit() when it first writes to admission */
     bool is_own;                  /* the server makes it for itself, not for a client */
     bool bad_version;             /* what the client says of his version is no text */
     bool counted;                 /* as started, and not yet as handled */
@@ -65,8 +70,12 @@ struct grpc_call {
     struct grpc_ending *ending;   /* a stream's trailers, if they are not the usual ones */
     uint64_t timeout_ms;
     uint64_t started_ms;
-    char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */
+    struct grpc_token *token;
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
+    union {
+        char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */
+        _Alignas(8) uint8_t admission[GRPC_ADMISSION_BYTES];
+    };
 };
 
 /* One message of a request. It is borrowed until the call is answered or lost.
@@ -109,8 +118,10 @@ struct grpc_options { /* limits is copied, the rest borrowed until grpc_free() *
         *routes; /* what there is of them; each ends with a NULL path, the list with NULL */
     const struct grpc_stream_route *const *stream_routes; /* likewise; NULL: there are none */
     /* Every call passes here before its handler: when it is whole, a stream when it opens. False: it
-     * was answered. */
+     * was answered, or is kept until grpc_offer_again(). A call may pass more than once. */
     bool (*admit)(struct grpc_call *call);
+    /* Called once for a call with has_admission, when the call is over for its client. */
+    void (*dismiss)(struct grpc_call *call);
     const struct http2_limits *limits; /* NULL: the defaults */
     struct http1_server *http1; /* gets who speaks HTTP/1 on this port, and is closed with it, to be
                                    freed by its owner after that; NULL: nobody */
@@ -136,6 +147,17 @@ void grpc_counters(const struct grpc_server *server, struct http2_counters *ret_
 /* "/package.Service/Method", of a call that has reached admit(). */
 const char *grpc_call_path(const struct grpc_call *call);
 
+/* The value of the metadata "token", or else of "authorization", without "Bearer ". Returns its size, or 0
+ * if there is none or the client has gone. A token that could not be kept reads as "?". */
+size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
+
+/* Never NULL; all is empty if the client has gone. A local call has no common name. */
+const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
+
+/* After grpc_resume() has returned true, for a call that is no open stream: the call passes admit() and
+ * reaches its handler again, from the loop. */
+void grpc_offer_again(struct grpc_call *call);
+
 /* Is its method a stream, and not one that answers once? */
 bool grpc_is_stream(const struct grpc_call *call);
 
@@ -152,6 +174,8 @@ struct grpc_local_request {
     const char *path;    /* borrowed for the call */
     const void *message; /* likewise */
     size_t size;
+    const char *token;               /* as the metadata; copied. NULL: none */
+    const struct channel_peer *peer; /* copied without its common name. NULL: none */
     bool requires_leader, is_own;
     grpc_local_done *done;      /* of a call that is no stream */
     void *context;              /* of done, or of the events */
@@ -210,6 +234,9 @@ void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text
  * and the call is answered. */
 void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,
                   const uint8_t *message, size_t size);
+
+/* Overwrites the request of a call that is no stream, because it holds a password. */
+void grpc_wipe_request(struct grpc_call *call);
 
 /* Answers a message that is not what its method takes. */
 void grpc_fail_malformed(struct grpc_call *call);

@@ -2,6 +2,7 @@
 /* grpc_inside.h -- shared by the files of the gRPC server, and included by no other.
  *
  *     grpc.c           a call from its headers to its status; opening and closing
+ *     grpc_admission.c tokens, and calls that wait for their admission
  *     grpc_deadline.c  how long a call may take
  *     grpc_stream.c    calls that are streams
  *     grpc_counters.c  what is counted of calls
@@ -35,6 +36,7 @@ struct grpc_local {
     struct byte_buffer *answer; /* of grpc_local_request */
     enum grpc_status status;    /* of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
+    struct channel_peer peer;
     bool said;    /* a stream: its handler has taken the message */
     bool waiting; /* ... has no room for the message now */
     bool blocked; /* ... the caller has no room for the next answer */
@@ -63,6 +65,8 @@ struct grpc_server {
     struct list_link locals_stalled; /* ... that the handler has had no room for */
     struct list_link locals_ready;   /* ... with something to report; they keep the loop awake */
     struct arena arena;
+    struct grpc_token *spare_tokens;
+    uint32_t spare_token_count;
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -73,6 +77,12 @@ extern const nghttp2_nv grpc_reply_headers[2];
 extern const nghttp2_nv grpc_reply_trailers[1];
 
 void grpc_fail_not_implemented(struct grpc_call *call);
+
+/* grpc_admission.c */
+void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size);
+void grpc_spare_tokens_free(struct grpc_server *server);
+void grpc_dismiss(struct grpc_call *call);
+bool grpc_stream_admit(struct grpc_call *call); /* returns true if the stream has opened */
 
 /* grpc_counters.c: only the first grpc_count_handled() of a started call counts. Errors: NOMEM. */
 int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);

@@ -27,6 +27,7 @@ void grpc_local_drop(struct grpc_local *local)
     assert(stream->refs > 0);
     if (--stream->refs > 0)
         return;
+    grpc_dismiss(&local->call);
     byte_buffer_release(&stream->in);
     byte_buffer_release(&stream->out);
     free(local);
@@ -115,17 +116,22 @@ static void local_offer(struct grpc_local *local)
     struct grpc_server *server = call->server;
     int error;
 
-    if (!server->options.admit(call)) {
-        assert(call->stream.answered);
+    list_remove(&local->link);
+    list_append(&server->locals_open, &local->link);
+    if (local->events != NULL) {
+        if (grpc_stream_admit(call))
+            grpc_local_wake(local);
         return;
     }
+    if (!server->options.admit(call))
+        return;
     error = call->method->handle(call, call->stream.in.data, call->stream.in.size);
     arena_reset(&server->arena);
     assert(error == 0 || error == DECREE_FULL);
-    if (call->stream.answered)
+    if (call->stream.answered || error == 0)
         return;
     list_remove(&local->link);
-    list_append(error == 0 ? &server->locals_open : &server->locals_stalled, &local->link);
+    list_append(&server->locals_stalled, &local->link);
 }
 
 void grpc_locals_offer(struct grpc_server *server)
@@ -186,6 +192,11 @@ struct grpc_local *grpc_local_new(struct grpc_server *server,
         return NULL;
     }
     byte_buffer_append(&call->stream.in, request->message, request->size);
+    if (request->token != NULL)
+        grpc_token_set(call, (const uint8_t *)request->token, strlen(request->token));
+    if (request->peer != NULL)
+        local->peer = *request->peer;
+    local->peer.common_name[0] = '\0';
     list_append(&server->locals_open, &local->link);
     return local;
 }

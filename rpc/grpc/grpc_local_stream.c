@@ -149,14 +149,8 @@ int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
     local->events = events;
     local->call.method = method;
     grpc_count_started(&local->call);
-    if (!server->options.admit(&local->call)) {
-        assert(local->call.stream.answered);
-        return 0;
-    }
-    local->call.opened = true;
-    list_append(&server->streams, &local->call.stream_link);
-    method->stream->open(&local->call);
-    grpc_local_wake(local);
+    if (grpc_stream_admit(&local->call))
+        grpc_local_wake(local);
     return 0;
 }
 
@@ -170,6 +164,7 @@ void grpc_local_cancel(struct grpc_local *local)
 {
     local->call.stream.answered = true;
     grpc_count_handled(&local->call, GRPC_CANCELLED);
+    deadline_disarm(&local->call.server->wheel, &local->call.deadline);
     local_release(local);
     grpc_local_drop(local);
 }

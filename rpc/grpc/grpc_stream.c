@@ -48,17 +48,6 @@ void grpc_stream_on_body(struct grpc_call *call)
 
 /* ---- a turn ---- */
 
-static void open_stream(struct grpc_call *call)
-{
-    if (!call->server->options.admit(call)) {
-        assert(call->stream.answered);
-        return;
-    }
-    call->opened = true;
-    list_append(&call->server->streams, &call->stream_link);
-    call->method->stream->open(call);
-}
-
 /* Hands on what is whole; the rest moves to the front. */
 static void hand_on_messages(struct grpc_call *call)
 {
@@ -95,8 +84,11 @@ void grpc_stream_turn(struct grpc_call *call)
 {
     struct http2_stream *stream = &call->stream;
 
-    if (!call->opened)
-        open_stream(call);
+    if (!call->opened && (stream->paused || !grpc_stream_admit(call))) {
+        if (!stream->answered)
+            http2_pause(stream, true); /* until grpc_offer_again() */
+        return;
+    }
     if (!stream->answered && call->wants_writable && !stream->wants_room) {
         call->wants_writable = false;
         if (call->method->stream->writable != NULL)

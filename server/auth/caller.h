@@ -28,4 +28,33 @@ static inline struct command_caller caller_for_command(const struct caller *call
  * authentication is off, and CALLER_SERVER for the server's own calls while it is on. */
 const struct caller *call_caller(const struct grpc_call *call);
 
+/* Why the call's token was not accepted, usually INVALID_AUTH_TOKEN. A call without any proof has
+ * ETCD_OK. In both cases the call is admitted as CALLER_NOBODY, and rights.h decides. */
+enum etcd_error call_proof_error(const struct grpc_call *call);
+
+/* Checks the proof of a call again, also if the call came while authentication was off. This counts as
+ * a use of its token. Returns the new call_proof_error(); call_caller() changes only with ETCD_OK. */
+enum etcd_error call_check_proof(struct grpc_call *call);
+
+/* For the front's admit. Returns false if the call was answered, or waits. */
+bool call_identify(struct grpc_call *call);
+void call_dismiss(struct grpc_call *call);
+
+/* ---- for ports that have no calls ---- */
+
+struct auth; /* see etcd_front_auth() */
+
+struct caller_proof {
+    struct kv_bytes token;   /* empty: none */
+    const char *common_name; /* of a verified certificate; NULL or empty: none */
+};
+
+/* ret_caller is always written. Errors: as call_proof_error(). */
+enum etcd_error caller_identify(struct auth *auth, const struct caller_proof *proof,
+                                struct caller *ret_caller);
+
+/* For a token that has given no user: whether the reason may be that this member lags. If so, the
+ * verdict after one linearizable read is final. */
+bool caller_token_may_be_new(struct auth *auth, struct kv_bytes token);
+
 #endif
