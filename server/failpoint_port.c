@@ -276,7 +276,7 @@ int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
     }
     port->failpoints = failpoints;
     port->cluster = cluster;
-    error = line_server_listen(port->lines, numeric, number, &port->number);
+    error = line_server_listen(port->lines, numeric, number, NULL, &port->number);
     if (error != 0) {
         failpoint_port_close(port, ignore_closed, loop);
         return sentence_fail(error_text, DECREE_IO, "cannot listen for failpoints on %s:%u: %s",

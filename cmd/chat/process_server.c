@@ -141,7 +141,7 @@ static int listen_on(struct process *process, uint16_t port, char *sentence)
 
     if (error != 0)
         return sentence_explain(sentence, error);
-    error = line_server_listen(process->lines, LISTEN_HOST, port, &process->port);
+    error = line_server_listen(process->lines, LISTEN_HOST, port, NULL, &process->port);
     if (error == UV_EADDRINUSE && process->options->any_port && port != 0) {
         line_server_close(process->lines, ignore_closed, process);
         return listen_on(process, 0, sentence);

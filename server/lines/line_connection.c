@@ -47,7 +47,7 @@ void line_drop(struct line_connection *connection)
         return;
     connection->closing = true;
     list_remove(&connection->dirty_link);
-    uv_close((uv_handle_t *)&connection->tcp, on_connection_closed);
+    channel_close(&connection->channel, on_connection_closed);
 }
 
 void line_finish(struct line_connection *connection)
@@ -243,7 +243,7 @@ bool line_connection_is_gone(const struct line_connection *connection)
     socklen_t size = sizeof(info);
     uv_os_fd_t descriptor;
 
-    return uv_fileno((const uv_handle_t *)&connection->tcp, &descriptor) == 0 &&
+    return uv_fileno((const uv_handle_t *)&connection->channel.tcp, &descriptor) == 0 &&
            getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
            info.tcpi_state == TCP_CLOSE;
 }
@@ -253,9 +253,9 @@ static void set_reading(struct line_connection *connection)
     bool wanted = !connection->ended && (connection->finishing || may_hand_over(connection));
 
     if (wanted && !connection->reading)
-        uv_read_start((uv_stream_t *)&connection->tcp, on_allocate, on_bytes_read);
+        channel_read_start(&connection->channel, on_allocate, on_bytes_read);
     if (!wanted && connection->reading)
-        uv_read_stop((uv_stream_t *)&connection->tcp);
+        channel_read_stop(&connection->channel);
     connection->reading = wanted;
 }
 
@@ -304,7 +304,7 @@ static void shut_when_finished(struct line_connection *connection)
         line_drop(connection);
     } else if (!connection->shut) {
         connection->shut = true;
-        if (uv_shutdown(&connection->shutdown, (uv_stream_t *)&connection->tcp, on_shut) != 0)
+        if (channel_shutdown(&connection->shutdown, &connection->channel, on_shut) != 0)
             line_drop(connection);
     }
 }
@@ -339,6 +339,11 @@ void line_set_data(struct line_connection *connection, void *data)
 void *line_data(const struct line_connection *connection)
 {
     return connection->data;
+}
+
+void line_peer(const struct line_connection *connection, struct channel_peer *ret_peer)
+{
+    channel_peer(&connection->channel, ret_peer);
 }
 
 void line_read_counted(struct line_connection *connection, size_t size)
@@ -376,17 +381,19 @@ int line_connection_accept(struct line_server *server)
     connection->server = server;
     list_init(&connection->link);
     list_init(&connection->dirty_link);
-    uv_tcp_init(server->loop, &connection->tcp);
-    connection->tcp.data = connection;
-    error = uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->tcp);
+    (void)channel_init(&connection->channel, server->loop);
+    connection->channel.tcp.data = connection;
+    error = uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->channel.tcp);
     if (error == 0 && server->connection_count >= server->limits.connections_max)
         error = UV_EMFILE;
+    if (error == 0)
+        error = channel_accept(&connection->channel, &server->tls, false);
     if (error != 0) {
-        uv_close((uv_handle_t *)&connection->tcp, free_connection);
+        channel_close(&connection->channel, free_connection);
         return error;
     }
-    uv_tcp_nodelay(&connection->tcp, 1);
-    uv_tcp_keepalive(&connection->tcp, 1, KEEP_ALIVE_S);
+    uv_tcp_nodelay(&connection->channel.tcp, 1);
+    uv_tcp_keepalive(&connection->channel.tcp, 1, KEEP_ALIVE_S);
     list_append(&server->connections, &connection->link);
     server->connection_count++;
     loop_part_hold(&server->part);

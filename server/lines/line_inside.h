@@ -4,6 +4,7 @@
 #define DECREE_SERVER_LINE_INSIDE_H
 
 #include "byte_buffer.h"
+#include "channel.h"
 #include "line_server.h"
 #include "linked_list.h"
 #include "loop_part.h"
@@ -19,6 +20,7 @@ struct line_server {
     struct line_limits limits;
     const struct logger *logger;
     uv_tcp_t listener;
+    struct tls_policy tls;
     uint32_t connection_count;
     uint64_t refused_count;
     struct list_link connections;
@@ -30,7 +32,7 @@ struct line_server {
 };
 
 struct line_connection {
-    uv_tcp_t tcp;
+    struct channel channel;
     struct line_server *server;
     struct list_link link;       /* server->connections */
     struct list_link dirty_link; /* server->dirty, or alone */

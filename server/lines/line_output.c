@@ -83,8 +83,7 @@ static void write_rest(struct line_connection *connection)
 
     connection->write.data = connection;
     connection->writing = true;
-    if (uv_write(&connection->write, (uv_stream_t *)&connection->tcp, &rest, 1, on_write_done) !=
-        0) {
+    if (channel_write(&connection->write, &connection->channel, &rest, 1, on_write_done) != 0) {
         connection->writing = false;
         line_drop(connection);
     }
@@ -112,7 +111,7 @@ void line_connection_write(struct line_connection *connection)
     if (connection->going.size == 0)
         return;
     buffer = uv_buf_init((char *)connection->going.data, (unsigned)connection->going.size);
-    size = uv_try_write((uv_stream_t *)&connection->tcp, &buffer, 1);
+    size = channel_try_write(&connection->channel, &buffer, 1);
     if (size < 0 && size != UV_EAGAIN) {
         line_drop(connection);
         return;

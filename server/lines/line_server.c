@@ -122,7 +122,7 @@ static void on_connection(uv_stream_t *listener, int status)
 }
 
 int line_server_listen(struct line_server *server, const char *host, uint16_t port,
-                       uint16_t *ret_port)
+                       const struct tls_policy *tls, uint16_t *ret_port)
 {
     struct sockaddr_storage address = {0};
     int size = sizeof(address);
@@ -137,6 +137,8 @@ int line_server_listen(struct line_server *server, const char *host, uint16_t po
         error = uv_tcp_getsockname(&server->listener, (struct sockaddr *)&address, &size);
     if (error != 0)
         return error;
+    if (tls != NULL)
+        server->tls = *tls;
     server->is_listening = true;
     *ret_port = ntohs(address.ss_family == AF_INET ? ((struct sockaddr_in *)&address)->sin_port
                                                    : ((struct sockaddr_in6 *)&address)->sin6_port);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* line_server.h -- a server for line protocols over TCP.
+/* line_server.h -- a server for line protocols over TCP, with or without TLS.
  *
  *     bytes --> line(), counted()  -->  the handler  -->  line_write() --> bytes
  *
@@ -26,6 +26,7 @@
 
 #include <uv.h>
 
+#include "channel.h"
 #include "logger.h"
 
 struct line_server;
@@ -62,9 +63,9 @@ int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
                      const struct logger *logger);
 
 /* Called once. host is a name or an address; a name is looked up, which blocks. Port 0 takes a free
- * one. Errors: libuv's. */
+ * one. tls is copied; NULL: plain. Errors: libuv's. */
 int line_server_listen(struct line_server *server, const char *host, uint16_t port,
-                       uint16_t *ret_port);
+                       const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Writes all output now. */
 void line_server_flush(struct line_server *server);
@@ -78,6 +79,9 @@ void line_server_close(struct line_server *server, void (*closed)(void *context)
 /* A pointer for the handler; NULL at first. */
 void line_set_data(struct line_connection *connection, void *data);
 void *line_data(const struct line_connection *connection);
+
+/* The certificate is known when the first line has come. */
+void line_peer(const struct line_connection *connection, struct channel_peer *ret_peer);
 
 /* Writes bytes to the client, which are copied. A newline is not added. */
 void line_write(struct line_connection *connection, const void *bytes, size_t size);

@@ -269,7 +269,7 @@ static int open_service(struct log_member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = log_service_listen(member->service, options->listen_host, options->listen_port,
+    error = log_service_listen(member->service, options->listen_host, options->listen_port, NULL,
                                &member->port);
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot listen for clients on %s:%u: %s",

@@ -162,9 +162,9 @@ int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct l
 }
 
 int log_service_listen(struct log_service *service, const char *host, uint16_t port,
-                       uint16_t *ret_port)
+                       const struct tls_policy *tls, uint16_t *ret_port)
 {
-    return line_server_listen(service->server, host, port, ret_port);
+    return line_server_listen(service->server, host, port, tls, ret_port);
 }
 
 void log_service_drain(struct log_service *service, void (*drained)(void *context), void *context)

@@ -15,6 +15,7 @@
 
 #include "log_backend.h"
 #include "logger.h"
+#include "tls_context.h"
 
 struct log_service;
 
@@ -24,7 +25,7 @@ int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct l
 
 /* See line_server_listen(). */
 int log_service_listen(struct log_service *service, const char *host, uint16_t port,
-                       uint16_t *ret_port);
+                       const struct tls_policy *tls, uint16_t *ret_port);
 
 /* To be called after each turn of the node: answers requests that are decided, and offers requests
  * again for which there was no room. */

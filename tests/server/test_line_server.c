@@ -172,7 +172,7 @@ static int set_up(void **state)
     uv_async_init(&bed->loop, &bed->stop, on_stop);
     bed->stop.data = bed;
     assert_int_equal(line_server_open(&bed->server, &bed->loop, &handler, &limits, NULL), 0);
-    assert_int_equal(line_server_listen(bed->server, "127.0.0.1", 0, &bed->port), 0);
+    assert_int_equal(line_server_listen(bed->server, "127.0.0.1", 0, NULL, &bed->port), 0);
     assert_int_equal(uv_thread_create(&bed->thread, run, bed), 0);
     *state = bed;
     return 0;
