@@ -2,7 +2,9 @@
 # Connections with or without TLS, and their certificates.
 tls_channel_sources = files('channel.c')
 
-tls_context_sources = files('tls_certificate.c', 'tls_folder.c', 'tls_issue.c', 'tls_save.c')
+tls_context_sources = files('tls_auto.c', 'tls_certificate.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
+  'tls_file.c', 'tls_folder.c', 'tls_issue.c', 'tls_items.c', 'tls_rules.c', 'tls_save.c', 'tls_session.c', 'tls_set.c',
+  'tls_tickets.c', 'tls_verify.c', 'tls_watch.c')
 
 tls_lib = static_library('tls', tls_channel_sources, tls_context_sources,
   dependencies: [base_dep, loop_dep, ssl_dep, crypto_dep], pic: true)

@@ -175,7 +175,7 @@ struct tls_words tls_words_of(const char *text)
     return words;
 }
 
-static struct tls_words words_of_name(const X509_NAME *name)
+struct tls_words tls_words_name(const X509_NAME *name)
 {
     char text[TLS_NAME_BYTES];
 
@@ -186,12 +186,12 @@ static struct tls_words words_of_name(const X509_NAME *name)
 
 struct tls_words tls_words_subject(const X509 *certificate)
 {
-    return words_of_name(X509_get_subject_name(certificate));
+    return tls_words_name(X509_get_subject_name(certificate));
 }
 
 struct tls_words tls_words_issuer(const X509 *certificate)
 {
-    return words_of_name(X509_get_issuer_name(certificate));
+    return tls_words_name(X509_get_issuer_name(certificate));
 }
 
 struct tls_words tls_words_hosts(const X509 *certificate)

@@ -41,6 +41,7 @@ size_t tls_host_address(const char *host, uint8_t ret_address[static 16]);
 
 /* These texts are safe for logs and terminals; long ones end with dots. */
 struct tls_words tls_words_of(const char *text);
+struct tls_words tls_words_name(const X509_NAME *name);
 struct tls_words tls_words_subject(const X509 *certificate);
 struct tls_words tls_words_issuer(const X509 *certificate);
 struct tls_words tls_words_hosts(const X509 *certificate);

@@ -7,6 +7,7 @@
 
 #include <openssl/ssl.h>
 
+#include "tls_certificate.h"
 #include "tls_context.h"
 
 #define TLS_REASON_BYTES 512u
@@ -18,6 +19,10 @@ SSL *tls_session_connect(struct tls_context *context, const char *host, bool wan
 /* Writes why the last call for the session has failed: the cause, the names found and expected, and what
  * to do. The text has no control characters or double quotes. Call this on the thread of the failure. */
 void tls_session_explain(const SSL *session, char ret_reason[static TLS_REASON_BYTES]);
+
+/* Right after the handshake: the common name of the other side. Writes an empty name and returns false
+ * unless its certificate was verified and names exactly one. */
+bool tls_session_common_name(const SSL *session, char ret_name[static TLS_NAME_BYTES]);
 
 /* Returns true if the context's present CRL lists a certificate of the other side. */
 bool tls_session_is_revoked(const struct tls_context *context, const SSL *session);

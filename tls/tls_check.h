@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_check.h -- one check of a context's files, in three steps, so that the slow one can leave the loop.
+ *
+ *     tls_context_begin_check() --> tls_check_run(), on any thread --> tls_context_finish_check()
+ */
+#ifndef DECREE_TLS_TLS_CHECK_H
+#define DECREE_TLS_TLS_CHECK_H
+
+#include "sentence.h"
+#include "tls_set.h"
+
+#define TLS_FILE_COUNT 6u
+
+struct tls_digest { /* of the contents of all files, or of the error of reading them */
+    uint8_t bytes[32];
+};
+
+struct tls_pipes { /* files that the first check has read, and that cannot be read again */
+    struct tls_file files[TLS_FILE_COUNT];
+};
+
+struct tls_check {
+    const struct tls_rules *rules;
+    struct tls_pipes *pipes;
+    uint64_t number; /* 0: the context is being opened */
+    int64_t now;
+    bool is_requested;      /* by the operator, who expects a log line */
+    bool must_build;        /* even if the files are as seen */
+    struct tls_digest seen; /* by the last check */
+
+    /* The outcome: a set, an error, or neither if nothing has changed. */
+    struct tls_digest digest;
+    struct tls_set *set;
+    const char *renewal_cause; /* if a self-signed pair was made */
+    int error;
+    char error_text[SENTENCE_BYTES];
+};
+
+void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_requested,
+                             struct tls_check *ret_check);
+
+void tls_check_run(struct tls_check *check);
+
+/* Takes or drops the check's set, and logs. Ignores a check if another one has begun since. */
+void tls_context_finish_check(struct tls_context *context, struct tls_check *check);
+
+bool tls_digest_equals(const struct tls_digest *digest, const struct tls_digest *other);
+
+#endif

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_file.h -- the bytes of a file with certificates or keys. Any thread may read one. */
+#ifndef DECREE_TLS_TLS_FILE_H
+#define DECREE_TLS_TLS_FILE_H
+
+#include <stdbool.h>
+
+#include <openssl/buffer.h>
+
+#define TLS_FILE_BYTES_MAX (16u << 20)
+
+struct tls_file {
+    const char *role; /* for messages: "key file" */
+    const char *path;
+    BUF_MEM *contents;
+    bool is_pipe; /* so it cannot be read again */
+};
+
+/* The caller sets role and path, and releases the file even after a failure. Waits for the writer of a
+ * pipe if allows_pipe is set. Errors: INVALID, IO, NOMEM. */
+int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
+
+/* Takes a copy of another file's contents instead. Errors: NOMEM. */
+int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *error_text);
+
+/* Wipes the contents. */
+void tls_file_release(struct tls_file *file);
+
+/* Writes "the ROLE PATH " and the text into SENTENCE_BYTES, and returns INVALID. */
+__attribute__((format(printf, 3, 4))) int tls_file_refuse(const struct tls_file *file,
+                                                          char *error_text, const char *format,
+                                                          ...);
+
+#endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_items.h -- the certificates, keys and revocation lists in a file, as PEM or DER. */
+#ifndef DECREE_TLS_TLS_ITEMS_H
+#define DECREE_TLS_TLS_ITEMS_H
+
+#include <openssl/x509.h>
+
+#include "tls_file.h"
+
+#define TLS_KEYS_MAX 4u
+
+enum tls_item_kind { TLS_ITEM_CERTIFICATE = 1, TLS_ITEM_KEY, TLS_ITEM_CRL };
+
+struct tls_items { /* in the order of the file */
+    STACK_OF(X509) *certificates;
+    STACK_OF(X509_CRL) *crls;
+    EVP_PKEY *keys[TLS_KEYS_MAX];
+    size_t key_count;
+    bool has_encrypted_key;
+    const char *other; /* describes an item of no use, or is NULL */
+};
+
+/* Fails if any item is damaged, or if none is of the wanted kind. Never asks for a password. The caller
+ * releases the items even after a failure. Errors: INVALID, NOMEM. */
+int tls_items_decode(struct tls_items *items, const struct tls_file *file,
+                     enum tls_item_kind wanted, char *error_text);
+
+/* Reads a regular file first. Errors: also IO. */
+int tls_items_load(struct tls_items *items, const char *path, enum tls_item_kind wanted,
+                   char *error_text);
+
+/* Returns the index of the first certificate for the key, or -1. */
+int tls_items_find(const struct tls_items *items, const EVP_PKEY *key);
+
+void tls_items_release(struct tls_items *items);
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_rules.h -- a checked copy of a context's settings. It never changes, so any thread may read it. */
+#ifndef DECREE_TLS_TLS_RULES_H
+#define DECREE_TLS_TLS_RULES_H
+
+#include "tls_context.h"
+
+#define TLS_RULES_STRINGS_MAX 16u
+#define TLS_CIPHERS_BYTES 1024u
+
+struct tls_rules {
+    /* Defaults are filled in, and unset strings are NULL. The pair of auto_folder is in cert_file and
+     * key_file; auto_folder is NULL if files were named. */
+    struct tls_settings settings;
+    bool verifies_clients, verifies_servers;
+    char ciphers[TLS_CIPHERS_BYTES]; /* of TLS 1.2, in OpenSSL's notation */
+    char *strings[TLS_RULES_STRINGS_MAX];
+    uint32_t string_count;
+};
+
+/* The caller releases the rules even after a failure. Errors: INVALID, NOMEM. */
+int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings, char *error_text);
+void tls_rules_release(struct tls_rules *rules);
+
+#endif

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_set.c -- see tls_set.h. */
+#include "tls_set.h"
+
+#include <decree/error.h>
+#include <openssl/err.h>
+
+#include "sentence.h"
+#include "tls_tickets.h"
+
+#define SUITES_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+
+static int set_protocol(enum tls_version version)
+{
+    return version == TLS_VERSION_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
+}
+
+static const char *set_openssl_reason(void)
+{
+    const char *reason = ERR_reason_error_string(ERR_peek_error());
+
+    return reason != NULL ? reason : "out of memory";
+}
+
+static bool set_configure(SSL_CTX *side, const struct tls_rules *rules)
+{
+    if (side == NULL)
+        return false;
+    (void)SSL_CTX_set_options(side, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                        SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    (void)SSL_CTX_set_mode(side, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    /* As in Go, each certificate of the CA file is trusted, even if it is no root. */
+    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(side), X509_V_FLAG_PARTIAL_CHAIN) &&
+           SSL_CTX_set_min_proto_version(side, set_protocol(rules->settings.version_min)) &&
+           SSL_CTX_set_max_proto_version(side, set_protocol(rules->settings.version_max)) &&
+           SSL_CTX_set_cipher_list(side, rules->ciphers) &&
+           SSL_CTX_set_ciphersuites(side, SUITES_1_3);
+}
+
+static int set_make_sides(struct tls_set *set, char *error_text)
+{
+    set->accepting = SSL_CTX_new(TLS_server_method());
+    set->connecting = SSL_CTX_new(TLS_client_method());
+    set->tickets = tls_tickets_new();
+    if (set->tickets == NULL || !set_configure(set->accepting, set->rules) ||
+        !set_configure(set->connecting, set->rules) || !tls_tickets_enable(set->accepting))
+        return sentence_fail(error_text, DECREE_INVALID, "OpenSSL refuses the settings: %s",
+                             set_openssl_reason());
+    if (set->rules->verifies_clients)
+        SSL_CTX_set_verify(set->accepting, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    if (set->rules->verifies_servers)
+        SSL_CTX_set_verify(set->connecting, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set1_cert_store(set->connecting, SSL_CTX_get_cert_store(set->accepting));
+    return 0;
+}
+
+static int set_note_times(struct tls_set *set, const struct tls_file *file, const X509 *leaf,
+                          const STACK_OF(X509) *chain, int64_t now, char *error_text)
+{
+    if (tls_certificate_end(leaf) <= now)
+        return tls_file_refuse(file, error_text, "holds a certificate that expired at %s: renew it",
+                               tls_words_time(tls_certificate_end(leaf)).text);
+    if (tls_certificate_start(leaf) > set->start) {
+        set->start = tls_certificate_start(leaf);
+        set->start_path = file->path;
+    }
+    tls_expiry_add_certificate(&set->certificate_expiry, leaf, file->path);
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        tls_expiry_add_certificate(&set->certificate_expiry, sk_X509_value(chain, i), file->path);
+    return 0;
+}
+
+/* Gives a pair to one side, and to a second one unless that is NULL. */
+static int set_load_pair(struct tls_set *set, const struct tls_file *cert_file,
+                         const struct tls_file *key_file, SSL_CTX *const sides[static 2],
+                         int64_t now, char *error_text)
+{
+    struct tls_items chain = {0}, key = {0};
+    X509 *leaf = NULL;
+    int error = tls_items_decode(&chain, cert_file, TLS_ITEM_CERTIFICATE, error_text);
+
+    if (error == 0)
+        error = tls_items_decode(&key, key_file, TLS_ITEM_KEY, error_text);
+    if (error != 0)
+        goto out;
+    leaf = sk_X509_delete(chain.certificates, tls_items_find(&chain, key.keys[0]));
+    if (leaf == NULL) {
+        error = tls_file_refuse(key_file, error_text,
+                                "does not match the certificate in %s: both must be of one pair",
+                                cert_file->path);
+        goto out;
+    }
+    error = set_note_times(set, cert_file, leaf, chain.certificates, now, error_text);
+    for (int i = 0; error == 0 && i < 2 && sides[i] != NULL; i++)
+        if (SSL_CTX_use_cert_and_key(sides[i], leaf, key.keys[0], chain.certificates, 1) != 1)
+            error = tls_file_refuse(
+                cert_file, error_text,
+                "is too weak or unsupported (%s): use SHA-256 with P-256 or RSA 2048",
+                set_openssl_reason());
+out:
+    X509_free(leaf);
+    tls_items_release(&chain);
+    tls_items_release(&key);
+    return error;
+}
+
+static int set_load_pairs(struct tls_set *set, const struct tls_files *files, int64_t now,
+                          char *error_text)
+{
+    bool has_client_pair = files->client_cert.path != NULL;
+    SSL_CTX *const first[] = {set->accepting, has_client_pair ? NULL : set->connecting};
+    SSL_CTX *const second[] = {set->connecting, NULL};
+    int error = 0;
+
+    if (files->cert.path != NULL)
+        error = set_load_pair(set, &files->cert, &files->key, first, now, error_text);
+    if (error == 0 && has_client_pair)
+        error = set_load_pair(set, &files->client_cert, &files->client_key, second, now,
+                              error_text);
+    return error;
+}
+
+static int set_load_cas(struct tls_set *set, const struct tls_file *file, int64_t now,
+                        char *error_text)
+{
+    int error = tls_items_decode(&set->trusted, file, TLS_ITEM_CERTIFICATE, error_text);
+    int64_t last_end = 0;
+
+    for (int i = 0; error == 0 && i < sk_X509_num(set->trusted.certificates); i++) {
+        X509 *ca = sk_X509_value(set->trusted.certificates, i);
+
+        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(set->accepting), ca) != 1)
+            return sentence_explain(error_text, DECREE_NOMEM);
+        tls_expiry_add_certificate(&set->ca_expiry, ca, file->path);
+        if (tls_certificate_end(ca) > last_end)
+            last_end = tls_certificate_end(ca);
+    }
+    if (error == 0 && last_end <= now)
+        return tls_file_refuse(file, error_text, "holds no valid CA: the last one expired at %s",
+                               tls_words_time(last_end).text);
+    return error;
+}
+
+static int set_load_system_roots(struct tls_set *set, char *error_text)
+{
+    if ((set->rules->verifies_clients || set->rules->verifies_servers) &&
+        SSL_CTX_set_default_verify_paths(set->accepting) != 1)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    return 0;
+}
+
+/* The operator vouches for the file, and a list can only refuse. So, as in etcd, its signature is not
+ * checked, and an outdated list stays in force. */
+static int set_load_crls(struct tls_set *set, const struct tls_file *file, char *error_text)
+{
+    int error = tls_items_decode(&set->revoked, file, TLS_ITEM_CRL, error_text);
+
+    for (int i = 0; error == 0 && i < sk_X509_CRL_num(set->revoked.crls); i++)
+        tls_expiry_add_crl(&set->crl_expiry, sk_X509_CRL_value(set->revoked.crls, i), file->path);
+    return error;
+}
+
+int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, int64_t now,
+                char *error_text, struct tls_set **ret_set)
+{
+    struct tls_set *set = calloc(1, sizeof(*set));
+    int error;
+
+    if (set == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    atomic_init(&set->references, 1);
+    set->rules = rules;
+    error = set_make_sides(set, error_text);
+    if (error == 0)
+        error = set_load_pairs(set, files, now, error_text);
+    if (error == 0)
+        error = files->ca.path != NULL ? set_load_cas(set, &files->ca, now, error_text)
+                                       : set_load_system_roots(set, error_text);
+    if (error == 0 && files->crl.path != NULL)
+        error = set_load_crls(set, &files->crl, error_text);
+    ERR_clear_error();
+    if (error == 0)
+        *ret_set = set;
+    else
+        tls_set_drop(set);
+    return error;
+}
+
+struct tls_set *tls_set_hold(struct tls_set *set)
+{
+    atomic_fetch_add(&set->references, 1);
+    return set;
+}
+
+void tls_set_drop(struct tls_set *set)
+{
+    if (set == NULL || atomic_fetch_sub(&set->references, 1) > 1)
+        return;
+    SSL_CTX_free(set->accepting);
+    SSL_CTX_free(set->connecting);
+    tls_items_release(&set->trusted);
+    tls_items_release(&set->revoked);
+    tls_tickets_free(set->tickets);
+    free(set);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_set.h -- the contents of a context's files at one time, ready for handshakes. Any thread may make,
+ * use and release a set. */
+#ifndef DECREE_TLS_TLS_SET_H
+#define DECREE_TLS_TLS_SET_H
+
+#include <stdatomic.h>
+
+#include <openssl/ssl.h>
+
+#include "tls_expiry.h"
+#include "tls_items.h"
+#include "tls_rules.h"
+
+struct tls_files { /* a file that is not set has no path */
+    struct tls_file cert, key, client_cert, client_key, ca, crl;
+};
+
+struct tls_set {
+    atomic_uint references;
+    const struct tls_rules *rules; /* borrowed */
+    SSL_CTX *accepting, *connecting;
+    struct tls_items trusted, revoked;
+    struct tls_tickets *tickets;
+    struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
+    int64_t start; /* of the own certificate that begins last */
+    const char *start_path;
+};
+
+/* Returns a set with one reference. Errors: INVALID, NOMEM. */
+int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, int64_t now,
+                char *error_text, struct tls_set **ret_set);
+
+struct tls_set *tls_set_hold(struct tls_set *set);
+void tls_set_drop(struct tls_set *set); /* NULL is fine */
+
+#endif

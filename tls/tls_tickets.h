@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_tickets.h -- resumption of sessions. Any thread may call these functions.
+ *
+ * A resumed session is not verified again. So the keys of tickets and a client's stored tickets belong to
+ * one set, and each session carries the time at which its verification ends. */
+#ifndef DECREE_TLS_TLS_TICKETS_H
+#define DECREE_TLS_TLS_TICKETS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <openssl/ssl.h>
+
+/* Lets an accepting SSL_CTX issue tickets; it stores no sessions. */
+bool tls_tickets_enable(SSL_CTX *accepting);
+
+/* Forbids resuming the session from a time on, in seconds since 1970. Returns false when out of memory. */
+bool tls_tickets_limit(SSL *session, int64_t end);
+
+/* A client's latest ticket for each of a few hosts. NULL: out of memory. */
+struct tls_tickets *tls_tickets_new(void);
+void tls_tickets_free(struct tls_tickets *tickets);
+
+void tls_tickets_store(struct tls_tickets *tickets, const char *host, const SSL_SESSION *ticket);
+void tls_tickets_offer(struct tls_tickets *tickets, const char *host, SSL *session);
+
+#endif
