@@ -20,9 +20,11 @@ struct etcd_front_options {
     size_t txn_ops_max;       /* of a level of a txn; 0: 128, as etcd */
     const char *cors;         /* origins that a page may come from, by commas; NULL or "*": all */
     const char *host_whitelist; /* names that a client may call this host by; NULL or "*": all */
-    /* The flags that a new member needs to be like this one, each after a space; borrowed. NULL: none. */
+    /* The flags that a new member needs to be like this one, each after a space; borrowed. NULL: none.
+     * If the text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;
     struct auth_options auth;
+    const struct tls_context *client_tls, *peer_tls; /* for the metrics; borrowed, may be NULL */
 };
 
 #endif

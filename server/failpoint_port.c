@@ -210,6 +210,15 @@ static void play(struct failpoint_port *port, struct line_connection *connection
             word);
 }
 
+/* A web page can make a browser send commands in the body of a request, or inside a binary handshake. */
+static bool is_other_protocol(const char *line, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        if ((unsigned char)line[i] < ' ' && line[i] != '\t')
+            return true;
+    return strstr(line, " HTTP/") != NULL;
+}
+
 static void on_command_line(void *context, struct line_connection *connection, const uint8_t *bytes,
                             size_t size)
 {
@@ -217,10 +226,16 @@ static void on_command_line(void *context, struct line_connection *connection, c
 
     if (size >= sizeof(line)) {
         line_printf(connection, "ERROR the line is too long\n");
+        line_finish(connection); /* it may be a request with a long path */
         return;
     }
     memcpy(line, bytes, size);
     line[size] = '\0';
+    if (is_other_protocol(line, size)) {
+        line_printf(connection, "ERROR this port takes lines of text, and neither HTTP nor TLS\n");
+        line_finish(connection);
+        return;
+    }
     play(context, connection, line);
 }
 

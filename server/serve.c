@@ -42,12 +42,11 @@
 #define LEARNERS_MAX_DEFAULT 1u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
-#define SHARED_FLAGS_BYTES 320u
 
 struct member {
     uv_loop_t loop;
     struct loop_part part; /* awake while compaction has left memory to be freed */
-    uv_signal_t signals[2];
+    uv_signal_t signals[2], hangup;
     struct kv_backend backend;
     struct log_backend log_backend;
     struct machines machines;
@@ -58,7 +57,7 @@ struct member {
     struct log_service *log_service; /* NULL: not served here */
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
-    char shared_flags[SHARED_FLAGS_BYTES];
+    struct serve_tls tls;
     const struct serve_options *options;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
@@ -87,6 +86,8 @@ static void close_handles(struct member *member)
     loop_part_close(&member->part, on_member_part_closed, member);
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
+    uv_close((uv_handle_t *)&member->hangup, NULL);
+    signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
 }
 
 static void on_log_closed(void *context)
@@ -146,6 +147,7 @@ static void stop_member(struct member *member)
 {
     assert(!member->stopping);
     member->stopping = true;
+    serve_tls_unwatch(&member->tls);
     auto_compactor_close(&member->compactor, on_member_part_closed, member);
     publisher_close(&member->publisher, on_member_part_closed, member);
     if (member->failpoint_port != NULL)
@@ -194,6 +196,16 @@ static void on_member_signal(uv_signal_t *handle, int number)
     member->has_signal = true;
     if (!member->stopping)
         stop_member(member);
+}
+
+static void on_member_hangup(uv_signal_t *handle, int number)
+{
+    struct member *member = handle->data;
+
+    if (member->stopping)
+        return;
+    log_info(member->options->logger, "reloading", "signal=%d", number);
+    serve_tls_reload(&member->tls);
 }
 
 static void on_member_roster(void *context)
@@ -255,6 +267,10 @@ static int init_loop(struct member *member, char *error_text)
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
     }
+    /* A SIGHUP during the start waits until the loop runs. */
+    uv_signal_init(&member->loop, &member->hangup);
+    member->hangup.data = member;
+    uv_signal_start(&member->hangup, on_member_hangup, SIGHUP);
     loop_part_start(&member->part, &member->loop, &part_calls, member);
     return 0;
 }
@@ -318,6 +334,7 @@ static int member_open_node(struct member *member, char *error_text)
     struct host_options host = {
         .cluster = options->cluster,
         .network = options->network,
+        .tls = member->tls.peers,
         .self = options->self,
         .members = member_roster_options(member),
         .cluster_token = member->token,
@@ -348,35 +365,14 @@ static int member_open_node(struct member *member, char *error_text)
     return 0;
 }
 
-/* The settings that must be the same on all members, and are not in the roster. */
-static const char *member_shared_flags(struct member *member)
-{
-    const struct serve_options *options = member->options;
-    const struct {
-        const char *name;
-        int64_t value;
-    } flags[] = {{"heartbeat-ms", options->heartbeat_ms},
-                 {"election-ms", options->election_ms},
-                 {"register-versions", (int64_t)options->register_versions},
-                 {"quota-backend-bytes", options->quota_bytes},
-                 {"max-request-bytes", (int64_t)options->request_bytes_max}};
-    char *text = member->shared_flags;
-
-    if (options->network == PEER_NETWORK_HTTP || options->network == PEER_NETWORK_GRPC)
-        snprintf(text, SHARED_FLAGS_BYTES, " --transport %s",
-                 options->network == PEER_NETWORK_HTTP ? "http" : "grpc");
-    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
-        if (flags[i].value != 0)
-            snprintf(text + strlen(text), SHARED_FLAGS_BYTES - strlen(text), " --%s %" PRId64,
-                     flags[i].name, flags[i].value);
-    return text;
-}
-
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     uint32_t election_ms = member_rules(options).election_ms;
-    struct http2_limits limits = {.connection_streams_max = options->connection_streams_max};
+    struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
+                                  .header_bytes_max = options->header_bytes_max,
+                                  .header_count_max = options->header_count_max,
+                                  .request_ms = options->request_ms};
     struct etcd_front_options front = {
         .backend = &member->backend.base,
         .logger = options->logger,
@@ -387,9 +383,12 @@ static int open_front(struct member *member, char *error_text)
         .watch_progress_ms = options->watch_progress_ms,
         .request_bytes_max = options->request_bytes_max,
         .txn_ops_max = options->txn_ops_max,
-        .shared_flags = member_shared_flags(member),
+        .shared_flags = options->shared_flags,
+        .client_tls = member->tls.clients.context,
+        .peer_tls = member->tls.peers.context,
         .cors = options->cors,
         .host_whitelist = options->host_whitelist,
+        .auth = options->auth,
     };
     char urls[SERVE_URLS_BYTES];
     int error = etcd_front_open(&member->front, &member->loop, &front);
@@ -401,7 +400,8 @@ static int open_front(struct member *member, char *error_text)
             "https://page.example");
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = serve_listen(member->front, options, member->ports, error_text);
+    error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
+                         error_text);
     if (error != 0)
         return error;
     serve_client_urls(options, member->ports, urls);
@@ -438,7 +438,10 @@ static int open_failpoints(struct member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    log_warn(options->logger, "failpoints_on", "node=%s", failpoints.name);
+    log_warn(
+        options->logger, "failpoints_on",
+        "node=%s reason=\"every program on this host can stop this member, without a certificate or a login\"",
+        failpoints.name);
     return failpoint_port_open(&member->failpoint_port, &member->loop, member->failpoints,
                                &options->cluster, options->failpoints_host,
                                options->failpoints_port, options->logger, error_text);
@@ -452,9 +455,10 @@ static void member_print_ready(const struct member *member)
 
     printf("ready name=%s clients=", self->name);
     for (size_t i = 0; i < options->clients.count; i++)
-        printf("%s%s:%u", i > 0 ? "," : "", options->clients.list[i].host,
-               (unsigned)member->ports[i]);
-    printf(" peers=%s:%u data=%s", self->host, (unsigned)self->port, options->data_dir);
+        printf("%s%s%s:%u", i > 0 ? "," : "", options->clients.list[i].has_tls ? "https://" : "",
+               options->clients.list[i].host, (unsigned)member->ports[i]);
+    printf(" peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
+           self->host, (unsigned)self->port, options->data_dir);
     if (member->failpoint_port != NULL)
         printf(" failpoints=%s:%u", options->failpoints_host,
                (unsigned)failpoint_port_number(member->failpoint_port));
@@ -484,6 +488,8 @@ static int open_all(struct member *member, char *error_text)
         error = open_log(member, error_text);
     if (error == 0)
         error = member_open_node(member, error_text);
+    if (error == 0)
+        error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
     return error == 0 ? open_compactor(member, error_text) : error;
 }
 
@@ -587,7 +593,9 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     error = init_loop(member, error_text);
     if (error != 0)
         goto out;
-    error = open_store(member, error_text);
+    error = serve_tls_open(&member->tls, &options->tls, options->logger, error_text);
+    if (error == 0)
+        error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
         *is_outdated = member->fate == ENGINE_FATE_OUTDATED && !member->has_signal;
@@ -600,6 +608,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     failpoints_free(member->failpoints);
     kv_backend_release(&member->backend);
     log_backend_release(&member->log_backend);
+    serve_tls_release(&member->tls);
     uv_loop_close(&member->loop);
 out:
     free(member);

@@ -34,15 +34,18 @@ typedef int listen_function(struct etcd_front *front, const char *host, uint16_t
                             const struct tls_policy *tls, uint16_t *ret_port);
 
 static int listen_on(struct etcd_front *front, const struct serve_address *address,
-                     listen_function *listen_at, uint16_t *ret_port, char *error_text)
+                     struct tls_context *tls, listen_function *listen_at, uint16_t *ret_port,
+                     char *error_text)
 {
+    const struct tls_policy policy = {.context = tls, .allows_plain = address->has_plain};
     char numeric[NUMERIC_BYTES];
     int error = resolve(numeric, address->host);
 
+    assert(address->has_tls ? tls != NULL : address->has_plain);
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot listen on '%s': %s", address->host,
                              gai_strerror(error));
-    error = listen_at(front, numeric, address->port, NULL, ret_port);
+    error = listen_at(front, numeric, address->port, address->has_tls ? &policy : NULL, ret_port);
     if (error == 0)
         return 0;
     return sentence_fail(error_text, DECREE_IO, "cannot listen for clients on %s:%u: %s",
@@ -50,7 +53,7 @@ static int listen_on(struct etcd_front *front, const struct serve_address *addre
 }
 
 int serve_listen(struct etcd_front *front, const struct serve_options *options,
-                 uint16_t ret_ports[SERVE_ADDRESSES_MAX], char *error_text)
+                 struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX], char *error_text)
 {
     uint16_t metrics_port;
     int error = 0;
@@ -58,10 +61,10 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
     assert(options->clients.count > 0);
     assert(options->clients.count <= SERVE_ADDRESSES_MAX);
     for (size_t i = 0; i < options->clients.count && error == 0; i++)
-        error = listen_on(front, &options->clients.list[i], etcd_front_listen, &ret_ports[i],
+        error = listen_on(front, &options->clients.list[i], tls, etcd_front_listen, &ret_ports[i],
                           error_text);
     for (size_t i = 0; i < options->metrics.count && error == 0; i++)
-        error = listen_on(front, &options->metrics.list[i], etcd_front_listen_metrics,
+        error = listen_on(front, &options->metrics.list[i], tls, etcd_front_listen_metrics,
                           &metrics_port, error_text);
     return error;
 }
@@ -76,21 +79,40 @@ static bool is_everywhere(const char *host)
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    size_t size = 0;
+    struct serve_addresses addresses = options->clients;
 
     if (options->client_urls != NULL) {
         assert(strlen(options->client_urls) < SERVE_URLS_BYTES);
         snprintf(urls, SERVE_URLS_BYTES, "%s", options->client_urls);
         return;
     }
-    for (size_t i = 0; i < options->clients.count; i++) {
-        const char *host = options->clients.list[i].host;
+    for (size_t i = 0; i < addresses.count; i++) {
+        struct serve_address *address = &addresses.list[i];
 
-        if (is_everywhere(host))
-            host = self->host;
-        size += (size_t)snprintf(urls + size, SERVE_URLS_BYTES - size,
-                                 strchr(host, ':') == NULL ? "%shttp://%s:%u" : "%shttp://[%s]:%u",
-                                 i > 0 ? "," : "", host, (unsigned)ports[i]);
-        assert(size < SERVE_URLS_BYTES);
+        if (is_everywhere(address->host))
+            memcpy(address->host, self->host, sizeof(address->host));
+        address->port = ports[i];
+    }
+    serve_urls_print(&addresses, urls);
+}
+
+static void append_url(char *urls, const char *scheme, const struct serve_address *address)
+{
+    size_t size = strlen(urls);
+
+    size += (size_t)snprintf(urls + size, SERVE_URLS_BYTES - size,
+                             strchr(address->host, ':') == NULL ? "%s%s://%s:%u" : "%s%s://[%s]:%u",
+                             size > 0 ? "," : "", scheme, address->host, (unsigned)address->port);
+    assert(size < SERVE_URLS_BYTES);
+}
+
+void serve_urls_print(const struct serve_addresses *addresses, char *urls)
+{
+    urls[0] = '\0';
+    for (size_t i = 0; i < addresses->count; i++) {
+        if (addresses->list[i].has_tls)
+            append_url(urls, "https", &addresses->list[i]);
+        if (addresses->list[i].has_plain)
+            append_url(urls, "http", &addresses->list[i]);
     }
 }

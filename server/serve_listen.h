@@ -7,14 +7,18 @@
 #include "etcd_front.h"
 #include "serve_options.h"
 
-#define SERVE_URLS_BYTES 4096u
+#define SERVE_URLS_BYTES (2 * SERVE_ADDRESSES_MAX * (CLUSTER_HOST_BYTES + 20))
 
 /* Listens on all addresses of options->clients, whose ports are stored in ret_ports, and of
  * options->metrics. Errors: IO, with an explanation in error_text. */
 int serve_listen(struct etcd_front *front, const struct serve_options *options,
-                 uint16_t ret_ports[SERVE_ADDRESSES_MAX], char *error_text);
+                 struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
+                 char *error_text);
 
 /* Writes the addresses for clients, "http://host:port,...". urls holds SERVE_URLS_BYTES. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls);
+
+/* Writes a URL for each scheme of each address, with commas. urls holds SERVE_URLS_BYTES. */
+void serve_urls_print(const struct serve_addresses *addresses, char *urls);
 
 #endif

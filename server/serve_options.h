@@ -3,14 +3,17 @@
 #ifndef DECREE_SERVER_SERVE_OPTIONS_H
 #define DECREE_SERVER_SERVE_OPTIONS_H
 
+#include "auth_options.h"
 #include "auto_compaction.h"
 #include "host.h"
+#include "serve_tls.h"
 
 #define SERVE_ADDRESSES_MAX 8u
 
 struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
     uint16_t port;                 /* 0: any, see the line 'ready' */
+    bool has_tls, has_plain;       /* https:// and http://; an address may have both */
 };
 
 struct serve_addresses {
@@ -47,8 +50,12 @@ struct serve_options { /* borrowed until serve_run() returns; 0 takes the defaul
     size_t txn_ops_max;
     uint32_t watch_progress_ms;
     const char *cors, *host_whitelist;
-    uint32_t connection_streams_max; /* see http2.h */
+    uint32_t connection_streams_max, header_bytes_max, header_count_max,
+        request_ms; /* see http2.h */
     struct auto_compaction_options compaction;
+    struct serve_tls_options tls;
+    struct auth_options auth;
+    const char *shared_flags; /* see etcd_front_options.h */
     const struct logger *logger;
 };
 

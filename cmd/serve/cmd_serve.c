@@ -3,6 +3,7 @@
 #include "cmd_serve.h"
 
 #include <assert.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "exit_status.h"
 #include "failpoint_port.h"
 #include "serve_settings.h"
+#include "shared_flags.h"
 #include "version.h"
 
 static int serve_complain(const char *command, int error, const char *sentence)
@@ -36,9 +38,15 @@ static void log_settings(const struct serve_settings *settings,
             arguments->config_file);
     etcd_flags_tell(&arguments->etcd, logger);
     if (settings->advertised_otherwise)
-        log_warn(logger, "advertised_otherwise", "advertised=%s used=http://%s:%u",
-                 arguments->etcd.values[ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS], self->host,
+        log_warn(logger, "advertised_otherwise", "advertised=%s used=%s://%s:%u",
+                 arguments->etcd.values[ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS],
+                 serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
+    if (settings->skips_loopback_peers)
+        log_info(logger, "peer_url_unused",
+                 "used=%s:%u reason=\"decree listens for members on one address\"",
+                 options->peers.list[0].host, (unsigned)options->peers.list[0].port);
+    serve_security_warn(options, &arguments->etcd);
     data_folder_log_other(options);
 }
 
@@ -75,7 +83,7 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
 {
     struct serve_settings settings;
     struct logger_stderr logger;
-    char sentence[SENTENCE_BYTES];
+    char sentence[SENTENCE_BYTES], shared_flags[SHARED_FLAGS_BYTES];
     int error = serve_settings_read(&settings, arguments, sentence), status;
 
     if (error == 0 && settings.options.failpoints_host != NULL &&
@@ -87,6 +95,8 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
         return serve_complain(command, error, sentence);
     logger_stderr_init(&logger, settings.level, settings.format);
     settings.options.logger = &logger.logger;
+    shared_flags_write(&settings.options, arguments, shared_flags);
+    settings.options.shared_flags = shared_flags;
     log_settings(&settings, arguments, &logger.logger);
     error = serve_run(&settings.options, sentence);
     if (error == 0)
@@ -101,6 +111,7 @@ static int serve(struct serve_arguments *arguments, const char *command, int arg
 {
     int status;
 
+    signal(SIGHUP, SIG_IGN); /* until the member handles it */
     serve_arguments_parse(arguments, command, argc, argv);
     status = serve_with(arguments, command);
     etcd_flags_release(&arguments->etcd);

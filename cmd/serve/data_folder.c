@@ -52,6 +52,7 @@ static void folder_members_add(struct folder_members *members, const struct rost
     (void)snprintf(member->name, sizeof(member->name), "%s", contact->name);
     (void)snprintf(member->host, sizeof(member->host), "%s", contact->host);
     member->port = contact->port;
+    member->is_https = roster_contact_is_https(contact);
 }
 
 /* The roster may lack the member's name, or the member if it was removed; the identity has the name. */

@@ -4,6 +4,7 @@
  * X(id, name, kind of value, use, what stands for the value in --help, help, or why it has no effect or is refused)
  *
  *     SERVES     does what it does in etcd
+ *     GUARDS     the same, and it concerns TLS or users
  *     NEEDLESS   accepted, with a line in the log that says why it has no effect
  *     REFUSED    an error, unless its value is one that asks for nothing: empty, false, off or *
  *
@@ -80,60 +81,52 @@
     X(DISCOVERY_PASSWORD, "discovery-password", TEXT, REFUSED, NULL, \
       "--initial-cluster names the members; decree does not discover them") \
     X(EXPERIMENTAL_ENABLE_V2V3, "experimental-enable-v2v3", TEXT, REFUSED, NULL, "decree does not support the v2 API") \
-    X(AUTH_TOKEN, "auth-token", TEXT, NEEDLESS, NULL, "decree has no authentication") \
-    X(BCRYPT_COST, "bcrypt-cost", NUMBER, NEEDLESS, NULL, "decree has no authentication") \
-    X(AUTH_TOKEN_TTL, "auth-token-ttl", NUMBER, NEEDLESS, NULL, "decree has no authentication") \
-    X(CERT_FILE, "cert-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(KEY_FILE, "key-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CLIENT_CERT_AUTH, "client-cert-auth", SWITCH, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CLIENT_CERT_FILE, "client-cert-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CLIENT_KEY_FILE, "client-key-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CLIENT_CRL_FILE, "client-crl-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CLIENT_CERT_ALLOWED_HOSTNAME, "client-cert-allowed-hostname", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(TRUSTED_CA_FILE, "trusted-ca-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(AUTO_TLS, "auto-tls", SWITCH, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(CA_FILE, "ca-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CA_FILE, "peer-ca-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CERT_FILE, "peer-cert-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_KEY_FILE, "peer-key-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CLIENT_CERT_AUTH, "peer-client-cert-auth", SWITCH, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CLIENT_CERT_FILE, "peer-client-cert-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CLIENT_KEY_FILE, "peer-client-key-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_TRUSTED_CA_FILE, "peer-trusted-ca-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CERT_ALLOWED_CN, "peer-cert-allowed-cn", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_AUTO_TLS, "peer-auto-tls", SWITCH, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(PEER_CRL_FILE, "peer-crl-file", TEXT, REFUSED, NULL, \
-      "decree has no TLS, and does not send data unencrypted that should be encrypted") \
-    X(SELF_SIGNED_CERT_VALIDITY, "self-signed-cert-validity", NUMBER, NEEDLESS, NULL, \
-      "decree has no TLS") \
-    X(CIPHER_SUITES, "cipher-suites", TEXT, NEEDLESS, NULL, "decree has no TLS") \
-    X(TLS_MIN_VERSION, "tls-min-version", TEXT, NEEDLESS, NULL, "decree has no TLS") \
-    X(TLS_MAX_VERSION, "tls-max-version", TEXT, NEEDLESS, NULL, "decree has no TLS") \
+    X(AUTH_TOKEN, "auth-token", TEXT, GUARDS, "KIND", \
+      "simple, or jwt,sign-method=ES256,pub-key=FILE,priv-key=FILE,ttl=10m (default simple)") \
+    X(AUTH_TOKEN_TTL, "auth-token-ttl", NUMBER, GUARDS, "SECONDS", \
+      "Time that a simple token lives without use (default 300)") \
+    X(BCRYPT_COST, "bcrypt-cost", NUMBER, GUARDS, "N", \
+      "Cost of new password hashes, from 4 to 31; each step doubles the time (default 10)") \
+    X(CERT_FILE, "cert-file", TEXT, GUARDS, "FILE", "Certificate that this member shows to clients") \
+    X(KEY_FILE, "key-file", TEXT, GUARDS, "FILE", "Key of --cert-file") \
+    X(TRUSTED_CA_FILE, "trusted-ca-file", TEXT, GUARDS, "FILE", \
+      "CAs of the clients. Every client must then show a certificate") \
+    X(CA_FILE, "ca-file", TEXT, GUARDS, NULL, "The older name of --trusted-ca-file") \
+    X(CLIENT_CERT_AUTH, "client-cert-auth", SWITCH, GUARDS, "BOOL", \
+      "Demand a certificate of clients. Its common name is the user of calls without a token") \
+    X(CLIENT_CRL_FILE, "client-crl-file", TEXT, GUARDS, "FILE", "List of revoked certificates of clients") \
+    X(CLIENT_CERT_ALLOWED_HOSTNAME, "client-cert-allowed-hostname", TEXT, GUARDS, "HOST,...", \
+      "A client's certificate must be for one of these hosts") \
+    X(AUTO_TLS, "auto-tls", SWITCH, GUARDS, "BOOL", \
+      "Show clients a self-signed certificate, which the member keeps in its data folder and renews") \
+    X(PEER_CERT_FILE, "peer-cert-file", TEXT, GUARDS, "FILE", "Certificate that this member shows to other members") \
+    X(PEER_KEY_FILE, "peer-key-file", TEXT, GUARDS, "FILE", "Key of --peer-cert-file") \
+    X(PEER_CLIENT_CERT_FILE, "peer-client-cert-file", TEXT, GUARDS, "FILE", \
+      "Certificate for connections that this member opens (default: --peer-cert-file)") \
+    X(PEER_CLIENT_KEY_FILE, "peer-client-key-file", TEXT, GUARDS, "FILE", "Key of --peer-client-cert-file") \
+    X(PEER_TRUSTED_CA_FILE, "peer-trusted-ca-file", TEXT, GUARDS, "FILE", \
+      "CAs of the members. Every member must then show a certificate") \
+    X(PEER_CA_FILE, "peer-ca-file", TEXT, GUARDS, NULL, "The older name of --peer-trusted-ca-file") \
+    X(PEER_CLIENT_CERT_AUTH, "peer-client-cert-auth", SWITCH, GUARDS, "BOOL", "Demand a certificate of other members") \
+    X(PEER_CRL_FILE, "peer-crl-file", TEXT, GUARDS, "FILE", "List of revoked certificates of members") \
+    X(PEER_CERT_ALLOWED_CN, "peer-cert-allowed-cn", TEXT, GUARDS, "NAME,...", \
+      "A member's certificate must have one of these common names") \
+    X(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", TEXT, GUARDS, "HOST,...", \
+      "A member's certificate must be for one of these hosts") \
+    X(PEER_AUTO_TLS, "peer-auto-tls", SWITCH, GUARDS, "BOOL", \
+      "Encrypt between members with self-signed certificates. This does not keep strangers out") \
+    X(SELF_SIGNED_CERT_VALIDITY, "self-signed-cert-validity", NUMBER, GUARDS, "YEARS", \
+      "Lifetime of self-signed certificates (default 1)") \
+    X(CIPHER_SUITES, "cipher-suites", TEXT, GUARDS, "NAME,...", \
+      "Ciphers of TLS 1.2, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256") \
+    X(TLS_MIN_VERSION, "tls-min-version", TEXT, GUARDS, "VERSION", "TLS1.2 or TLS1.3 (default TLS1.2)") \
+    X(TLS_MAX_VERSION, "tls-max-version", TEXT, GUARDS, "VERSION", "TLS1.2 or TLS1.3 (default TLS1.3)") \
+    X(CLIENT_CERT_FILE, "client-cert-file", TEXT, NEEDLESS, NULL, "the JSON gateway opens no connection") \
+    X(CLIENT_KEY_FILE, "client-key-file", TEXT, NEEDLESS, NULL, "the JSON gateway opens no connection") \
     X(PEER_SKIP_CLIENT_SAN_VERIFICATION, "peer-skip-client-san-verification", SWITCH, NEEDLESS, NULL, \
-      "decree has no TLS") \
+      "decree does not compare a certificate with the address that it comes from") \
     X(EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION, "experimental-peer-skip-client-san-verification", SWITCH, NEEDLESS, NULL, \
-      "decree has no TLS") \
+      "decree does not compare a certificate with the address that it comes from") \
     X(CORS, "cors", TEXT, SERVES, "ORIGIN,...", "Web origins whose pages may use the JSON API (default *: all)") \
     X(HOST_WHITELIST, "host-whitelist", TEXT, SERVES, "HOST,...", \
       "Names for this host that clients of the JSON API may use (default *: all)") \

@@ -166,12 +166,36 @@ int64_t etcd_flags_time_ns(const struct etcd_flags *flags, enum etcd_flag flag)
     return ns;
 }
 
-bool etcd_flags_switch(const struct etcd_flags *flags, enum etcd_flag flag)
+const char *etcd_flags_text(const struct etcd_flags *flags, enum etcd_flag flag)
 {
-    bool is_on = false, is_switch = go_bool_parse(flags->values[flag], &is_on);
+    return etcd_flags_given(flags, flag) ? flags->values[flag] : NULL;
+}
+
+bool etcd_flags_is_on(const struct etcd_flags *flags, enum etcd_flag flag, bool otherwise)
+{
+    bool is_on = otherwise;
+    bool is_switch = !etcd_flags_given(flags, flag) || go_bool_parse(flags->values[flag], &is_on);
 
     assert(is_switch);
     return is_on;
+}
+
+int etcd_flags_number_within(const struct etcd_flags *flags, enum etcd_flag flag, int64_t least,
+                             int64_t most, int64_t *ret_number, char *sentence)
+{
+    char label[ETCD_FLAG_LABEL_BYTES];
+    int64_t number;
+
+    if (!etcd_flags_given(flags, flag))
+        return 0;
+    number = etcd_flags_number(flags, flag);
+    if (number < least || number > most)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "%s must be a number from %lld to %lld, not '%.100s'",
+                             etcd_flags_label(flags, flag, label), (long long)least,
+                             (long long)most, flags->values[flag]);
+    *ret_number = number;
+    return 0;
 }
 
 void etcd_flags_release(struct etcd_flags *flags)

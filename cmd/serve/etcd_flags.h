@@ -25,7 +25,7 @@ enum etcd_flag {
 };
 
 enum etcd_flag_kind { ETCD_FLAG_TEXT, ETCD_FLAG_NUMBER, ETCD_FLAG_TIME, ETCD_FLAG_SWITCH };
-enum etcd_flag_use { ETCD_FLAG_SERVES, ETCD_FLAG_NEEDLESS, ETCD_FLAG_REFUSED };
+enum etcd_flag_use { ETCD_FLAG_SERVES, ETCD_FLAG_GUARDS, ETCD_FLAG_NEEDLESS, ETCD_FLAG_REFUSED };
 
 struct etcd_flag_row {
     const char *name;
@@ -63,10 +63,19 @@ const char *etcd_flags_label(const struct etcd_flags *flags, enum etcd_flag flag
 /* Given, and not empty. */
 bool etcd_flags_given(const struct etcd_flags *flags, enum etcd_flag flag);
 
+/* The value, or NULL if the flag was not given. */
+const char *etcd_flags_text(const struct etcd_flags *flags, enum etcd_flag flag);
+
+/* The value of a switch, or `otherwise` if it was not given. */
+bool etcd_flags_is_on(const struct etcd_flags *flags, enum etcd_flag flag, bool otherwise);
+
+/* *ret_number stays if the flag was not given. INVALID: the number is out of range. */
+int etcd_flags_number_within(const struct etcd_flags *flags, enum etcd_flag flag, int64_t least,
+                             int64_t most, int64_t *ret_number, char *sentence);
+
 /* Of flags that were given: their values, by kind. */
 int64_t etcd_flags_number(const struct etcd_flags *flags, enum etcd_flag flag);
 int64_t etcd_flags_time_ns(const struct etcd_flags *flags, enum etcd_flag flag);
-bool etcd_flags_switch(const struct etcd_flags *flags, enum etcd_flag flag);
 
 /* A line for each that has no effect, each variable that a flag overrides, and each that is none. */
 void etcd_flags_tell(const struct etcd_flags *flags, const struct logger *logger);

@@ -8,17 +8,19 @@
 #include <string.h>
 
 #define URL_BYTES 400u
+#define SEPARATORS ", \t\r\n"
 #define HTTP "http://"
+#define HTTPS "https://"
 
 /* The entry at *at without the spaces around it; *at goes on behind its comma, to NULL after the last.
- * False: it is too long. */
+ * Empty entries are skipped. Returns false if the entry is too long. */
 static bool next_entry(const char **at, char *entry)
 {
-    const char *begin = *at + strspn(*at, " \t");
+    const char *begin = *at + strspn(*at, SEPARATORS);
     const char *end = begin + strcspn(begin, ",");
 
-    *at = *end == ',' ? end + 1 : NULL;
-    while (end > begin && (end[-1] == ' ' || end[-1] == '\t'))
+    *at = end[strspn(end, SEPARATORS)] != '\0' ? end + 1 : NULL;
+    while (end > begin && strchr(SEPARATORS, end[-1]) != NULL)
         end--;
     if ((size_t)(end - begin) >= URL_BYTES)
         return false;
@@ -27,26 +29,28 @@ static bool next_entry(const char **at, char *entry)
     return true;
 }
 
-/* "http://host:port", perhaps with a slash at the end; the "host:port" is in *ret_address, which
+static bool url_has_tls(const char *url)
+{
+    return strncmp(url, HTTPS, strlen(HTTPS)) == 0;
+}
+
+/* "http://host:port" or "https://host:port", perhaps with a slash at the end; the "host:port" is in *ret_address, which
  * points into url, where the slash is taken off. */
 static int strip_url(const char *label, char *url, char **ret_address, char *sentence)
 {
+    const char *scheme = url_has_tls(url) ? HTTPS : HTTP;
     size_t size = strlen(url);
 
-    if (strncmp(url, "https://", 8) == 0)
-        return sentence_fail(
-            sentence, DECREE_INVALID,
-            "%s: '%s' needs TLS, which decree does not support; write http:// instead", label, url);
     if (strncmp(url, "unix", 4) == 0 && strstr(url, "://") != NULL)
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' is a unix socket, which decree does not support", label,
                              url);
-    if (strncmp(url, HTTP, sizeof(HTTP) - 1) != 0)
+    if (strncmp(url, scheme, strlen(scheme)) != 0)
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' is not a URL such as http://127.0.0.1:2379", label, url);
-    if (url[size - 1] == '/' && size > sizeof(HTTP) - 1)
+    if (url[size - 1] == '/' && size > strlen(scheme))
         url[size - 1] = '\0';
-    *ret_address = url + sizeof(HTTP) - 1;
+    *ret_address = url + strlen(scheme);
     if (strchr(*ret_address, '/') != NULL)
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' has a path after the port; remove it", label, url);
@@ -58,8 +62,11 @@ static int etcd_urls_add(struct serve_addresses *addresses, const struct serve_a
 {
     for (size_t i = 0; i < addresses->count; i++)
         if (addresses->list[i].port == address->port && address->port != 0 &&
-            strcmp(addresses->list[i].host, address->host) == 0)
+            strcmp(addresses->list[i].host, address->host) == 0) {
+            addresses->list[i].has_tls |= address->has_tls;
+            addresses->list[i].has_plain |= address->has_plain;
             return 0;
+        }
     if (addresses->count == SERVE_ADDRESSES_MAX)
         return sentence_fail(sentence, DECREE_INVALID, "more than %u addresses to listen on",
                              SERVE_ADDRESSES_MAX);
@@ -85,6 +92,8 @@ int etcd_urls_parse(const char *label, const char *text, struct serve_addresses 
             return error;
         if (cluster_address_parse(address.host, &address.port, host_port, true, why) != 0)
             return sentence_fail(sentence, DECREE_INVALID, "%s: %s", label, why);
+        address.has_tls = url_has_tls(url);
+        address.has_plain = !address.has_tls;
         error = etcd_urls_add(ret_addresses, &address, sentence);
         if (error != 0)
             return error;
@@ -92,10 +101,20 @@ int etcd_urls_parse(const char *label, const char *text, struct serve_addresses 
     return 0;
 }
 
+static int address_parse(const char *entry, struct serve_addresses *addresses, char *sentence)
+{
+    struct serve_address address = {0};
+    int error;
+
+    if (strstr(entry, "://") != NULL)
+        return etcd_urls_parse("--listen", entry, addresses, sentence);
+    error = cluster_address_parse(address.host, &address.port, entry, true, sentence);
+    return error == 0 ? etcd_urls_add(addresses, &address, sentence) : error;
+}
+
 int addresses_parse(const char *text, struct serve_addresses *ret_addresses, char *sentence)
 {
     char entry[URL_BYTES];
-    struct serve_address address;
 
     while (text != NULL) {
         int error;
@@ -103,13 +122,27 @@ int addresses_parse(const char *text, struct serve_addresses *ret_addresses, cha
         if (!next_entry(&text, entry))
             return sentence_fail(sentence, DECREE_INVALID, "an address is longer than %u bytes",
                                  URL_BYTES - 1);
-        error = cluster_address_parse(address.host, &address.port, entry, true, sentence);
-        if (error == 0)
-            error = etcd_urls_add(ret_addresses, &address, sentence);
+        error = address_parse(entry, ret_addresses, sentence);
         if (error != 0)
             return error;
     }
     return 0;
+}
+
+void etcd_urls_drop_loopback(struct serve_addresses *addresses, const char *kept_host)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < addresses->count; i++) {
+        const char *host = addresses->list[i].host;
+
+        if (strcmp(host, kept_host) == 0 ||
+            (strcmp(host, "127.0.0.1") != 0 && strcmp(host, "::1") != 0 &&
+             strcmp(host, "localhost") != 0))
+            addresses->list[count++] = addresses->list[i];
+    }
+    if (count > 0)
+        addresses->count = count;
 }
 
 /* ---- members ---- */
@@ -119,23 +152,19 @@ static int compare(const void *left, const void *right)
     return strcmp(left, right);
 }
 
-/* From "name=http://host:port" to "name=host:port". */
+/* Checks "name=URL", and takes off a slash at its end. */
 static int strip_member(const char *label, char *entry, char *sentence)
 {
     char *url = strchr(entry, '='), *host_port;
-    int error;
 
     if (url == NULL)
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' is not name=http://host:port: the '=' is missing", label,
                              entry);
-    error = strip_url(label, ++url, &host_port, sentence);
-    if (error == 0)
-        memmove(url, host_port, strlen(host_port) + 1);
-    return error;
+    return strip_url(label, url + 1, &host_port, sentence);
 }
 
-struct member_entries { /* each is "name=host:port" */
+struct member_entries { /* each is "name=URL" */
     bool is_printed;    /* by etcdctl */
     size_t count, nameless;
     char list[DECREE_MEMBERS_MAX][URL_BYTES];
@@ -217,21 +246,4 @@ int etcd_cluster_parse_printed(const char *label, const char *text,
     if (error == 0)
         *ret_is_exact = entries.nameless <= 1;
     return error;
-}
-
-void etcd_urls_print(char *text, size_t size, const struct serve_addresses *addresses)
-{
-    size_t used = 0;
-
-    assert(size > 0);
-    text[0] = '\0';
-    for (size_t i = 0; i < addresses->count; i++) {
-        const struct serve_address *address = &addresses->list[i];
-
-        used += (size_t)snprintf(text + used, size - used,
-                                 strchr(address->host, ':') == NULL ? "%shttp://%s:%u"
-                                                                    : "%shttp://[%s]:%u",
-                                 i > 0 ? "," : "", address->host, (unsigned)address->port);
-        assert(used < size);
-    }
 }

@@ -7,12 +7,11 @@
 #include "serve.h"
 
 /* Adds what text has to ret_addresses, but nothing twice. label is what the user called the flag. INVALID:
- * sentence, of SENTENCE_BYTES, says what is wrong; so also https, for there is no TLS yet, and
- * unix. */
+ * sentence, of SENTENCE_BYTES, says what is wrong. */
 int etcd_urls_parse(const char *label, const char *text, struct serve_addresses *ret_addresses,
                     char *sentence);
 
-/* The same for "host:port,...". */
+/* The same for "host:port,...", where the scheme is optional. */
 int addresses_parse(const char *text, struct serve_addresses *ret_addresses, char *sentence);
 
 /* Reads members, which get their ids by the order of their names, whatever the order in text: other than
@@ -27,7 +26,7 @@ int etcd_cluster_parse_printed(const char *label, const char *text,
                                struct cluster_spec *ret_cluster, bool *ret_is_exact,
                                char *sentence);
 
-/* "http://host:port,..." of the addresses; text holds size bytes, which must be enough. */
-void etcd_urls_print(char *text, size_t size, const struct serve_addresses *addresses);
+/* Removes loopback addresses other than kept_host, unless no address would remain. */
+void etcd_urls_drop_loopback(struct serve_addresses *addresses, const char *kept_host);
 
 #endif

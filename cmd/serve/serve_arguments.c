@@ -23,7 +23,7 @@
 #define DATA_DEFAULT "decree.data"
 #define TOKEN_DEFAULT "decree"
 #define MS_MAX 3600000u
-#define ETCD_GROUP 5
+#define ETCD_GROUP 7
 
 enum option_key {
     KEY_NAME = 'n',
@@ -108,14 +108,15 @@ static const struct argp_option own_options[] = {
     {NULL, 0, NULL, 0, "Fault injection:", 4},
     {"failpoints", KEY_FAILPOINTS, "HOST:PORT", 0,
      "Open a port that can stop this member as a crash would: before or after it sends p1a, p1b, p2a, p2b or a "
-     "decision, or writes or syncs its journal. The address must be a loopback address. Connect with telnet and "
+     "decision, or writes or syncs its journal. The address must be a loopback address, because the port asks for no "
+     "certificate and no login. Connect with telnet and "
      "type help (default: off)",
      4},
     {NULL, 0, NULL, 0,
      "etcd's flags, so that decree can start in place of etcd. Other flags of etcd are either accepted without "
      "effect, with the reason in the log, or refused. Each flag is also a variable, such as ETCD_NAME; the flag "
      "wins:",
-     5},
+     ETCD_GROUP},
 };
 
 #define OWN_COUNT (sizeof(own_options) / sizeof(own_options[0]))
@@ -223,6 +224,9 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
     case KEY_LOG_FORMAT:
         take_flag(state, ETCD_FLAG_LOG_FORMAT, argument);
         return 0;
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &arguments->security;
+        return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "serve takes no arguments besides options: '%s'", argument);
         return 0;
@@ -249,13 +253,13 @@ static struct argp_option option_of(enum etcd_flag flag)
     const struct etcd_flag_row *row = &etcd_flag_rows[flag];
     bool is_switch = row->kind == ETCD_FLAG_SWITCH;
 
-    return (struct argp_option){.name = row->name,
-                                .key = KEY_ETCD + (int)flag,
-                                .arg = row->word != NULL ? row->word : "VALUE",
-                                .flags = (is_switch ? OPTION_ARG_OPTIONAL : 0) |
-                                         (row->word == NULL ? OPTION_HIDDEN : 0),
-                                .doc = row->help,
-                                .group = ETCD_GROUP};
+    return (struct argp_option){
+        .name = row->name,
+        .key = KEY_ETCD + (int)flag,
+        .arg = row->word != NULL ? row->word : "VALUE",
+        .flags = (is_switch ? OPTION_ARG_OPTIONAL : 0) | (row->word == NULL ? OPTION_HIDDEN : 0),
+        .doc = row->help,
+        .group = row->use == ETCD_FLAG_GUARDS ? SECURITY_GROUP : ETCD_GROUP};
 }
 
 static void list_options(struct argp_option *all)
@@ -290,7 +294,8 @@ void serve_arguments_parse(struct serve_arguments *arguments, const char *comman
                            char **argv)
 {
     struct argp_option all[ALL_COUNT];
-    struct argp argp = {all, serve_parse_option, NULL, doc, NULL, NULL, NULL};
+    const struct argp_child children[] = {{.argp = &security_argp}, {0}};
+    struct argp argp = {all, serve_parse_option, NULL, doc, children, NULL, NULL};
     char sentence[SENTENCE_BYTES];
     int error;
 

@@ -6,6 +6,7 @@
 
 #include "etcd_flags.h"
 #include "peer_network.h"
+#include "security_arguments.h"
 
 struct serve_arguments { /* NULL and 0: not given */
     const char *cluster, *listen, *data, *token, *failpoints, *log;
@@ -14,6 +15,7 @@ struct serve_arguments { /* NULL and 0: not given */
     enum peer_network network;
     struct etcd_flags etcd;  /* has also the options that have the same name and meaning in both */
     const char *config_file; /* that etcd's flags were read from */
+    struct security_arguments security;
     bool join;
     bool as_etcd; /* started as etcd is, so that its defaults hold */
 };

@@ -95,24 +95,8 @@ static const char *serve_settings_choose(const struct reading *reading, const ch
 static int serve_settings_read_number(struct reading *reading, enum etcd_flag flag, int64_t least,
                                       int64_t most, int64_t *ret_number)
 {
-    int64_t number;
-
-    if (!etcd_flags_given(reading->etcd, flag))
-        return 0;
-    number = etcd_flags_number(reading->etcd, flag);
-    if (number < least || number > most)
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "%s must be a number from %lld to %lld, not '%.100s'",
-                             label_of(reading, flag), (long long)least, (long long)most,
-                             reading->etcd->values[flag]);
-    *ret_number = number;
-    return 0;
-}
-
-static bool read_switch(const struct reading *reading, enum etcd_flag flag, bool otherwise)
-{
-    return etcd_flags_given(reading->etcd, flag) ? etcd_flags_switch(reading->etcd, flag)
-                                                 : otherwise;
+    return etcd_flags_number_within(reading->etcd, flag, least, most, ret_number,
+                                    reading->sentence);
 }
 
 /* ---- who ---- */
@@ -275,6 +259,7 @@ static int read_advertised_peers(struct reading *reading)
     if (reading->prefers_advertised) {
         memcpy(self->host, advertised.list[0].host, sizeof(self->host));
         self->port = advertised.list[0].port;
+        self->is_https = !advertised.list[0].has_plain;
     }
     reading->settings->advertised_otherwise = advertised.list[0].port != self->port ||
                                               strcmp(advertised.list[0].host, self->host) != 0;
@@ -287,6 +272,9 @@ static int read_peers(struct reading *reading)
     struct serve_addresses *peers = &reading->options->peers;
     int error = read_urls(reading, flag, peers);
 
+    reading->settings->skips_loopback_peers = peers->count > 1;
+    etcd_urls_drop_loopback(peers,
+                            reading->options->cluster.members[reading->options->self - 1].host);
     if (error == 0 && peers->count > 1)
         error = sentence_fail(
             reading->sentence, DECREE_INVALID,
@@ -326,7 +314,7 @@ static int read_advertised_clients(struct reading *reading)
 
     if (error != 0 || advertised.count == 0)
         return error;
-    etcd_urls_print(reading->settings->client_urls, SETTINGS_URLS_BYTES, &advertised);
+    serve_urls_print(&advertised, reading->settings->client_urls);
     reading->options->client_urls = reading->settings->client_urls;
     return 0;
 }
@@ -357,7 +345,8 @@ static int read_state(struct reading *reading)
                              "%s must be new or existing, not '%.100s'", label_of(reading, flag),
                              state);
     reading->options->join = is_existing || reading->arguments->join;
-    reading->options->force_new_cluster = read_switch(reading, ETCD_FLAG_FORCE_NEW_CLUSTER, false);
+    reading->options->force_new_cluster = etcd_flags_is_on(reading->etcd,
+                                                           ETCD_FLAG_FORCE_NEW_CLUSTER, false);
     return 0;
 }
 
@@ -444,8 +433,8 @@ static int read_change_rules(struct reading *reading)
     int error = serve_settings_read_number(reading, flag, 0, INT32_MAX, &learners);
 
     reading->options->learners_max = (uint32_t)learners;
-    reading->options->lenient_changes = !read_switch(reading, ETCD_FLAG_STRICT_RECONFIG_CHECK,
-                                                     true);
+    reading->options->lenient_changes = !etcd_flags_is_on(reading->etcd,
+                                                          ETCD_FLAG_STRICT_RECONFIG_CHECK, true);
     return error;
 }
 
@@ -495,7 +484,7 @@ static int read_level(struct reading *reading)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s must be debug, info, warn or error, not '%.100s'",
                              label_of(reading, ETCD_FLAG_LOG_LEVEL), level);
-    if (read_switch(reading, ETCD_FLAG_DEBUG, false))
+    if (etcd_flags_is_on(reading->etcd, ETCD_FLAG_DEBUG, false))
         reading->settings->level = DECREE_LOG_DEBUG;
     return 0;
 }
@@ -560,5 +549,6 @@ int serve_settings_read(struct serve_settings *ret_settings,
     options->vote_quorum = arguments->vote_quorum;
     options->register_versions = arguments->register_versions;
     options->journal_bytes = arguments->journal_bytes;
-    return 0;
+    return serve_security_read(&ret_settings->security, options, &arguments->security,
+                               &arguments->etcd, sentence);
 }

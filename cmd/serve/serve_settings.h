@@ -6,17 +6,19 @@
 #include "logger_stderr.h"
 #include "serve.h"
 #include "serve_arguments.h"
-
-#define SETTINGS_URLS_BYTES 4096u
+#include "serve_listen.h"
+#include "serve_security.h"
 
 struct serve_settings {
     struct serve_options options; /* all but its logger; borrows from the rest */
+    struct serve_security security;
     enum decree_log_level level;
     enum log_format format;
     bool advertised_otherwise; /* --initial-advertise-peer-urls is not what --initial-cluster has */
+    bool skips_loopback_peers; /* of --listen-peer-urls */
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];
     char data_dir[CLUSTER_NAME_BYTES + 8]; /* if it follows from the name */
-    char client_urls[SETTINGS_URLS_BYTES];
+    char client_urls[SERVE_URLS_BYTES];
 };
 
 /* Borrows from arguments. A decree_error: sentence, of SENTENCE_BYTES, says what is wrong. */

@@ -153,8 +153,9 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
                           listen);
     fprintf(stream, "%s=%s --listen %s --data %s.data%s", name, row->address, listen, name,
             shared_flags != NULL ? shared_flags : "");
-    if (roster_contact_is_https(contact))
-        fprintf(stream, " --certs certs/%s", name);
+    if (shared_flags != NULL && shared_flags[0] != '\0' &&
+        shared_flags[strlen(shared_flags) - 1] == '/')
+        fputs(name, stream);
     fclose(stream);
 }
 

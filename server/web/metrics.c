@@ -222,6 +222,7 @@ void metrics(struct http1_call *call)
     metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, &out);
     metrics_grpc_put(&web->calls, web->grpc, &out);
+    metrics_tls_put(web->client_tls, web->peer_tls, &out);
     metrics_process_put(&out);
     if (out.failed)
         http1_fail(call, 503, "out of memory");

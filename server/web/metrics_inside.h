@@ -5,6 +5,7 @@
  *     metrics_grpc.c      calls of clients, by method
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
+ *     metrics_tls.c       certificates and handshakes
  *     metrics_text.c      how all of it is written
  */
 #ifndef DECREE_SERVER_METRICS_INSIDE_H
@@ -27,5 +28,9 @@ void metrics_node_put(struct backend *backend, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
 void metrics_members_put(struct backend *backend, struct byte_buffer *out);
+
+/* A side without TLS is NULL, and has no numbers. */
+void metrics_tls_put(const struct tls_context *clients, const struct tls_context *peers,
+                     struct byte_buffer *out);
 
 #endif

@@ -170,6 +170,10 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
     for (size_t i = 0; i < count; i++)
         metrics_number(out, "etcd_network_active_peers", peers[i].both,
                        peers[i].traffic->connected);
+    metrics_family(out, "decree_peer_plaintext", "gauge",
+                   "1 if this member has a connection without TLS to the peer, otherwise 0.");
+    for (size_t i = 0; i < count; i++)
+        metrics_number(out, "decree_peer_plaintext", peers[i].to, peers[i].traffic->is_plain);
     metrics_family(out, "etcd_network_peer_sent_bytes_total", "counter",
                    "Total number of bytes sent to the peer.");
     for (size_t i = 0; i < count; i++)

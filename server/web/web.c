@@ -56,9 +56,21 @@ static uint32_t body_bytes_max(size_t request_bytes_max)
     return bytes > BODY_BYTES_MIN ? (uint32_t)bytes : BODY_BYTES_MIN;
 }
 
-int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options)
+static struct http1_limits web_limits(const struct etcd_front_options *options)
 {
     struct http1_limits limits = {.body_bytes_max = body_bytes_max(options->request_bytes_max)};
+
+    if (options->limits != NULL) {
+        limits.header_bytes_max = options->limits->header_bytes_max;
+        limits.header_count_max = options->limits->header_count_max;
+        limits.request_ms = options->limits->request_ms;
+    }
+    return limits;
+}
+
+int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options)
+{
+    struct http1_limits limits = web_limits(options);
     struct http1_options http1 = {.context = web,
                                   .routes = ROUTES,
                                   .limits = &limits,
@@ -67,6 +79,9 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
     int error = web_access_open(&web->access, options->cors, options->host_whitelist);
 
     web->backend = options->backend;
+    web->limits = limits;
+    web->client_tls = options->client_tls;
+    web->peer_tls = options->peer_tls;
     web->loop = loop;
     web->logger = options->logger;
     if (error != 0)
@@ -80,7 +95,8 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
 int web_listen_metrics(struct web *web, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port)
 {
-    struct http1_options http1 = {.context = web, .routes = METRICS_ROUTES, .logger = web->logger};
+    struct http1_options http1 = {
+        .context = web, .routes = METRICS_ROUTES, .limits = &web->limits, .logger = web->logger};
 
     if (web->metrics == NULL && http1_open(&web->metrics, web->loop, &http1) != 0)
         return UV_ENOMEM;

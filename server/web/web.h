@@ -23,6 +23,8 @@ struct web {
     struct grpc_server *grpc;
     struct http1_server *http1;
     struct http1_server *metrics; /* of the port for metrics; NULL: there is none */
+    struct http1_limits limits;
+    const struct tls_context *client_tls, *peer_tls; /* borrowed; may be NULL */
     uv_loop_t *loop;
     const struct logger *logger;
     struct gateway gateway;

@@ -2,6 +2,7 @@
 """nodes.py -- real `decree serve` processes on free ports in a temporary folder."""
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -30,6 +31,7 @@ class Node:
         self.client_port = client_port
         self.peer_port = peer_port
         self.endpoint = f"{host}:{client_port}"
+        self.certs = None  # its folder for --certs
         self.process = None
         self.client = rpc.Client(self.endpoint)
 
@@ -38,6 +40,8 @@ class Node:
 
     def serve(self, *arguments, **variables):
         assert self.process is None
+        if self.certs:
+            arguments = ("--certs", self.certs, *arguments)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 [*WITH_PARENT, *self.prefix, self.program, "serve", "--listen", self.endpoint, "--data", self.data, *arguments],
@@ -89,6 +93,26 @@ class Cluster:
     def start(self, *nodes):
         for node in nodes or self.nodes:
             node.start(self.spec, self.arguments)
+
+    def with_tls(self):
+        """Nodes have TLS on all ports from their next start. ca and peer_ca issue certificates; root is that of a client."""
+        from certificates import Authority  # slow to import, and most tests do without it
+        folder = os.path.join(os.path.dirname(self.nodes[0].data), "certs")
+        self.ca, self.peer_ca = Authority(folder, "ca"), Authority(folder, "peer-ca")
+        self.root = self.ca.issue("root", hosts=[], usage=["client"])
+        self.tls_flags = ["--cacert", self.ca.cert, "--cert", self.root.cert, "--key", self.root.key]  # etcdctl, curl, decree
+        for node in self.nodes:
+            self.certify(node)
+        return self
+
+    def certify(self, node):
+        node.certs = os.path.join(self.ca.folder, node.name)
+        self.ca.issue("server", folder=node.certs, common_name=node.name, usage=["server"])
+        self.peer_ca.issue("peer", folder=node.certs, common_name=node.name)
+        for authority in (self.ca, self.peer_ca):
+            shutil.copy(authority.cert, node.certs)
+        node.client.close()
+        node.client.tls = (self.ca.cert, self.root.key, self.root.cert)
 
     def spare(self):
         """A further node, which is no member and does not run."""

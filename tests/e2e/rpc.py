@@ -2,6 +2,7 @@
 """rpc.py -- a client of the etcd v3 API made of Google's gRPC and protobuf, so nothing of ours checks itself."""
 import importlib
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -36,8 +37,10 @@ class Failure(Exception):
 class Client:
     """One endpoint, no retries. Every call raises Failure with the gRPC code when it fails."""
 
-    def __init__(self, endpoint):
+    def __init__(self, endpoint, tls=None):
+        """tls: the paths of the CA, or of the CA, a key and its certificate."""
         self.endpoint = endpoint
+        self.tls = tls
         self.channel = None
 
     def close(self):
@@ -45,10 +48,16 @@ class Client:
             self.channel.close()
             self.channel = None
 
+    def connect(self):
+        options = [("grpc.enable_retries", 0), ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)]
+        if self.tls is None:
+            return grpc.insecure_channel(self.endpoint, options)
+        credentials = grpc.ssl_channel_credentials(*(pathlib.Path(path).read_bytes() for path in self.tls))
+        return grpc.secure_channel(self.endpoint, credentials, options)
+
     def call(self, path, request, response, timeout):
         if self.channel is None:
-            self.channel = grpc.insecure_channel(self.endpoint, options=[
-                ("grpc.enable_retries", 0), ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)])
+            self.channel = self.connect()
         method = self.channel.unary_unary(path, request_serializer=lambda message: message.SerializeToString(),
                                           response_deserializer=response.FromString)
         try:

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_security.h -- completes the options of a member with TLS and users, and decides which address has TLS. */
+#ifndef DECREE_CMD_SERVE_SECURITY_H
+#define DECREE_CMD_SERVE_SECURITY_H
+
+#include "security_arguments.h"
+#include "serve_options.h"
+#include "tls_flags.h"
+
+#define SECURITY_HOSTS_BYTES ((3 * SERVE_ADDRESSES_MAX + 2) * CLUSTER_HOST_BYTES)
+
+struct serve_security { /* the texts that the options borrow */
+    struct tls_paths client_paths, peer_paths;
+    char auto_hosts[SECURITY_HOSTS_BYTES];
+};
+
+/* options has its addresses, members and data folder already. Errors: INVALID. */
+int serve_security_read(struct serve_security *security, struct serve_options *options,
+                        const struct security_arguments *own, const struct etcd_flags *etcd,
+                        char *error_text);
+
+/* Warns of flags without effect, and of client addresses that stay without TLS. */
+void serve_security_warn(const struct serve_options *options, const struct etcd_flags *etcd);
+
+#endif

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_flags.h -- the flags that `decree member add` prints for a new member, so that it is like this one. */
+#ifndef DECREE_CMD_SHARED_FLAGS_H
+#define DECREE_CMD_SHARED_FLAGS_H
+
+#include "serve_arguments.h"
+#include "serve_options.h"
+
+#define SHARED_FLAGS_BYTES 2560u
+
+/* Writes them for a shell, each after a space. text holds SHARED_FLAGS_BYTES. */
+void shared_flags_write(const struct serve_options *options,
+                        const struct serve_arguments *arguments, char *text);
+
+#endif

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_tls.c -- see serve_tls.h. */
+#include "serve_tls.h"
+
+#include <assert.h>
+#include <stddef.h>
+
+#include "sentence.h"
+
+static void warn_of_side(const struct tls_settings *settings, const struct tls_policy *policy,
+                         const struct logger *logger)
+{
+    if (policy->allows_plain)
+        log_warn(
+            logger, "plaintext_allowed",
+            "side=%s reason=\"the port admits connections without TLS and without a certificate\" "
+            "hint=\"when all use TLS, start without --%s-allow-plaintext and without http:// addresses\"",
+            settings->label, settings->label);
+    if (settings->client_cert_auth && settings->ca_file == NULL)
+        log_warn(logger, "system_cas_trusted",
+                 "side=%s reason=\"without a CA file, a certificate of any public CA passes\"",
+                 settings->label);
+}
+
+static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings *peers,
+                          const struct logger *logger)
+{
+    bool has_names = peers->allowed_common_names != NULL || peers->allowed_hostnames != NULL;
+
+    if (tls->clients.context == NULL && tls->peers.context == NULL)
+        return;
+    if (peers->ca_file == NULL && !peers->client_cert_auth)
+        log_warn(
+            logger, "peers_not_verified",
+            "reason=\"the peer port demands no certificate, so any program that reaches it can read and write all data\" "
+            "hint=\"give --certs, or peer certificates with --peer-trusted-ca-file\"");
+    else if (!has_names && tls->clients.context != NULL &&
+             tls_context_shares_ca(tls->clients.context, tls->peers.context))
+        log_warn(
+            logger, "ca_shared",
+            "reason=\"clients and members have the same CA, so a client's certificate also opens the peer port\" "
+            "hint=\"use two CAs, or --peer-cert-allowed-cn\"");
+}
+
+int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
+                   const struct logger *logger, char *error_text)
+{
+    struct tls_settings settings[] = {options->clients, options->peers};
+    struct tls_policy *policies[] = {&tls->clients, &tls->peers};
+    /* A self-signed pair is written only after the other side's files have proved good. */
+    size_t first = options->clients.auto_folder != NULL;
+
+    *tls = (struct serve_tls){.clients.allows_plain = options->clients_allow_plain,
+                              .peers.allows_plain = options->peers_allow_plain};
+    for (size_t i = 0; i < 2; i++) {
+        size_t side = (first + i) % 2;
+        int error;
+
+        if (!serve_tls_is_on(&settings[side]))
+            continue;
+        settings[side].logger = logger;
+        error = tls_context_open(&policies[side]->context, &settings[side], error_text);
+        if (error != 0) {
+            serve_tls_release(tls);
+            return error;
+        }
+        warn_of_side(&settings[side], policies[side], logger);
+    }
+    warn_of_peers(tls, &options->peers, logger);
+    return 0;
+}
+
+int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop)
+{
+    struct tls_context *contexts[] = {tls->clients.context, tls->peers.context};
+
+    for (size_t i = 0; i < 2; i++) {
+        assert(tls->watches[i] == NULL);
+        if (contexts[i] == NULL)
+            continue;
+        tls->watches[i] = tls_watch_start(loop, contexts[i]);
+        if (tls->watches[i] == NULL)
+            return DECREE_NOMEM;
+    }
+    return 0;
+}
+
+void serve_tls_reload(struct serve_tls *tls)
+{
+    for (size_t i = 0; i < 2; i++)
+        if (tls->watches[i] != NULL)
+            tls_watch_check(tls->watches[i]);
+}
+
+void serve_tls_unwatch(struct serve_tls *tls)
+{
+    for (size_t i = 0; i < 2; i++) {
+        if (tls->watches[i] != NULL)
+            tls_watch_close(tls->watches[i], NULL, NULL);
+        tls->watches[i] = NULL;
+    }
+}
+
+void serve_tls_release(struct serve_tls *tls)
+{
+    assert(tls->watches[0] == NULL && tls->watches[1] == NULL);
+    tls_context_free(tls->clients.context);
+    tls_context_free(tls->peers.context);
+    *tls = (struct serve_tls){0};
+}

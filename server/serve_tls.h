@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_tls.h -- the two TLS contexts of a member, for clients and for other members.
+ *
+ *     serve_tls_open() -> serve_tls_watch() -> serve_tls_reload() ... -> serve_tls_unwatch()
+ *                      -> the loop has ended -> serve_tls_release()
+ */
+#ifndef DECREE_SERVER_SERVE_TLS_H
+#define DECREE_SERVER_SERVE_TLS_H
+
+#include "tls_watch.h"
+
+struct serve_tls_options {
+    struct tls_settings clients, peers; /* their loggers are not used */
+    bool clients_allow_plain, peers_allow_plain;
+};
+
+struct serve_tls {
+    struct tls_policy clients, peers; /* a side without TLS has no context */
+    struct tls_watch *watches[2];
+};
+
+static inline bool serve_tls_is_on(const struct tls_settings *settings)
+{
+    return settings->cert_file != NULL || settings->auto_folder != NULL;
+}
+
+/* Reads the files, and warns of settings that leave a port open. Errors: INVALID, IO, NOMEM. */
+int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
+                   const struct logger *logger, char *error_text);
+
+/* Errors: NOMEM; serve_tls_unwatch() is needed then too. */
+int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop);
+
+/* These three do nothing for a zeroed struct. */
+void serve_tls_reload(struct serve_tls *tls);
+void serve_tls_unwatch(struct serve_tls *tls);
+void serve_tls_release(struct serve_tls *tls);
+
+#endif
