@@ -3,200 +3,384 @@
 #include "etcd_config_file.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+
+#include "yaml_text.h"
 
 #define FILE_BYTES_MAX (1u << 20)
-#define NAME_BYTES_MAX 200
+#define VALUES_BYTES_MAX (1u << 18)
+#define MAPPINGS_MAX 64u /* that are read; each use of an anchor counts */
 
-struct place {
-    const char *path;
-    unsigned line;
-    char *sentence;
+enum config_section { SECTION_TOP = 1, SECTION_CLIENT, SECTION_PEER };
+
+static const struct {
+    const char *key;
+    enum etcd_flag client, peer;
+} SECTION_KEYS[] = {
+    {"cert-file", ETCD_FLAG_CERT_FILE, ETCD_FLAG_PEER_CERT_FILE},
+    {"key-file", ETCD_FLAG_KEY_FILE, ETCD_FLAG_PEER_KEY_FILE},
+    {"client-cert-file", ETCD_FLAG_CLIENT_CERT_FILE, ETCD_FLAG_PEER_CLIENT_CERT_FILE},
+    {"client-key-file", ETCD_FLAG_CLIENT_KEY_FILE, ETCD_FLAG_PEER_CLIENT_KEY_FILE},
+    {"client-cert-auth", ETCD_FLAG_CLIENT_CERT_AUTH, ETCD_FLAG_PEER_CLIENT_CERT_AUTH},
+    {"peer-client-cert-auth", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_CLIENT_CERT_AUTH},
+    {"trusted-ca-file", ETCD_FLAG_TRUSTED_CA_FILE, ETCD_FLAG_PEER_TRUSTED_CA_FILE},
+    {"ca-file", ETCD_FLAG_CA_FILE, ETCD_FLAG_PEER_CA_FILE},
+    {"crl-file", ETCD_FLAG_CLIENT_CRL_FILE, ETCD_FLAG_PEER_CRL_FILE},
+    {"auto-tls", ETCD_FLAG_AUTO_TLS, ETCD_FLAG_PEER_AUTO_TLS},
+    {"allowed-cn", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_CERT_ALLOWED_CN},
+    {"allowed-hostname", ETCD_FLAG_CLIENT_CERT_ALLOWED_HOSTNAME,
+     ETCD_FLAG_PEER_CERT_ALLOWED_HOSTNAME},
+    {"skip-client-san-verification", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_SKIP_CLIENT_SAN_VERIFICATION},
 };
 
-__attribute__((format(printf, 3, 4))) static int fail(const struct place *place, int error,
-                                                      const char *format, ...)
-{
-    char what[SENTENCE_BYTES];
-    va_list arguments;
+static const char *const NULL_WORDS[] = {"", "~", "null", NULL};
+static const char *const TRUE_WORDS[] = {"true", "yes", "y", "on", NULL};
+static const char *const FALSE_WORDS[] = {"false", "no", "n", "off", NULL};
 
-    va_start(arguments, format);
-    vsnprintf(what, sizeof(what), format, arguments);
-    va_end(arguments);
-    return sentence_fail(place->sentence, error, "%.*s, line %u: %.250s", NAME_BYTES_MAX,
-                         place->path, place->line, what);
+struct config {
+    struct yaml_text text;
+    yaml_document_t document;
+    struct etcd_flags *flags;
+    enum config_section origins[ETCD_FLAG_COUNT];
+    size_t values_size; /* of flags->file_text */
+    unsigned mappings;
+};
+
+struct config_entry {
+    char key[ETCD_FLAG_LABEL_BYTES]; /* in lower case, and safe to print */
+    yaml_mark_t mark;
+    const yaml_node_t *value;
+};
+
+/* ---- nodes ---- */
+
+static const yaml_node_t *config_node(struct config *config, int index)
+{
+    const yaml_node_t *node = yaml_document_get_node(&config->document, index);
+
+    assert(node != NULL);
+    return node;
 }
 
-static char *etcd_config_file_trim(char *text)
+static bool node_is_word(const yaml_node_t *node, const char *const *words)
+{
+    if (node->type != YAML_SCALAR_NODE ||
+        (node->data.scalar.style != YAML_PLAIN_SCALAR_STYLE && node->data.scalar.length > 0))
+        return false;
+    while (*words != NULL && strcasecmp(*words, (const char *)node->data.scalar.value) != 0)
+        words++;
+    return *words != NULL;
+}
+
+static size_t node_pair_count(const yaml_node_t *node)
+{
+    return node->type == YAML_MAPPING_NODE
+               ? (size_t)(node->data.mapping.pairs.top - node->data.mapping.pairs.start)
+               : 0;
+}
+
+static size_t node_item_count(const yaml_node_t *node)
+{
+    return node->type == YAML_SEQUENCE_NODE
+               ? (size_t)(node->data.sequence.items.top - node->data.sequence.items.start)
+               : 0;
+}
+
+static bool node_is_empty(const yaml_node_t *node)
+{
+    return node->type == YAML_SCALAR_NODE ? node_is_word(node, NULL_WORDS)
+                                          : node_pair_count(node) + node_item_count(node) == 0;
+}
+
+static struct config_entry config_entry_at(struct config *config, const yaml_node_t *mapping,
+                                           size_t index)
+{
+    const yaml_node_pair_t *pair = &mapping->data.mapping.pairs.start[index];
+    const yaml_node_t *key = config_node(config, pair->key);
+    struct config_entry entry = {
+        .key = "?", .mark = key->start_mark, .value = config_node(config, pair->value)};
+    size_t size = key->type == YAML_SCALAR_NODE ? key->data.scalar.length : 0;
+
+    for (size_t i = 0; i < size && i < sizeof(entry.key) - 1; i++) {
+        int byte = key->data.scalar.value[i];
+
+        entry.key[i] =
+            (char)(byte < ' ' || byte > '~' || byte == '"' || byte == '\\' ? '?' : tolower(byte));
+    }
+    return entry;
+}
+
+/* ---- values ---- */
+
+static int config_append(struct config *config, const struct config_entry *entry,
+                         const yaml_node_t *node, char end)
 {
     size_t size;
 
-    text += strspn(text, " \t");
-    size = strlen(text);
-    while (size > 0 && strchr(" \t\r", text[size - 1]) != NULL)
+    if (node->type != YAML_SCALAR_NODE ||
+        memchr(node->data.scalar.value, 0, node->data.scalar.length) != NULL)
+        return yaml_text_fail(&config->text, entry->mark,
+                              "the value of '%s' must be a text or a list of texts", entry->key);
+    size = node->data.scalar.length;
+    while (size > 0 && node->data.scalar.value[size - 1] == '\n')
         size--;
-    text[size] = '\0';
-    return text;
+    if (size >= VALUES_BYTES_MAX - config->values_size)
+        return yaml_text_fail(&config->text, entry->mark, "the value of '%s' is too long",
+                              entry->key);
+    memcpy(config->flags->file_text + config->values_size, node->data.scalar.value, size);
+    config->values_size += size;
+    config->flags->file_text[config->values_size++] = end;
+    return 0;
 }
 
-/* Takes off a comment: a # at the beginning, or behind a space. */
-static void strip_comment(char *text)
+/* The value as the command line would have it. */
+static int config_value(struct config *config, const struct config_entry *entry,
+                        enum etcd_flag flag, const char **ret_value)
 {
-    for (char *at = text; *at != '\0'; at++)
-        if (*at == '#' && (at == text || at[-1] == ' ' || at[-1] == '\t'))
-            *at = '\0';
-}
-
-static bool is_end(const char *text)
-{
-    text += strspn(text, " \t");
-    return *text == '\0' || *text == '#';
-}
-
-/* 'it''s' or "it is"; the quotes are taken off in place. False: there is something that is not understood. */
-static bool unquote(char *text, char **ret_value)
-{
-    char quote = text[0], *to = text, *from = text + 1;
-
-    for (;; from++) {
-        if (*from == '\0' || (quote == '"' && *from == '\\'))
-            return false;
-        if (*from == quote && (quote == '"' || from[1] != '\''))
-            break;
-        from += *from == quote;
-        *to++ = *from;
-    }
-    if (!is_end(from + 1))
-        return false;
-    *to = '\0';
-    *ret_value = text;
-    return true;
-}
-
-/* The value that stands behind "key:", without quotes, comment and brackets; empty if it is none. */
-static bool take_value(char *text, char **ret_value)
-{
-    size_t size;
-
-    text = etcd_config_file_trim(text);
-    if (text[0] == '\'' || text[0] == '"')
-        return unquote(text, ret_value);
-    strip_comment(text);
-    text = etcd_config_file_trim(text);
-    size = strlen(text);
-    if (text[0] == '[') {
-        if (text[size - 1] != ']')
-            return false;
-        text[size - 1] = '\0';
-        text = etcd_config_file_trim(text + 1);
-    } else if (text[0] != '\0' && strchr("{&*|>!%@`", text[0]) != NULL && text[1] != '\0') {
-        return false;
-    }
-    if (strcmp(text, "~") == 0 || strcmp(text, "null") == 0 || strcmp(text, "{}") == 0)
-        text[0] = '\0';
-    *ret_value = text;
-    return true;
-}
-
-static int etcd_config_file_set(struct etcd_flags *flags, const struct place *place,
-                                enum etcd_flag flag, char *value)
-{
-    char why[SENTENCE_BYTES];
-
-    if (flag == ETCD_FLAG_CONFIG_FILE)
-        return fail(place, DECREE_INVALID, "a configuration file cannot name another");
-    return etcd_flags_set(flags, flag, value, why) == 0 ? 0
-                                                        : fail(place, DECREE_INVALID, "%s", why);
-}
-
-/* What stands within something else: items of a list, or a section about TLS and the like. */
-static int check_inner(const struct place *place, const char *key, char *value)
-{
-    if (value[0] == '\0' || strcmp(value, "false") == 0)
-        return 0;
-    return fail(place, DECREE_INVALID, "'%.100s' is not supported", key);
-}
-
-static int take_line(struct etcd_flags *flags, const struct place *place, char *line)
-{
-    bool inner = line[0] == ' ' || line[0] == '\t';
-    char *key = etcd_config_file_trim(line), *colon, *value;
-    enum etcd_flag flag;
-
-    if (is_end(key) || strcmp(key, "---") == 0 || strcmp(key, "...") == 0)
-        return 0;
-    if (key[0] == '-' && key[1] == ' ')
-        return fail(place, DECREE_INVALID, "a list must be on one line: [a, b]");
-    colon = key + strcspn(key, ":");
-    if (*colon == '\0' || (colon[1] != '\0' && colon[1] != ' ' && colon[1] != '\t'))
-        return fail(place, DECREE_INVALID, "expected 'flag: value'");
-    *colon = '\0';
-    if (!take_value(colon + 1, &value))
-        return fail(place, DECREE_INVALID, "the value of '%.100s' is not valid", key);
-    if (inner)
-        return check_inner(place, key, value);
-    flag = etcd_flags_find(key, strlen(key));
-    if (value[0] == '\0')
-        return 0;
-    if (flag == ETCD_FLAG_COUNT)
-        return fail(place, DECREE_INVALID, "'%.100s' is not a flag of etcd", key);
-    return etcd_config_file_set(flags, place, flag, value);
-}
-
-int etcd_config_file_parse(struct etcd_flags *flags, const char *path, char *text, char *sentence)
-{
-    struct place place = {.path = path, .sentence = sentence};
+    const char *value = config->flags->file_text + config->values_size;
+    bool is_switch = etcd_flag_rows[flag].kind == ETCD_FLAG_SWITCH;
+    size_t count = node_item_count(entry->value);
     int error = 0;
 
-    assert(text != NULL);
-    *flags = (struct etcd_flags){.from_file = true};
-    while (text != NULL && error == 0) {
-        char *end = strchr(text, '\n');
+    if (is_switch && node_is_word(entry->value, TRUE_WORDS))
+        value = "true";
+    else if (is_switch && node_is_word(entry->value, FALSE_WORDS))
+        value = "false";
+    else if (count == 0)
+        error = config_append(config, entry, entry->value, '\0');
+    for (size_t i = 0; i < count && error == 0; i++)
+        error = config_append(config, entry,
+                              config_node(config, entry->value->data.sequence.items.start[i]),
+                              i + 1 < count ? ',' : '\0');
+    if (error == 0)
+        *ret_value = value;
+    return error;
+}
 
-        if (end != NULL)
-            *end++ = '\0';
-        place.line++;
-        error = take_line(flags, &place, text);
-        text = end;
+static int config_set(struct config *config, enum config_section section,
+                      const struct config_entry *entry, enum etcd_flag flag)
+{
+    const char *elsewhere = config->origins[flag] != section ? config->flags->values[flag] : NULL;
+    const char *value = "";
+    char why[SENTENCE_BYTES];
+    int error;
+
+    if (node_is_empty(entry->value)) {
+        config->flags->values[flag] = elsewhere;
+        return 0;
+    }
+    if (flag == ETCD_FLAG_CONFIG_FILE)
+        return yaml_text_fail(&config->text, entry->mark,
+                              "a configuration file cannot name another");
+    error = config_value(config, entry, flag, &value);
+    if (error != 0)
+        return error;
+    if (elsewhere != NULL && strcmp(elsewhere, value) != 0)
+        return yaml_text_fail(
+            &config->text, entry->mark,
+            "'%s' has different values inside and outside of its section; check the indentation",
+            entry->key);
+    config->origins[flag] = section;
+    if (etcd_flags_set(config->flags, flag, value, why) != 0)
+        return yaml_text_fail(&config->text, entry->mark, "%s", why);
+    return 0;
+}
+
+/* ---- keys ---- */
+
+static enum etcd_flag config_find_flag(enum config_section section, const char *key)
+{
+    if (section == SECTION_TOP)
+        return etcd_flags_find(key, strlen(key));
+    for (size_t i = 0; i < sizeof(SECTION_KEYS) / sizeof(SECTION_KEYS[0]); i++)
+        if (strcmp(SECTION_KEYS[i].key, key) == 0)
+            return section == SECTION_PEER ? SECTION_KEYS[i].peer : SECTION_KEYS[i].client;
+    return ETCD_FLAG_COUNT;
+}
+
+static bool entry_asks(const struct config_entry *entry)
+{
+    return !node_is_empty(entry->value) && !node_is_word(entry->value, FALSE_WORDS);
+}
+
+static bool entry_asks_for_tls(const struct config_entry *entry)
+{
+    return entry_asks(entry) && (config_find_flag(SECTION_PEER, entry->key) != ETCD_FLAG_COUNT ||
+                                 strcmp(entry->key, "certs") == 0);
+}
+
+/* Returns true if a later entry uses the node through its anchor. */
+static bool config_is_template(struct config *config, const struct config_entry *entry)
+{
+    const yaml_document_t *document = &config->document;
+    int index = (int)(entry->value - document->nodes.start) + 1;
+    size_t uses = 0;
+
+    for (const yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {
+        for (size_t i = 0; i < node_pair_count(node); i++)
+            uses += node->data.mapping.pairs.start[i].value == index;
+        for (size_t i = 0; i < node_item_count(node); i++)
+            uses += node->data.sequence.items.start[i] == index;
+    }
+    return uses > 1 && entry->value->start_mark.index > entry->mark.index;
+}
+
+static bool config_is_misspelt_section(struct config *config, const struct config_entry *entry)
+{
+    if (node_pair_count(entry->value) > 0 &&
+        (strstr(entry->key, "transport") != NULL || strstr(entry->key, "-security") != NULL))
+        return true;
+    for (size_t i = 0; i < node_pair_count(entry->value); i++) {
+        struct config_entry inner = config_entry_at(config, entry->value, i);
+
+        if (entry_asks_for_tls(&inner))
+            return !config_is_template(config, entry);
+    }
+    return false;
+}
+
+static int config_take_unknown(struct config *config, enum config_section section,
+                               const struct config_entry *entry)
+{
+    struct etcd_flags *flags = config->flags;
+
+    if (section != SECTION_TOP && entry_asks(entry))
+        return yaml_text_fail(
+            &config->text, entry->mark,
+            "'%s' is not a key of %s-transport-security, and the port would lack its protection; correct or remove it",
+            entry->key, section == SECTION_PEER ? "peer" : "client");
+    if (entry_asks_for_tls(entry) || config_is_misspelt_section(config, entry))
+        return yaml_text_fail(
+            &config->text, entry->mark,
+            "'%s' is unknown here; settings of TLS belong in client-transport-security or peer-transport-security",
+            entry->key);
+    if (flags->unknown_count < ETCD_UNKNOWN_KEYS_MAX) {
+        memcpy(flags->unknown[flags->unknown_count].key, entry->key, sizeof(entry->key));
+        flags->unknown[flags->unknown_count].line = entry->mark.line + 1;
+    }
+    flags->unknown_count++;
+    return 0;
+}
+
+/* ---- mappings ---- */
+
+static int config_take_mapping(struct config *config, enum config_section section,
+                               const yaml_node_t *node);
+
+/* "<<: *a" or "<<: [*a, *b]", where a wins. */
+static int config_merge(struct config *config, enum config_section section, const yaml_node_t *node)
+{
+    int error = 0;
+
+    if (node->type != YAML_SEQUENCE_NODE)
+        return config_take_mapping(config, section, node);
+    for (size_t i = node_item_count(node); i > 0 && error == 0; i--)
+        error = config_take_mapping(config, section,
+                                    config_node(config, node->data.sequence.items.start[i - 1]));
+    return error;
+}
+
+static int config_take_entry(struct config *config, enum config_section section,
+                             const struct config_entry *entry)
+{
+    enum etcd_flag flag = config_find_flag(section, entry->key);
+
+    if (flag != ETCD_FLAG_COUNT)
+        return config_set(config, section, entry, flag);
+    if (section == SECTION_TOP && strcmp(entry->key, "client-transport-security") == 0)
+        return config_take_mapping(config, SECTION_CLIENT, entry->value);
+    if (section == SECTION_TOP && strcmp(entry->key, "peer-transport-security") == 0)
+        return config_take_mapping(config, SECTION_PEER, entry->value);
+    return config_take_unknown(config, section, entry);
+}
+
+/* Merged entries come first, so that the mapping's own replace them. */
+static int config_take_mapping(struct config *config, enum config_section section,
+                               const yaml_node_t *node)
+{
+    int error = 0;
+
+    if (node->type != YAML_MAPPING_NODE && !node_is_empty(node))
+        return yaml_text_fail(&config->text, node->start_mark, "expected 'flag: value'");
+    if (++config->mappings > MAPPINGS_MAX)
+        return yaml_text_fail(&config->text, node->start_mark,
+                              "anchors are merged too often, or into themselves");
+    for (size_t i = 0; i < node_pair_count(node) && error == 0; i++) {
+        struct config_entry entry = config_entry_at(config, node, i);
+
+        if (strcmp(entry.key, "<<") == 0)
+            error = config_merge(config, section, entry.value);
+    }
+    for (size_t i = 0; i < node_pair_count(node) && error == 0; i++) {
+        struct config_entry entry = config_entry_at(config, node, i);
+
+        if (strcmp(entry.key, "<<") != 0)
+            error = config_take_entry(config, section, &entry);
     }
     return error;
 }
 
-static int etcd_config_file_read_all(FILE *file, char *text, size_t *ret_size)
-{
-    size_t size = fread(text, 1, FILE_BYTES_MAX, file);
+/* ---- the file ---- */
 
+int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const char *bytes,
+                           size_t size, char *sentence)
+{
+    struct config config = {.text = {path, bytes, size, sentence}, .flags = flags};
+    struct etcd_flags fresh = {.from_file = true, .file_text = malloc(VALUES_BYTES_MAX)};
+    const yaml_node_t *root;
+    int error;
+
+    assert(flags->file_text == NULL);
+    if (fresh.file_text == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
+        fresh.is_ignored[flag] = flag != ETCD_FLAG_CONFIG_FILE && flags->values[flag] != NULL;
+    *flags = fresh;
+    error = yaml_text_load(&config.text, &config.document);
+    if (error != 0)
+        return error;
+    root = yaml_document_get_root_node(&config.document);
+    if (root != NULL)
+        error = config_take_mapping(&config, SECTION_TOP, root);
+    yaml_document_delete(&config.document);
+    return error;
+}
+
+/* Returns NULL, or the reason of a failure. */
+static const char *config_read_bytes(const char *path, char *bytes, size_t *size)
+{
+    FILE *file = fopen(path, "re");
+    const char *reason = NULL;
+
+    if (file == NULL)
+        return strerror(errno);
+    *size = fread(bytes, 1, FILE_BYTES_MAX, file);
     if (ferror(file))
-        return errno != 0 ? errno : EIO;
-    if (size == FILE_BYTES_MAX || memchr(text, '\0', size) != NULL)
-        return EFBIG;
-    *ret_size = size;
-    return 0;
+        reason = strerror(errno);
+    else if (*size == FILE_BYTES_MAX)
+        reason = "it is not a configuration file";
+    (void)fclose(file);
+    return reason;
 }
 
 int etcd_config_file_read(struct etcd_flags *flags, const char *path, char *sentence)
 {
-    FILE *file = fopen(path, "r");
-    char *text = file == NULL ? NULL : malloc(FILE_BYTES_MAX);
+    char *bytes = malloc(FILE_BYTES_MAX);
+    const char *reason;
     size_t size = 0;
-    int error = file == NULL   ? errno
-                : text == NULL ? ENOMEM
-                               : etcd_config_file_read_all(file, text, &size);
+    int error;
 
-    if (file != NULL)
-        fclose(file);
-    if (error != 0) {
-        snprintf(sentence, SENTENCE_BYTES, "cannot read %.*s: %s", NAME_BYTES_MAX, path,
-                 error == EFBIG ? "it is not a configuration file" : strerror(error));
-        free(text);
-        return error == ENOMEM ? DECREE_NOMEM : DECREE_IO;
-    }
-    text[size] = '\0';
-    error = etcd_config_file_parse(flags, path, text, sentence);
-    flags->file_text = text;
+    if (bytes == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    reason = config_read_bytes(path, bytes, &size);
+    error = reason == NULL
+                ? etcd_config_file_parse(flags, path, bytes, size, sentence)
+                : sentence_fail(sentence, DECREE_IO, "cannot read %.200s: %s", path, reason);
+    free(bytes);
     return error;
 }

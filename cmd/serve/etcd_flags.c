@@ -11,6 +11,7 @@
 #include "go_values.h"
 
 #define VARIABLE_PREFIX "ETCD_"
+#define FILE_REASON "reason=\"only the configuration file counts\""
 #define PREFIX_BYTES (sizeof(VARIABLE_PREFIX) - 1)
 
 extern char **environ;
@@ -226,10 +227,26 @@ static void tell_variable(const struct etcd_flags *flags, const char *entry,
 
     if (flag == ETCD_FLAG_COUNT)
         log_warn(logger, "variable_unknown", "variable=%.*s", (int)size, entry);
+    else if (flags->from_file && flag != ETCD_FLAG_CONFIG_FILE)
+        log_warn(logger, "variable_ignored", "variable=%.*s " FILE_REASON, (int)size, entry);
     else if (!flags->from_variable[flag] && flags->values[flag] != NULL && entry[size] == '=' &&
              entry[size + 1] != '\0')
         log_warn(logger, "variable_overridden", "variable=%.*s flag=--%s", (int)size, entry,
                  etcd_flag_rows[flag].name);
+}
+
+static void warn_of_file(const struct etcd_flags *flags, const struct logger *logger)
+{
+    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
+        if (flags->is_ignored[flag])
+            log_warn(logger, "flag_without_effect", "flag=--%s " FILE_REASON,
+                     etcd_flag_rows[flag].name);
+    for (size_t i = 0; i < flags->unknown_count && i < ETCD_UNKNOWN_KEYS_MAX; i++)
+        log_warn(logger, "config_key_unknown", "key=\"%s\" line=%zu", flags->unknown[i].key,
+                 flags->unknown[i].line);
+    if (flags->unknown_count > ETCD_UNKNOWN_KEYS_MAX)
+        log_warn(logger, "config_key_unknown", "more=%zu",
+                 flags->unknown_count - ETCD_UNKNOWN_KEYS_MAX);
 }
 
 void etcd_flags_tell(const struct etcd_flags *flags, const struct logger *logger)
@@ -240,6 +257,7 @@ void etcd_flags_tell(const struct etcd_flags *flags, const struct logger *logger
         if (flags->values[flag] != NULL && etcd_flag_rows[flag].use == ETCD_FLAG_NEEDLESS)
             log_info(logger, "flag_without_effect", "flag=%s reason=\"%s\"",
                      etcd_flags_label(flags, flag, label), etcd_flag_rows[flag].help);
+    warn_of_file(flags, logger);
     for (char **entry = environ; *entry != NULL; entry++)
         if (strncmp(*entry, VARIABLE_PREFIX, PREFIX_BYTES) == 0)
             tell_variable(flags, *entry, logger);

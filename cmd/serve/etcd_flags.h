@@ -16,6 +16,7 @@
 #include "sentence.h"
 
 #define ETCD_FLAG_LABEL_BYTES 96u
+#define ETCD_UNKNOWN_KEYS_MAX 32u
 
 enum etcd_flag {
 #define ETCD_FLAG_ENUM(id, name, kind, use, word, help) ETCD_FLAG_##id,
@@ -42,6 +43,12 @@ struct etcd_flags {
     bool from_variable[ETCD_FLAG_COUNT];
     bool from_file;  /* all of them; a time may be a bare number there, of nanoseconds */
     char *file_text; /* in which they lie, then; etcd_flags_release() frees it */
+    bool is_ignored[ETCD_FLAG_COUNT]; /* it was on the command line, beside the file */
+    size_t unknown_count;             /* keys of the file; the first ones are kept */
+    struct {
+        char key[ETCD_FLAG_LABEL_BYTES];
+        size_t line;
+    } unknown[ETCD_UNKNOWN_KEYS_MAX];
 };
 
 /* Frees what a file's flags lie in; the others own nothing. */

@@ -290,6 +290,15 @@ static char *with_two_dashes(char *word)
     return longer; /* lives as long as the process, as argv does */
 }
 
+static const char *find_config_file(const struct etcd_flags *flags)
+{
+    const char *path = flags->values[ETCD_FLAG_CONFIG_FILE];
+
+    if (path == NULL)
+        path = getenv("ETCD_CONFIG_FILE");
+    return path != NULL && path[0] != '\0' ? path : NULL;
+}
+
 void serve_arguments_parse(struct serve_arguments *arguments, const char *command, int argc,
                            char **argv)
 {
@@ -308,11 +317,11 @@ void serve_arguments_parse(struct serve_arguments *arguments, const char *comman
         }
     }
     command_line_parse(&argp, command, argc, argv, arguments);
-    error = etcd_flags_set_from_environment(&arguments->etcd, sentence);
-    if (error == 0 && etcd_flags_given(&arguments->etcd, ETCD_FLAG_CONFIG_FILE)) {
-        arguments->config_file = arguments->etcd.values[ETCD_FLAG_CONFIG_FILE];
+    arguments->config_file = find_config_file(&arguments->etcd);
+    if (arguments->config_file != NULL)
         error = etcd_config_file_read(&arguments->etcd, arguments->config_file, sentence);
-    }
+    else
+        error = etcd_flags_set_from_environment(&arguments->etcd, sentence);
     if (error != 0) {
         fprintf(stderr, "%s: %s\n", command, sentence);
         exit(exit_status(error));

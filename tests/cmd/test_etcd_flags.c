@@ -461,11 +461,8 @@ static void compaction_is_by_hours_by_times_or_by_revisions(void **state)
 
 static int parse_file(const char *text)
 {
-    static char copy[1024];
-
-    assert_true(strlen(text) < sizeof(copy));
-    memcpy(copy, text, strlen(text) + 1);
-    return etcd_config_file_parse(&arguments.etcd, "etcd.yml", copy, sentence);
+    etcd_flags_release(&arguments.etcd);
+    return etcd_config_file_parse(&arguments.etcd, "etcd.yml", text, strlen(text), sentence);
 }
 
 static void a_file_has_the_flags(void **state)

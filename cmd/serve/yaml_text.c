@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+/* yaml_text.c -- see yaml_text.h. */
+#include "yaml_text.h"
+
+#include <stdarg.h>
+#include <stdbool.h>
+
+#include <decree/node.h>
+
+#include "sentence.h"
+
+/* libyaml's time grows with the square of the depth, and of the number of anchors. */
+#define DEPTH_MAX 16
+#define EVENTS_MAX 10000u
+
+struct yaml_shape {
+    int depth;
+    unsigned events, documents;
+};
+
+int yaml_text_fail(const struct yaml_text *text, yaml_mark_t mark, const char *format, ...)
+{
+    char what[SENTENCE_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof(what), format, arguments);
+    va_end(arguments);
+    return sentence_fail(text->error_text, DECREE_INVALID, "%.200s, line %zu: %s", text->path,
+                         mark.line + 1, what);
+}
+
+static int explain_parser(const struct yaml_text *text, const yaml_parser_t *parser)
+{
+    if (parser->problem == NULL)
+        return sentence_explain(text->error_text, DECREE_NOMEM);
+    if (parser->error == YAML_READER_ERROR)
+        return sentence_fail(
+            text->error_text, DECREE_INVALID,
+            "%.200s, byte %zu: %s. The file may be in a Windows code page, or in UTF-16 without a byte order mark; save it as UTF-8",
+            text->path, parser->problem_offset + 1, parser->problem);
+    if (parser->context == NULL)
+        return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s", parser->problem);
+    return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s (%s, line %zu)",
+                          parser->problem, parser->context, parser->context_mark.line + 1);
+}
+
+static int shape_add_event(struct yaml_shape *shape, const struct yaml_text *text,
+                           const yaml_event_t *event)
+{
+    shape->documents += event->type == YAML_DOCUMENT_START_EVENT;
+    shape->depth += event->type == YAML_MAPPING_START_EVENT ||
+                    event->type == YAML_SEQUENCE_START_EVENT;
+    shape->depth -= event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT;
+    if (shape->depth > DEPTH_MAX || ++shape->events > EVENTS_MAX)
+        return yaml_text_fail(text, event->start_mark,
+                              "the file has too many levels or entries for a configuration");
+    if (shape->documents > 1 && shape->depth > 0)
+        return yaml_text_fail(text, event->start_mark,
+                              "a second document would have no effect; remove the '---' before it");
+    return 0;
+}
+
+static bool open_parser(yaml_parser_t *parser, const struct yaml_text *text)
+{
+    if (!yaml_parser_initialize(parser))
+        return false;
+    yaml_parser_set_input_string(parser, (const unsigned char *)text->bytes, text->size);
+    return true;
+}
+
+static int check_shape(const struct yaml_text *text)
+{
+    struct yaml_shape shape = {0};
+    yaml_parser_t parser;
+    bool has_ended = false;
+    int error = 0;
+
+    if (!open_parser(&parser, text))
+        return sentence_explain(text->error_text, DECREE_NOMEM);
+    while (error == 0 && !has_ended) {
+        yaml_event_t event;
+
+        error = yaml_parser_parse(&parser, &event) ? shape_add_event(&shape, text, &event)
+                                                   : explain_parser(text, &parser);
+        has_ended = event.type == YAML_STREAM_END_EVENT;
+        yaml_event_delete(&event);
+    }
+    yaml_parser_delete(&parser);
+    return error;
+}
+
+int yaml_text_load(const struct yaml_text *text, yaml_document_t *ret_document)
+{
+    yaml_parser_t parser;
+    int error = check_shape(text);
+
+    if (error != 0)
+        return error;
+    if (!open_parser(&parser, text))
+        return sentence_explain(text->error_text, DECREE_NOMEM);
+    if (!yaml_parser_load(&parser, ret_document))
+        error = explain_parser(text, &parser);
+    yaml_parser_delete(&parser);
+    return error;
+}
