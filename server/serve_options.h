@@ -14,6 +14,7 @@ struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
     uint16_t port;                 /* 0: any, see the line 'ready' */
     bool has_tls, has_plain;       /* https:// and http://; an address may have both */
+    bool is_bare;                  /* it was given without a scheme */
 };
 
 struct serve_addresses {

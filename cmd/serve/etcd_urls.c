@@ -65,6 +65,7 @@ static int etcd_urls_add(struct serve_addresses *addresses, const struct serve_a
             strcmp(addresses->list[i].host, address->host) == 0) {
             addresses->list[i].has_tls |= address->has_tls;
             addresses->list[i].has_plain |= address->has_plain;
+            addresses->list[i].is_bare |= address->is_bare;
             return 0;
         }
     if (addresses->count == SERVE_ADDRESSES_MAX)
@@ -78,7 +79,7 @@ int etcd_urls_parse(const char *label, const char *text, struct serve_addresses 
                     char *sentence)
 {
     char url[URL_BYTES], why[SENTENCE_BYTES], *host_port;
-    struct serve_address address;
+    struct serve_address address = {0};
 
     assert(text != NULL);
     while (text != NULL) {
@@ -103,7 +104,7 @@ int etcd_urls_parse(const char *label, const char *text, struct serve_addresses 
 
 static int address_parse(const char *entry, struct serve_addresses *addresses, char *sentence)
 {
-    struct serve_address address = {0};
+    struct serve_address address = {.is_bare = true};
     int error;
 
     if (strstr(entry, "://") != NULL)

@@ -37,9 +37,9 @@ static int secure_clients(struct serve_options *options, const struct security_a
     for (size_t i = 0; i < options->clients.count; i++) {
         struct serve_address *address = &options->clients.list[i];
 
-        if (own->clients_allow_plain || (!address->has_tls && !address->has_plain)) {
+        if (own->clients_allow_plain || address->is_bare) {
             address->has_tls = is_on;
-            address->has_plain = !is_on || own->clients_allow_plain;
+            address->has_plain |= !is_on || own->clients_allow_plain;
         }
     }
     return 0;

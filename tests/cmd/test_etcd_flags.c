@@ -9,7 +9,6 @@
 
 #include <cmocka.h>
 
-#include "etcd_config_file.h"
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "serve_settings.h"
@@ -146,9 +145,6 @@ static void what_can_not_be_had_is_an_error_unless_it_asks_for_nothing(void **st
     give(ETCD_FLAG_PROXY, "off");
     give(ETCD_FLAG_HOST_WHITELIST, "*");
     read_all();
-    assert_int_equal(etcd_flags_set(&arguments.etcd, ETCD_FLAG_PEER_KEY_FILE, "k.pem", sentence),
-                     DECREE_INVALID);
-    assert_says("--peer-key-file is not supported: decree has no TLS");
     assert_int_equal(etcd_flags_set(&arguments.etcd, ETCD_FLAG_UNSAFE_NO_FSYNC, NULL, sentence),
                      DECREE_INVALID);
 }
@@ -232,7 +228,7 @@ static void a_url_that_decree_can_not_serve_is_an_error(void **state)
 {
     static const struct {
         const char *url, *words;
-    } bad[] = {{"https://a:1", "TLS"},
+    } bad[] = {{"https://", "the ':' is missing"},
                {"unix://a:1", "unix socket"},
                {"unixs://a:1", "unix socket"},
                {"a:1", "is not a URL"},
@@ -242,7 +238,7 @@ static void a_url_that_decree_can_not_serve_is_an_error(void **state)
                {"http://:2379", "no valid host"},
                {"http://a:1/path", "has a path"},
                {"http://a:65536", "no valid port"},
-               {"http://a:1,", "is not a URL"},
+               {" ,", "is not a URL"},
                {"http://::1:2379", "more than one ':'"},
                {"http://" LONG_HOST LONG_HOST LONG_HOST LONG_HOST LONG_HOST ":1", "longer than"}};
     struct serve_addresses addresses;
@@ -273,7 +269,7 @@ static void members_are_ordered_by_their_names(void **state)
     assert_int_equal(
         etcd_cluster_parse("x", "b=http://h:2,a-1=http://h:3,a=http://h:1", &one, sentence), 0);
     assert_int_equal(
-        etcd_cluster_parse("x", "a=http://h:1, a-1=http://h:3 ,b=http://h:2/", &other, sentence),
+        etcd_cluster_parse("x", "a=http://h:1, a-1=http://h:3 ,b=http://h:2/,", &other, sentence),
         0);
     assert_int_equal(one.count, 3);
     assert_memory_equal(&one, &other, sizeof(one));
@@ -288,7 +284,6 @@ static void a_cluster_that_makes_no_sense_is_an_error(void **state)
                {"a=http://h:1,b=http://h:1", "the same address"},
                {"a", "the '=' is missing"},
                {"a=h:1", "is not a URL"},
-               {"a=https://h:1", "TLS"},
                {"a b=http://h:1", "valid name"},
                {"=http://h:1", "valid name"}};
     struct cluster_spec cluster;
@@ -457,90 +452,6 @@ static void compaction_is_by_hours_by_times_or_by_revisions(void **state)
     assert_refused("must be a number of revisions");
 }
 
-/* ---- the file ---- */
-
-static int parse_file(const char *text)
-{
-    etcd_flags_release(&arguments.etcd);
-    return etcd_config_file_parse(&arguments.etcd, "etcd.yml", text, strlen(text), sentence);
-}
-
-static void a_file_has_the_flags(void **state)
-{
-    (void)state;
-    give(ETCD_FLAG_MAX_TXN_OPS, "5");
-    if (parse_file("# This is the configuration file.\r\n"
-                   "---\n"
-                   "name: 'n1' # quoted\n"
-                   "data-dir: \"/var/lib/a b\"\n"
-                   "initial-cluster: n1=http://h:1,n2=http://h:2#3\n"
-                   "initial-cluster-token: it''s\n"
-                   "initial-cluster-state: 'new'\n"
-                   "wal-dir:\n"
-                   "log-outputs: [ stderr ]\n"
-                   "cors: '*'\n"
-                   "discovery: ~\n"
-                   "watch-progress-notify-interval: 5000000000\n"
-                   "auto-compaction-retention: \"1\"\n"
-                   "enable-pprof: true\n"
-                   "client-transport-security:\n"
-                   "  # Path to the client server TLS cert file.\n"
-                   "  cert-file:\n"
-                   "  client-cert-auth: false\n"
-                   "log-level: debug") != 0)
-        fail_msg("%s", sentence);
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_NAME], "n1");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_DATA_DIR], "/var/lib/a b");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_INITIAL_CLUSTER],
-                        "n1=http://h:1,n2=http://h:2#3");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_INITIAL_CLUSTER_TOKEN], "it''s");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_CORS], "*");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_LOG_OUTPUTS], "stderr");
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_LOG_LEVEL], "debug");
-    assert_int_equal(etcd_flags_time_ns(&arguments.etcd, ETCD_FLAG_WATCH_PROGRESS_NOTIFY_INTERVAL),
-                     INT64_C(5000000000));
-    assert_null(arguments.etcd.values[ETCD_FLAG_MAX_TXN_OPS]);
-    assert_null(arguments.etcd.values[ETCD_FLAG_DISCOVERY]);
-    assert_int_equal(parse_file("name: 'it''s'"), 0);
-    assert_string_equal(arguments.etcd.values[ETCD_FLAG_NAME], "it's");
-    assert_int_equal(parse_file(""), 0);
-}
-
-static void what_is_wrong_in_a_file_is_told_with_its_line(void **state)
-{
-    static const struct {
-        const char *text, *words;
-    } bad[] = {
-        {"name: a\nnames: b\n", "line 2: 'names' is not a flag of etcd"},
-        {"name a", "line 1: expected 'flag: value'"},
-        {"name:a", "expected 'flag: value'"},
-        {"name: 'a", "the value of 'name' is not valid"},
-        {"name: 'a' b", "is not valid"},
-        {"name: \"a\\n\"", "is not valid"},
-        {"name: |\n  a", "expected"},
-        {"name: {a: b}", "is not valid"},
-        {"log-outputs: [a", "is not valid"},
-        {"log-outputs:\n  - stderr", "a list must be on one line"},
-        {"max-txn-ops: many", "must be a number"},
-        {"config-file: b.yml", "cannot name another"},
-        {"unsafe-no-fsync: true", "is not supported"},
-        {"client-transport-security:\n  cert-file: a.pem", "line 2: 'cert-file' is not supported"},
-        {"peer-transport-security:\n  auto-tls: true", "'auto-tls' is not supported"}};
-
-    (void)state;
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        if (parse_file(bad[i].text) != DECREE_INVALID)
-            fail_msg("'%s' was taken", bad[i].text);
-        assert_says("etcd.yml, line ");
-        assert_says(bad[i].words);
-    }
-    assert_int_equal(etcd_config_file_read(&arguments.etcd, "/nonexistent/etcd.yml", sentence),
-                     DECREE_IO);
-    assert_says("cannot read /nonexistent/etcd.yml: No such file");
-    assert_int_equal(etcd_config_file_read(&arguments.etcd, "/dev/zero", sentence), DECREE_IO);
-    assert_says("it is not a configuration file");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -561,8 +472,6 @@ int main(void)
         cmocka_unit_test_setup(limits_and_times_are_taken_in, begin),
         cmocka_unit_test_setup(limits_out_of_bounds_are_errors, begin),
         cmocka_unit_test_setup(compaction_is_by_hours_by_times_or_by_revisions, begin),
-        cmocka_unit_test_setup(a_file_has_the_flags, begin),
-        cmocka_unit_test_setup(what_is_wrong_in_a_file_is_told_with_its_line, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

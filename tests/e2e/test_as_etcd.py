@@ -138,7 +138,7 @@ def test_each_flag_of_a_newer_etcd_is_known(etcd):
 
 
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
-    for flag, words in {"--cert-file=a.pem": "TLS", "--peer-auto-tls": "TLS", "--unsafe-no-fsync": "on disk",
+    for flag, words in {"--cert-file=a.pem": "TLS", "--peer-client-cert-auth": "TLS", "--unsafe-no-fsync": "on disk",
                         "--discovery-srv=example.com": "--initial-cluster",
                         "--listen-client-urls=https://127.0.0.1:2379": "TLS", "--proxy=on": "proxy",
                         "--initial-cluster-state=old": "new or existing"}.items():
@@ -195,13 +195,15 @@ def test_a_configuration_file(etcd, start, tmp_path):
                                        "  cert-file:\n"
                                        "  client-cert-auth: false\n"
                                        "log-outputs: [stderr]\n")
-    member = start([etcd, "--config-file", "etcd.yml", "--name", "by-flag"], ETCD_DATA_DIR="by-variable")
+    member = start([etcd, "--config-file", "etcd.yml", "--name", "by-flag"], ETCD_DATA_DIR="by-variable", ETCD_PROXY="on")
     ready(member)
+    for line in ("flag_without_effect flag=--name", "variable_ignored variable=ETCD_DATA_DIR"):
+        assert line in member.log.read_text()
     assert "name=by-file clients=127.0.0.1:2399,127.0.0.1:2398 peers=localhost:2380 data=by-file.data" in member.log.read_text()
     assert etcdctl("127.0.0.1:2398", "put", "a", "b") == "OK\n"
-    (tmp_path / "etcd.yml").write_text("name: x\npeer-transport-security:\n  auto-tls: true\n")
+    (tmp_path / "etcd.yml").write_text("name: x\npeer-transport-security:\n  auto-tsl: true\n")
     done = subprocess.run([etcd, "--config-file", str(tmp_path / "etcd.yml")], capture_output=True, text=True, timeout=TIMEOUT)
-    assert done.returncode == 64 and "line 3: 'auto-tls' is not supported" in done.stderr, done.stderr
+    assert done.returncode == 64 and "line 3: 'auto-tsl' is not a key" in done.stderr, done.stderr
     done = subprocess.run([etcd, "--config-file", "/nowhere/etcd.yml"], capture_output=True, text=True, timeout=TIMEOUT)
     assert done.returncode == 74 and "cannot read /nowhere/etcd.yml" in done.stderr, done.stderr
 

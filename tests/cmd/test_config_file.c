@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+/* test_config_file.c -- etcd's configuration file in all forms of YAML. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "etcd_config_file.h"
+
+#define CLIENT "client-transport-security:"
+#define PEER "peer-transport-security:"
+
+static struct etcd_flags flags;
+static char sentence[SENTENCE_BYTES];
+
+static int parse_bytes(const char *bytes, size_t size)
+{
+    etcd_flags_release(&flags);
+    sentence[0] = '\0';
+    return etcd_config_file_parse(&flags, "etcd.yml", bytes, size, sentence);
+}
+
+static int parse_file(const char *text)
+{
+    return parse_bytes(text, strlen(text));
+}
+
+static void assert_file_refused(const char *text, const char *words)
+{
+    if (parse_file(text) != DECREE_INVALID || strstr(sentence, words) == NULL)
+        fail_msg("'%.200s' gives '%s', not '%s'", text, sentence, words);
+}
+
+static void a_file_has_the_flags(void **state)
+{
+    (void)state;
+    flags.values[ETCD_FLAG_MAX_TXN_OPS] = "5";
+    if (parse_file("# This is the configuration file.\r\n"
+                   "---\n"
+                   "name: 'n1' # quoted\n"
+                   "data-dir: \"/var/lib/a b\"\n"
+                   "initial-cluster: n1=http://h:1,n2=http://h:2#3\n"
+                   "initial-cluster-token: it''s\n"
+                   "initial-cluster-state: 'new'\n"
+                   "wal-dir:\n"
+                   "log-outputs: [ stderr ]\n"
+                   "cors: '*'\n"
+                   "discovery: ~\n"
+                   "watch-progress-notify-interval: 5000000000\n"
+                   "auto-compaction-retention: \"1\"\n"
+                   "enable-pprof: true\n"
+                   "client-transport-security:\n"
+                   "  # Path to the client server TLS cert file.\n"
+                   "  cert-file:\n"
+                   "  client-cert-auth: false\n"
+                   "log-level: debug") != 0)
+        fail_msg("%s", sentence);
+    assert_string_equal(flags.values[ETCD_FLAG_NAME], "n1");
+    assert_string_equal(flags.values[ETCD_FLAG_DATA_DIR], "/var/lib/a b");
+    assert_string_equal(flags.values[ETCD_FLAG_INITIAL_CLUSTER], "n1=http://h:1,n2=http://h:2#3");
+    assert_string_equal(flags.values[ETCD_FLAG_INITIAL_CLUSTER_TOKEN], "it''s");
+    assert_string_equal(flags.values[ETCD_FLAG_CORS], "*");
+    assert_string_equal(flags.values[ETCD_FLAG_LOG_OUTPUTS], "stderr");
+    assert_string_equal(flags.values[ETCD_FLAG_LOG_LEVEL], "debug");
+    assert_int_equal(etcd_flags_time_ns(&flags, ETCD_FLAG_WATCH_PROGRESS_NOTIFY_INTERVAL),
+                     INT64_C(5000000000));
+    assert_null(flags.values[ETCD_FLAG_MAX_TXN_OPS]);
+    assert_true(flags.is_ignored[ETCD_FLAG_MAX_TXN_OPS]);
+    assert_null(flags.values[ETCD_FLAG_DISCOVERY]);
+    assert_int_equal(parse_file("name: 'it''s'"), 0);
+    assert_string_equal(flags.values[ETCD_FLAG_NAME], "it's");
+    assert_int_equal(parse_file(""), 0);
+}
+
+static void every_form_gives_the_value(void **state)
+{
+    static const struct {
+        const char *text;
+        enum etcd_flag flag;
+        const char *value;
+    } good[] = {
+        {"\357\273\277name: a", ETCD_FLAG_NAME, "a"},
+        {"# old Mac\rname: a\rdata-dir: d\r", ETCD_FLAG_NAME, "a"},
+        {"Name: no\n---\n", ETCD_FLAG_NAME, "no"},
+        {"name: 'null'", ETCD_FLAG_NAME, "null"},
+        {"data-dir: /bl\303\245", ETCD_FLAG_DATA_DIR, "/bl\303\245"},
+        {"initial-cluster: >\n  a=x,\n  b=y\n", ETCD_FLAG_INITIAL_CLUSTER, "a=x, b=y"},
+        {"cipher-suites: [\n  A,\n  B\n]", ETCD_FLAG_CIPHER_SUITES, "A,B"},
+        {"{\n\t\"peer-transport-security\": {\"auto-tls\":true}}", ETCD_FLAG_PEER_AUTO_TLS, "true"},
+        {CLIENT "\n  auto-tls: False", ETCD_FLAG_AUTO_TLS, "false"},
+        {CLIENT "\n  client-cert-auth: yes", ETCD_FLAG_CLIENT_CERT_AUTH, "true"},
+        {PEER "\n  allowed-cn:\n  - a\n  - b", ETCD_FLAG_PEER_CERT_ALLOWED_CN, "a,b"},
+        {CLIENT " &t {key-file: k}\n" PEER " *t", ETCD_FLAG_PEER_KEY_FILE, "k"},
+        {"x: &t {key-file: k}\n" PEER " {key-file: own, <<: *t}", ETCD_FLAG_PEER_KEY_FILE, "own"},
+        {"<<: [{name: a}, {name: b}]", ETCD_FLAG_NAME, "a"},
+        {"trusted-ca-file: ca\n" CLIENT "\n  trusted-ca-file:", ETCD_FLAG_TRUSTED_CA_FILE, "ca"},
+    };
+    static const char utf16[] = "\377\376n\0a\0m\0e\0:\0 \0b\0";
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+        if (parse_file(good[i].text) != 0 || flags.values[good[i].flag] == NULL)
+            fail_msg("'%s' gives no value: %s", good[i].text, sentence);
+        assert_string_equal(flags.values[good[i].flag], good[i].value);
+    }
+    assert_int_equal(parse_bytes(utf16, sizeof(utf16) - 1), 0);
+    assert_string_equal(flags.values[ETCD_FLAG_NAME], "b");
+}
+
+static void unknown_keys_are_warnings_unless_they_concern_tls(void **state)
+{
+    (void)state;
+    assert_int_equal(parse_file("name: a\n\"na\\nme\": b\nsocket-options: {reuse-port: true}\n" PEER
+                                " {new: false}"),
+                     0);
+    assert_int_equal(flags.unknown_count, 3);
+    assert_string_equal(flags.unknown[0].key, "na?me");
+    assert_int_equal(flags.unknown[0].line, 2);
+    assert_file_refused(CLIENT "\n  client-cert-aut: true",
+                        "line 2: 'client-cert-aut' is not a key");
+    assert_file_refused(CLIENT "\n  allowed-cn: a", "'allowed-cn' is not a key of client-");
+    assert_file_refused("tls:\n  cert-file: a", "line 1: 'tls' is unknown");
+    assert_file_refused("peer_transport_security:\n  cert_file: a", "is unknown");
+    assert_file_refused(CLIENT " &t {key-file: k}\npeer: *t", "'peer' is unknown");
+    assert_file_refused(PEER "\nallowed-cn: a", "line 2: 'allowed-cn' is unknown");
+    assert_file_refused("auto-tls: true\n" CLIENT " {auto-tls: false}", "check the indentation");
+}
+
+static void mistakes_name_their_line(void **state)
+{
+    (void)state;
+    assert_file_refused("name:a", "etcd.yml, line 1: expected 'flag: value'");
+    assert_file_refused("name: a\n\tdata-dir: d", "line 2: invalid YAML");
+    assert_file_refused("name: *a", "undefined alias");
+    assert_file_refused("name: {a: b}", "must be a text");
+    assert_file_refused("name: \"a\\0b\"", "must be a text");
+    assert_file_refused("name: bl\345 a", "Windows code page");
+    assert_file_refused("name: a\n---\nname: b", "line 3: a second document");
+    assert_file_refused("\nmax-txn-ops: many", "line 2: --max-txn-ops must be a number");
+    assert_file_refused("config-file: b.yml", "cannot name another");
+    assert_file_refused("unsafe-no-fsync: true", "is not supported");
+    assert_int_equal(etcd_config_file_read(&flags, "/dev/zero", sentence), DECREE_IO);
+    assert_string_equal(sentence, "cannot read /dev/zero: it is not a configuration file");
+}
+
+static void anchors_and_levels_are_bounded(void **state)
+{
+    static char text[100000];
+
+    (void)state;
+    assert_file_refused("&a {<<: *a}", "merged too often");
+    assert_file_refused("name: &a [*a]", "must be a text");
+    (void)snprintf(text, sizeof(text), "name: [&a %090000d, *a, *a]", 0);
+    assert_file_refused(text, "is too long");
+    memset(text, '[', sizeof(text) - 1);
+    assert_file_refused(text, "too many levels");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_file_has_the_flags),
+        cmocka_unit_test(every_form_gives_the_value),
+        cmocka_unit_test(unknown_keys_are_warnings_unless_they_concern_tls),
+        cmocka_unit_test(mistakes_name_their_line),
+        cmocka_unit_test(anchors_and_levels_are_bounded),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

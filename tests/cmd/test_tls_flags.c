@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/* test_tls_flags.c -- the flags of `decree serve` for TLS and users, and the combinations that it refuses. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "serve_settings.h"
+#include "shared_flags.h"
+
+#define PAIR "--cert-file=c --key-file=k "
+#define PEER_PAIR "--peer-cert-file=c --peer-key-file=k "
+
+extern char **environ;
+
+static struct serve_arguments arguments;
+static struct serve_settings settings;
+static char sentence[SENTENCE_BYTES];
+
+static int read_line(const char *line)
+{
+    static char text[512], *no_variables[] = {NULL};
+    char *words[32] = {NULL}, *rest = NULL;
+    int count = 0;
+
+    environ = no_variables;
+    (void)snprintf(text, sizeof(text), "serve --data=/nonexistent %s", line);
+    for (char *word = strtok_r(text, " ", &rest); word != NULL; word = strtok_r(NULL, " ", &rest))
+        words[count++] = word;
+    arguments = (struct serve_arguments){0};
+    serve_arguments_parse(&arguments, "decree serve", count, words);
+    return serve_settings_read(&settings, &arguments, sentence);
+}
+
+static const struct serve_options *options_of(const char *line)
+{
+    if (read_line(line) != 0)
+        fail_msg("%s: %s", line, sentence);
+    return &settings.options;
+}
+
+static void no_rule_is_dropped_in_silence(void **state)
+{
+    static const struct {
+        const char *line, *words;
+    } bad[] = {
+        {"--cert-file=c", "--cert-file needs --key-file"},
+        {"--peer-key-file=k", "--peer-key-file needs --peer-cert-file"},
+        {"--trusted-ca-file=a", "--trusted-ca-file needs a certificate"},
+        {"--ca-file=a", "--ca-file needs a certificate"},
+        {"--client-cert-auth", "--client-cert-auth needs a certificate"},
+        {PAIR "--peer-cert-allowed-cn=a", "give --peer-cert-file and --peer-key-file"},
+        {PAIR "--client-crl-file=r", "--client-crl-file needs --trusted-ca-file"},
+        {PAIR "--client-cert-allowed-hostname=a", "needs --trusted-ca-file"},
+        {PEER_PAIR "--peer-cert-allowed-cn=a", "needs --peer-trusted-ca-file"},
+        {PEER_PAIR "--peer-cert-allowed-cn=a --peer-cert-allowed-hostname=a", "exclude each other"},
+        {PEER_PAIR "--peer-client-cert-file=c", "needs --peer-client-key-file"},
+        {"--peer-client-cert-file=c --peer-client-key-file=k", "needs a certificate"},
+        {"--peer-auto-tls --peer-trusted-ca-file=a", "cannot check the self-signed"},
+        {PEER_PAIR "--listen=https://a:1", "give --cert-file and --key-file"},
+        {"--listen-client-http-urls=https://a:1", "needs a certificate"},
+        {"--listen-metrics-urls=https://a:1", "--listen-metrics-urls needs a certificate"},
+        {PAIR "--listen-peer-urls=https://a:1", "--listen-peer-urls needs a certificate"},
+        {"--initial-cluster=a=https://a:1", "--initial-cluster needs a certificate"},
+        {"--tls-min-version=TLS1.1", "must be TLS1.2 or TLS1.3"},
+        {"--tls-min-version=TLS1.3 --tls-max-version=TLS1.2", "is above"},
+        {"--tls-min-version=TLS1.3 --cipher-suites=A", "only to TLS 1.2"},
+        {"--auto-tls --self-signed-cert-validity=0", "must be a number from 1"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        if (read_line(bad[i].line) != DECREE_INVALID || strstr(sentence, bad[i].words) == NULL)
+            fail_msg("'%s' does not give '%s'", bad[i].line, bad[i].words);
+}
+
+static void assert_client_urls(const char *line, const char *expected)
+{
+    char urls[SERVE_URLS_BYTES];
+
+    serve_urls_print(&options_of(line)->clients, urls);
+    assert_string_equal(urls, expected);
+}
+
+static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **state)
+{
+    (void)state;
+    assert_client_urls("--listen=a:1", "http://a:1");
+    assert_client_urls(PAIR "--listen=a:1,http://a:2", "https://a:1,http://a:2");
+    assert_client_urls(PAIR "--listen=a:1 --client-allow-plaintext", "https://a:1,http://a:1");
+    assert_client_urls(PAIR "--listen=a:1,http://a:1", "https://a:1,http://a:1");
+    assert_client_urls(PAIR "--listen-client-urls=http://a:1,https://a:1",
+                       "https://a:1,http://a:1");
+    assert_int_equal(settings.options.clients.count, 1);
+}
+
+static void members_allow_plaintext_only_on_request(void **state)
+{
+    (void)state;
+    assert_false(options_of(PEER_PAIR)->tls.peers_allow_plain);
+    assert_false(options_of(PEER_PAIR "--listen-peer-urls=https://a:1")->tls.peers_allow_plain);
+    assert_true(options_of(PEER_PAIR "--listen-peer-urls=http://a:1")->tls.peers_allow_plain);
+    assert_true(options_of(PEER_PAIR "--peer-allow-plaintext")->tls.peers_allow_plain);
+    assert_true(
+        options_of(PEER_PAIR "--initial-cluster=a=https://a:1")->cluster.members[0].is_https);
+    assert_false(options_of(PEER_PAIR "--peer-auto-tls")->tls.peers.skip_verify);
+}
+
+static void flags_for_users_reach_the_options(void **state)
+{
+    const struct auth_options *auth = &settings.options.auth;
+
+    (void)state;
+    options_of(PAIR "--trusted-ca-file=a --auth-token=jwt --auth-token-ttl=7 --bcrypt-cost=4 "
+                    "--audit-log=audit --reset-root-password=secret --max-user-requests=9");
+    assert_string_equal(auth->token, "jwt");
+    assert_int_equal(auth->token_seconds, 7);
+    assert_int_equal(auth->bcrypt_cost, 4);
+    assert_string_equal(auth->audit_file, "audit");
+    assert_string_equal(auth->root_password_file, "secret");
+    assert_int_equal(auth->user_requests_max, 9);
+    assert_false(auth->common_names);
+    options_of(PAIR "--client-cert-auth --bcrypt-cost=32");
+    assert_true(auth->common_names);
+    assert_int_equal(auth->bcrypt_cost, 0);
+}
+
+static void a_new_member_gets_the_same_rules(void **state)
+{
+    char text[SHARED_FLAGS_BYTES];
+
+    (void)state;
+    options_of(PEER_PAIR "--peer-client-cert-auth --peer-cert-allowed-hostname=*.a "
+                         "--peer-allow-plaintext --reset-root-password=secret");
+    arguments.security.certs = "my certs/n1/";
+    shared_flags_write(&settings.options, &arguments, text);
+    assert_string_equal(text, " " PEER_PAIR "--peer-client-cert-auth=true "
+                              "--peer-cert-allowed-hostname=\\*.a --peer-allow-plaintext "
+                              "--certs my\\ certs/");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_rule_is_dropped_in_silence),
+        cmocka_unit_test(a_certificate_gives_tls_to_addresses_without_a_scheme),
+        cmocka_unit_test(members_allow_plaintext_only_on_request),
+        cmocka_unit_test(flags_for_users_reach_the_options),
+        cmocka_unit_test(a_new_member_gets_the_same_rules),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
