@@ -417,8 +417,8 @@ static int open_log(struct member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = log_service_listen(member->log_service, options->log_host, options->log_port, NULL,
-                               &member->log_port);
+    error = log_service_listen(member->log_service, options->log_host, options->log_port,
+                               &member->tls.clients, &member->log_port);
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO,
                              "cannot listen for the log's clients on %s:%u: %s", options->log_host,
