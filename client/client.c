@@ -19,24 +19,23 @@
 #define NO_LEADER "etcdserver: no leader"
 #define LEARNER "etcdserver: rpc not supported for learner"
 
-struct client {
-    uv_loop_t loop;
-    uv_timer_t timer;
-    struct endpoints endpoints;
-    size_t at;    /* which of the endpoints */
-    size_t about; /* ... text says something of */
-    bool reached; /* the last attempt found a server there */
-    uint64_t timeout_ms, dial_timeout_ms;
-    bool time_is_up;
-    bool call_is_done;
-    struct grpc_client *connection; /* NULL: none */
-    bool connection_is_ready;
-    char text[REPLY_TEXT_BYTES];
-    bool was_answered; /* of the last call, as the next */
-    size_t request_bytes;
-};
-
 /* ---- lifetime ---- */
+
+static int client_assign_tls(struct client *client, const struct tls_policy *tls,
+                             const char **ret_reason)
+{
+    for (size_t i = 0; i < client->endpoints.count; i++) {
+        struct endpoint *endpoint = &client->endpoints.items[i];
+
+        if (endpoint->scheme == ENDPOINT_HTTPS && tls->context == NULL) {
+            *ret_reason = "an https endpoint needs TLS settings";
+            return DECREE_INVALID;
+        }
+        if (endpoint->scheme == ENDPOINT_HTTPS || !tls->allows_plain)
+            endpoint->tls = tls->context;
+    }
+    return 0;
+}
 
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason)
@@ -50,6 +49,8 @@ int client_new(struct client **ret_client, const struct client_options *options,
         return DECREE_NOMEM;
     error = endpoints_parse(options->endpoints != NULL ? options->endpoints : "127.0.0.1:2379",
                             &client->endpoints, ret_reason);
+    if (error == 0)
+        error = client_assign_tls(client, &options->tls, ret_reason);
     if (error == 0 && uv_loop_init(&client->loop) != 0)
         error = DECREE_NOMEM;
     if (error != 0) {
@@ -63,8 +64,22 @@ int client_new(struct client **ret_client, const struct client_options *options,
         client->timeout_ms = TIMEOUT_MS_MAX;
     client->dial_timeout_ms = options->dial_timeout_ms != 0 ? options->dial_timeout_ms
                                                             : DIAL_TIMEOUT_MS_DEFAULT;
+    client->own_tls = options->owns_tls ? options->tls.context : NULL;
+    client->login = options->login;
     *ret_client = client;
     return 0;
+}
+
+int client_new_probe(struct client **ret_client, const struct client *model, uint64_t timeout_ms)
+{
+    const struct endpoint *endpoint = &model->endpoints.items[model->about];
+    const struct client_options options = {.endpoints = endpoint->url,
+                                           .timeout_ms = timeout_ms,
+                                           .tls.context = endpoint->tls,
+                                           .login = model->login};
+    const char *reason;
+
+    return client_new(ret_client, &options, &reason);
 }
 
 /* Gives the connection up and waits until it is gone. */
@@ -85,6 +100,8 @@ void client_free(struct client *client)
     uv_close((uv_handle_t *)&client->timer, NULL);
     uv_run(&client->loop, UV_RUN_DEFAULT);
     uv_loop_close(&client->loop);
+    tls_context_free(client->own_tls);
+    explicit_bzero(client->token, sizeof(client->token));
     free(client);
 }
 
@@ -95,7 +112,12 @@ const char *client_error_text(const struct client *client)
 
 const char *client_endpoint(const struct client *client)
 {
-    return client->endpoints.items[client->about].name;
+    return client->endpoints.items[client->about].url;
+}
+
+bool client_uses_tls(const struct client *client)
+{
+    return client->endpoints.items[client->about].tls != NULL;
 }
 
 bool client_was_answered(const struct client *client)
@@ -117,8 +139,7 @@ static void on_time(uv_timer_t *timer)
     client->time_is_up = true;
 }
 
-/* Runs the loop until *flag, or the connection is gone, or the time is up. */
-static void wait_for(struct client *client, const bool *flag, uint64_t timeout_ms)
+void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_ms)
 {
     client->time_is_up = false;
     uv_update_time(&client->loop);
@@ -133,6 +154,7 @@ static void on_ready(void *context)
     struct client *client = context;
 
     client->connection_is_ready = true;
+    client->has_connected = true;
 }
 
 static void on_closed(void *context, const char *reason)
@@ -141,6 +163,7 @@ static void on_closed(void *context, const char *reason)
 
     if (!client->connection_is_ready)
         snprintf(client->text, sizeof(client->text), "cannot connect: %s", reason);
+    client->handshake_failed = grpc_client_handshake_failed(client->connection);
     client->connection = NULL;
     client->connection_is_ready = false;
 }
@@ -161,6 +184,8 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     uv_run(&client->loop, UV_RUN_NOWAIT); /* hear of a connection that has closed meanwhile */
     if (client->connection != NULL)
         return true;
+    if (client->own_tls != NULL && client->has_connected) /* a watch may outlive its certificate */
+        (void)tls_context_reload(client->own_tls);
     client->connection = grpc_client_open(&client->loop, &client->endpoints.items[client->at],
                                           &sink);
     if (client->connection == NULL) {
@@ -169,36 +194,71 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     }
     if (timeout_ms > client->dial_timeout_ms)
         timeout_ms = client->dial_timeout_ms;
-    wait_for(client, &client->connection_is_ready, timeout_ms);
+    client_wait_for(client, &client->connection_is_ready, timeout_ms);
     if (client->connection_is_ready)
         return true;
     disconnect(client, "no answer in time");
     return false;
 }
 
-/* One attempt at one endpoint. */
-static void attempt(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
+/* Returns the rest of a timeout, and at least 1. */
+static uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms)
+{
+    uint64_t spent_ms = (uv_hrtime() - start_ns) / 1000000u;
+
+    return spent_ms < timeout_ms ? timeout_ms - spent_ms : 1;
+}
+
+bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
 {
     uint64_t start_ns = uv_hrtime();
-    uint64_t spent_ms;
 
     reply_init(&call->reply);
+    call->surely_not_done = true;
     client->reached = connect_within(client, timeout_ms);
     if (!client->reached) {
         reply_fail(&call->reply, GRPC_UNAVAILABLE, client->text);
-        call->surely_not_done = true;
-        return;
+        return false;
     }
-    spent_ms = (uv_hrtime() - start_ns) / 1000000u;
-    call->timeout_ms = spent_ms < timeout_ms ? timeout_ms - spent_ms : 1;
+    if (!client_find_token(client, client_left_ms(start_ns, timeout_ms), &call->reply))
+        return false;
+    if (client->connection == NULL) {
+        reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection has closed after the login");
+        return false;
+    }
+    call->token = client->token[0] != '\0' ? client->token : NULL;
+    return true;
+}
+
+void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
+{
+    assert(client->connection_is_ready);
+    call->done = on_done;
+    call->context = client;
+    call->timeout_ms = timeout_ms;
     client->call_is_done = false;
     grpc_client_start(client->connection, call);
     if (!client->call_is_done)
-        wait_for(client, &client->call_is_done, call->timeout_ms);
+        client_wait_for(client, &client->call_is_done, call->timeout_ms);
     if (!client->call_is_done) {
         grpc_client_cancel(client->connection, call, GRPC_DEADLINE_EXCEEDED, "no answer in time");
         /* It may be stopped: the next call begins afresh. */
         disconnect(client, "no answer in time");
+    }
+}
+
+/* One attempt at one endpoint. A call whose token is refused has changed nothing, so writes are repeated too. */
+static void attempt(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
+{
+    uint64_t start_ns = uv_hrtime();
+    unsigned repeats = 0;
+
+    while (client_prepare(client, call, client_left_ms(start_ns, timeout_ms))) {
+        client_exchange(client, call, client_left_ms(start_ns, timeout_ms));
+        if (call->reply.code == GRPC_OK ||
+            !client_should_log_in_again(client, call->reply.text, &repeats))
+            return;
+        reply_release(&call->reply);
     }
 }
 
@@ -209,7 +269,7 @@ static bool may_try_next(const struct method *method, const struct grpc_client_c
         return method->repeatable || call->surely_not_done ||
                strcmp(call->reply.text, NO_LEADER) == 0;
     case GRPC_DEADLINE_EXCEEDED:
-        return method->repeatable;
+        return method->repeatable || call->surely_not_done;
     case GRPC_FAILED_PRECONDITION:
         return strcmp(call->reply.text, LEARNER) == 0;
     case GRPC_OK:
@@ -231,7 +291,7 @@ static bool may_try_next(const struct method *method, const struct grpc_client_c
     return false;
 }
 
-/* What a server has answered says more than that others cannot be reached. */
+/* An answer, or else a failed TLS handshake, says more than that other servers cannot be reached. */
 struct failure {
     enum grpc_status code; /* OK: there was none */
     char text[REPLY_TEXT_BYTES];
@@ -241,7 +301,7 @@ struct failure {
 static void note_failure(const struct client *client, const struct grpc_client_call *call,
                          struct failure *failure)
 {
-    if (!client->reached)
+    if (!client->reached && !(client->handshake_failed && failure->code == GRPC_OK))
         return;
     failure->code = call->reply.code;
     failure->about = client->at;
@@ -285,8 +345,7 @@ static void try_all(struct client *client, const struct method *method,
 
 /* ---- calls ---- */
 
-/* The message behind its 5-byte head; NULL when out of memory. */
-static uint8_t *frame(const ProtobufCMessage *request, size_t *ret_size)
+uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size)
 {
     size_t size = protobuf_c_message_get_packed_size(request);
     uint8_t *body = malloc(REPLY_HEAD_BYTES + size);
@@ -305,8 +364,8 @@ static uint8_t *frame(const ProtobufCMessage *request, size_t *ret_size)
 enum grpc_status client_call(struct client *client, const struct method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response)
 {
-    struct grpc_client_call call = {.path = method->path, .done = on_done, .context = client};
-    uint8_t *body = frame(request, &call.body_size);
+    struct grpc_client_call call = {.path = method->path};
+    uint8_t *body = client_frame(request, &call.body_size);
     ProtobufCMessage *response = NULL;
     enum grpc_status code;
 
@@ -329,126 +388,11 @@ enum grpc_status client_call(struct client *client, const struct method *method,
     code = call.reply.code;
     snprintf(client->text, sizeof(client->text), "%s", call.reply.text);
     reply_release(&call.reply);
+    explicit_bzero(body, call.body_size); /* a request may hold a password */
     free(body);
     if (code == GRPC_OK)
         *ret_response = response;
     return code;
-}
-
-/* ---- streams ---- */
-
-struct stream {
-    struct grpc_client_call call;
-    struct client *client;
-    bool (*take)(void *context, const uint8_t *message, size_t size);
-    const ProtobufCMessage *(*ask)(void *context); /* NULL: silence ends it */
-    void *context;
-    bool stirred; /* something came, or it is over */
-};
-
-static void on_stream_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
-{
-    struct stream *stream = call->context;
-
-    stream->stirred = true;
-    if (!stream->take(stream->context, message, size))
-        grpc_client_cancel(stream->client->connection, call, GRPC_CANCELLED,
-                           "the client needs no more messages");
-}
-
-static void on_stream_done(struct grpc_client_call *call)
-{
-    struct stream *stream = call->context;
-
-    stream->stirred = true;
-    stream->client->call_is_done = true;
-}
-
-/* True when there was something to ask, and it is on its way. */
-static bool ask_into_silence(struct client *client, struct stream *stream)
-{
-    const ProtobufCMessage *question = stream->ask != NULL ? stream->ask(stream->context) : NULL;
-    uint8_t *body;
-    size_t size;
-    int error;
-
-    if (question == NULL)
-        return false;
-    body = frame(question, &size);
-    if (body == NULL)
-        return false;
-    error = grpc_client_send(client->connection, &stream->call, body + REPLY_HEAD_BYTES,
-                             size - REPLY_HEAD_BYTES);
-    free(body);
-    return error == 0;
-}
-
-static void run_stream(struct client *client, struct stream *stream, uint64_t timeout_ms)
-{
-    client->call_is_done = false;
-    grpc_client_start(client->connection, &stream->call);
-    if (!client->call_is_done && stream->ask == NULL)
-        grpc_client_half_close(client->connection, &stream->call);
-    while (!client->call_is_done) {
-        stream->stirred = false;
-        wait_for(client, &stream->stirred, timeout_ms);
-        if (stream->stirred || client->call_is_done || ask_into_silence(client, stream))
-            continue;
-        grpc_client_cancel(client->connection, &stream->call, GRPC_DEADLINE_EXCEEDED,
-                           "no answer in time");
-    }
-}
-
-static enum grpc_status open_stream(struct client *client, const ProtobufCMessage *request,
-                                    uint64_t timeout_ms, struct stream *stream)
-{
-    uint8_t *body = frame(request, &stream->call.body_size);
-    enum grpc_status code;
-
-    if (body == NULL) {
-        snprintf(client->text, sizeof(client->text), "out of memory for the request");
-        return GRPC_RESOURCE_EXHAUSTED;
-    }
-    client->about = client->at;
-    if (!connect_within(client, timeout_ms)) {
-        free(body);
-        return GRPC_UNAVAILABLE;
-    }
-    stream->call.body = body;
-    stream->call.done = on_stream_done;
-    stream->call.message = on_stream_message;
-    stream->call.context = stream;
-    run_stream(client, stream, timeout_ms);
-    code = stream->call.reply.code;
-    if (code != GRPC_OK)
-        snprintf(client->text, sizeof(client->text), "%s", stream->call.reply.text);
-    reply_release(&stream->call.reply);
-    free(body);
-    return code;
-}
-
-enum grpc_status client_stream(struct client *client, const char *path,
-                               const ProtobufCMessage *request, uint64_t timeout_ms,
-                               bool (*take)(void *context, const uint8_t *message, size_t size),
-                               void *context)
-{
-    struct stream stream = {.client = client, .take = take, .context = context, .call.path = path};
-
-    return open_stream(client, request, timeout_ms, &stream);
-}
-
-enum grpc_status client_talk(struct client *client, const char *path,
-                             const ProtobufCMessage *request, const struct client_talk *talk,
-                             void *context)
-{
-    struct stream stream = {.client = client,
-                            .take = talk->take,
-                            .ask = talk->ask,
-                            .context = context,
-                            .call = {.path = path, .requires_leader = true}};
-
-    assert(talk->ask != NULL);
-    return open_stream(client, request, talk->silence_ms, &stream);
 }
 
 void client_next(struct client *client)

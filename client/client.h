@@ -16,19 +16,28 @@
 
 #include "grpc_status.h"
 #include "rpc.pb-c.h"
+#include "tls_context.h"
 
 struct client;
+struct client_login;
 
 struct client_options {       /* 0 takes the default */
     const char *endpoints;    /* "host:port,..."; default 127.0.0.1:2379 */
     uint64_t timeout_ms;      /* of a call; default 5000 */
     uint64_t dial_timeout_ms; /* of one connection; default 2000 */
+    /* With a context, all endpoints use TLS; with allows_plain, only those that begin with https://. */
+    struct tls_policy tls;
+    bool owns_tls; /* the client reloads the context before it connects again, and frees it */
+    struct client_login *login; /* borrowed; NULL: calls carry no token */
 };
 
 /* Opens no connection yet. 0, or INVALID or NOMEM with a static sentence in ret_reason. The process
  * is to ignore SIGPIPE: a server may go while it is written to. */
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason);
+
+/* Makes a client of client_endpoint(model) alone, which borrows the model's TLS context and login. 0 or NOMEM. */
+int client_new_probe(struct client **ret_client, const struct client *model, uint64_t timeout_ms);
 
 /* NULL is fine. */
 void client_free(struct client *client);
@@ -74,6 +83,9 @@ const char *client_endpoint(const struct client *client);
 
 /* Of the last call: whether a server gave its outcome. False: it could not be reached, or did not speak gRPC. */
 bool client_was_answered(const struct client *client);
+
+/* Returns true if connections to client_endpoint() use TLS. */
+bool client_uses_tls(const struct client *client);
 
 /* Bytes of the last call's request. */
 size_t client_request_bytes(const struct client *client);

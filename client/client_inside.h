@@ -4,7 +4,34 @@
 #ifndef DECREE_CLIENT_CLIENT_INSIDE_H
 #define DECREE_CLIENT_CLIENT_INSIDE_H
 
+#include <uv.h>
+
 #include "client.h"
+#include "client_login.h"
+#include "grpc_client.h"
+
+struct client {
+    uv_loop_t loop;
+    uv_timer_t timer;
+    struct endpoints endpoints;
+    size_t at;    /* which of the endpoints */
+    size_t about; /* ... text says something of */
+    bool reached; /* the last attempt found a server there */
+    uint64_t timeout_ms, dial_timeout_ms;
+    bool time_is_up;
+    bool call_is_done;
+    struct grpc_client *connection; /* NULL: none */
+    bool connection_is_ready;
+    char text[REPLY_TEXT_BYTES];
+    bool was_answered; /* of the last call, as the next */
+    size_t request_bytes;
+    struct tls_context *own_tls; /* may be NULL */
+    bool has_connected;
+    bool handshake_failed;          /* of the last connection */
+    struct client_login *login;     /* NULL: there is no user */
+    char token[CLIENT_TOKEN_BYTES]; /* of this client's calls; may be empty */
+    bool needs_no_token;            /* the last login found authentication off */
+};
 
 /* One row per method: where it is, what it answers, and whether to do it twice is the same as
  * once. */
@@ -42,5 +69,31 @@ enum grpc_status client_talk(struct client *client, const char *path,
 void client_next(struct client *client);
 
 void client_set_error(struct client *client, const char *text);
+
+/* ---- the steps of a call ---- */
+
+/* Returns the message after its 5-byte head, for free(); NULL when out of memory. */
+uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);
+
+/* Runs the loop until *flag is set, the connection has closed, or the time is up. */
+void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_ms);
+
+/* Connects to the present endpoint, logs in if needed, and gives the call its token. Returns false if the
+ * call cannot begin; call->reply then has the reason. */
+bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
+
+/* Sends a call over the open connection, and waits for its outcome. */
+void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
+
+/* Takes the shared token, or logs in over the open connection. Returns false, with the reason in failure,
+ * if the login fails. */
+bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure);
+
+/* The next call logs in, unless another client has a newer token. */
+void client_drop_token(struct client *client);
+
+/* Returns true, and drops the token, if a new login may cure the error and the call has repeats left.
+ * repeats is the call's counter, which begins at 0. */
+bool client_should_log_in_again(struct client *client, const char *error_text, unsigned *repeats);
 
 #endif

@@ -11,6 +11,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "client_inside.h"
@@ -20,12 +21,15 @@
 #define PAUSE_MS 200u         /* between one round through the servers and the next */
 
 struct watch {
+    struct client *client;
     Etcdserverpb__WatchCreateRequest create;
     Etcdserverpb__WatchProgressRequest progress;
     Etcdserverpb__WatchRequest question;
     const struct client_watch_sink *sink;
     uint64_t silence_ms;
     bool has_stood, asked;
+    bool needs_login;
+    unsigned login_repeats; /* since the watch was last created */
     bool in_future; /* begins at a revision that was not there yet: no progress is told of it */
     enum grpc_status end; /* OK: it has not ended */
     char reason[256];
@@ -69,12 +73,30 @@ static void explain_end(struct watch *watch, const Etcdserverpb__WatchResponse *
                  reason[0] != '\0' ? reason : "the server has canceled the watch");
 }
 
+/* etcd 3.4 reports an invalid token as a denial, so the first denial leads to a login too. */
+static bool watch_should_log_in_again(struct watch *watch, const char *reason)
+{
+    if (client_should_log_in_again(watch->client, reason, &watch->login_repeats))
+        return true;
+    if (watch->client->login == NULL || watch->login_repeats > 0 ||
+        strstr(reason, "permission denied") == NULL)
+        return false;
+    watch->login_repeats++;
+    client_drop_token(watch->client);
+    return true;
+}
+
 /* Whether there is more to come. */
 static bool on_response(struct watch *watch, const Etcdserverpb__WatchResponse *response)
 {
     bool shown = response->n_events > 0 || response->canceled ||
                  (!response->created && watch->create.progress_notify && response->watch_id >= 0);
 
+    watch->needs_login = response->created && response->canceled &&
+                         watch_should_log_in_again(watch, response->cancel_reason);
+    if (watch->needs_login)
+        return false;
+    watch->login_repeats = 0;
     watch->asked = false;
     watch->in_future = response->created && response->header != NULL &&
                        watch->create.start_revision > response->header->revision + 1;
@@ -124,16 +146,20 @@ static const ProtobufCMessage *ask(void *context)
     return &watch->question.base;
 }
 
-/* One stream, until it ends. */
+/* Watches at one server, until the stream ends. */
 static enum grpc_status watch_once(struct client *client, struct watch *watch)
 {
     const struct client_talk talk = {.silence_ms = watch->silence_ms, .take = take, .ask = ask};
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
+    enum grpc_status code;
 
     request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
     request.create_request = &watch->create;
-    watch->asked = false;
-    return client_talk(client, "/etcdserverpb.Watch/Watch", &request.base, &talk, watch);
+    do {
+        watch->asked = watch->needs_login = false;
+        code = client_talk(client, "/etcdserverpb.Watch/Watch", &request.base, &talk, watch);
+    } while (watch->needs_login);
+    return code;
 }
 
 static bool is_left(enum grpc_status code)
@@ -163,7 +189,8 @@ enum grpc_status client_watch(struct client *client,
                               const Etcdserverpb__WatchCreateRequest *request,
                               const struct client_watch_sink *sink)
 {
-    struct watch watch = {.create = *request, .sink = sink, .silence_ms = SILENCE_MS};
+    struct watch watch = {
+        .client = client, .create = *request, .sink = sink, .silence_ms = SILENCE_MS};
     enum grpc_status code;
 
     assert(sink->take != NULL);

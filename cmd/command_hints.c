@@ -16,9 +16,6 @@
 static const struct {
     const char *word, *reason;
 } missing[] = {
-    {"auth", "decree has no authentication"},
-    {"user", "decree has no authentication"},
-    {"role", "decree has no authentication"},
     {"make-mirror", "use etcdctl's command, which works with decree's servers"},
     {"check", "use etcdctl's command, which works with decree's servers"},
     {"defrag", "defragmentation is never needed"},
@@ -44,6 +41,11 @@ static const struct {
     {" health ping ", "endpoint health"},
     {" info stat leader ", "status"},
     {" members nodes peers cluster ", "member list"},
+    {" useradd adduser ", "user add"},
+    {" passwd password ", "user passwd"},
+    {" acl permission permissions rbac ", "role"},
+    {" login token authenticate ", "auth token"},
+    {" connection connect ", "help connection"},
     {" purge compress ", "compact"},
     {" simulate simulator ", "sim"},
     {" example tutorial ", "demo"},
@@ -132,7 +134,8 @@ void command_hint_print(const char *word)
     const char *command = command_hint_find(word);
     char quote = command != NULL && strchr(command, '\'') != NULL ? '"' : '\'';
 
-    fprintf(stderr, "decree: there is no %s '%s'", word[0] == '-' ? "option" : "command", word);
+    fprintf(stderr, "decree: there is no %s '%.*s'", word[0] == '-' ? "option" : "command",
+            (int)strcspn(word, "="), word); /* a value may be a password */
     if (word[0] == '-')
         fprintf(stderr, " before the command; `decree help` lists the commands\n");
     else if (print_missing(word))

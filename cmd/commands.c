@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client_options.h"
+
 const struct subcommand subcommands[] = {
 #define COMMAND_ROW(word, name, help) {word, cmd_##name, help},
     COMMAND_TABLE(COMMAND_ROW)
@@ -36,15 +38,29 @@ static int complain_of_part(const char *command, const struct command_part *part
     for (size_t i = 1; parts[i].word != NULL; i++)
         fprintf(stderr, "%s%s", parts[i + 1].word != NULL ? ", " : " or ", parts[i].word);
     if (word[0] != '\0')
-        fprintf(stderr, ", not '%s'", word);
+        fprintf(stderr, ", not '%.*s'", (int)strcspn(word, "="), word);
     fprintf(stderr, "; see decree %s --help\n", command);
     return EXIT_USAGE;
+}
+
+/* The common options may precede the part, whose word is then moved to argv[1]. */
+static const char *command_find_part(int argc, char **argv)
+{
+    int options = client_options_count(argc - 1, argv + 1);
+    char *word;
+
+    if (options + 1 >= argc)
+        return "";
+    word = argv[options + 1];
+    memmove(&argv[2], &argv[1], (size_t)options * sizeof(*argv));
+    argv[1] = word;
+    return word;
 }
 
 int command_run_part(const char *command, const struct command_part *parts, const char *help,
                      int argc, char **argv)
 {
-    const char *word = argc > 1 ? argv[1] : "";
+    const char *word = command_find_part(argc, argv);
 
     for (size_t i = 0; parts[i].word != NULL; i++)
         if (strcmp(word, parts[i].word) == 0)

@@ -30,6 +30,9 @@
     X("member", member, "list, add, remove and replace the members of the cluster")        \
     X("recover", recover, "make a new cluster of one member, after a majority is lost")    \
     X("move-leader", move_leader, "make another member the leader")                        \
+    X("user", user, "add, list and delete users, and give them roles")                     \
+    X("role", role, "add, list and delete roles, and give them rights to keys")            \
+    X("auth", auth, "switch authentication on or off, or print a token")                   \
     X("register", register, "set and get registers: versioned keys without a leader")      \
     X("synod", synod, "choose a single value with other nodes")                            \
     X("log", log, "run a member of an ordered log, for telnet and programs")               \

@@ -58,6 +58,10 @@ static int run_help(int argc, char **argv)
     }
     if (strcmp(argv[2], "version") == 0)
         return print_version(true);
+    if (strcmp(argv[2], "connection") == 0) {
+        client_access_print_help(stdout);
+        return output_finish();
+    }
     command = subcommand_find(argv[2]);
     return command == NULL ? reject_word(argv[2]) : command->run(2, words);
 }

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'members', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'members', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
 cmd_sources = files(
   'command_hints.c', 'commands.c', 'exit_status.c',
+  'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
   'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c',
   'chat/master_child.c', 'chat/master_play.c', 'chat/master_script.c', 'chat/pid_end.c', 'chat/pid_file.c', 'chat/process_lines.c',
   'chat/process_server.c', 'chat/process_work.c', 'chat/run_folder.c',
@@ -20,7 +21,7 @@ cmd_sources = files(
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',
-  'options/range_arguments.c', 'options/user_program.c',
+  'options/client_access.c', 'options/client_hints.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
   'print/fields_table.c', 'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c',
   'print/output_finish.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c', 'registers/register_arguments.c',

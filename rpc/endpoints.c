@@ -6,8 +6,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include <decree/error.h>
+
+#define BLANKS " \t\r\n"
 
 static bool copy_text(char *target, size_t target_bytes, const char *text, size_t size)
 {
@@ -38,7 +41,9 @@ static bool split(const char *item, size_t size, struct endpoint *endpoint)
     const char *end = item + size, *colon, *host = item;
     size_t host_size;
 
-    for (colon = end; colon > item && *colon != ':';)
+    if (size == 0)
+        return false;
+    for (colon = end - 1; colon > item && *colon != ':';)
         colon--;
     if (colon == item || !is_port(colon + 1, (size_t)(end - colon - 1)))
         return false;
@@ -49,7 +54,7 @@ static bool split(const char *item, size_t size, struct endpoint *endpoint)
     } else if (memchr(host, ':', host_size) != NULL) {
         return false; /* an IPv6 address without brackets: where does the port begin? */
     }
-    return memchr(host, '/', host_size) == NULL &&
+    return strcspn(host, "/@" BLANKS) >= host_size &&
            copy_text(endpoint->host, sizeof(endpoint->host), host, host_size) &&
            copy_text(endpoint->port, sizeof(endpoint->port), colon + 1, (size_t)(end - colon - 1));
 }
@@ -60,11 +65,13 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
     static const char plain[] = "http://", secure[] = "https://";
     bool is_ipv6;
 
-    if (size >= sizeof(secure) - 1 && memcmp(item, secure, sizeof(secure) - 1) == 0) {
-        *ret_reason = "https endpoints are not supported: decree has no TLS";
-        return DECREE_INVALID;
-    }
-    if (size >= sizeof(plain) - 1 && memcmp(item, plain, sizeof(plain) - 1) == 0) {
+    *endpoint = (struct endpoint){.tls = NULL};
+    if (strncasecmp(item, secure, sizeof(secure) - 1) == 0) {
+        endpoint->scheme = ENDPOINT_HTTPS;
+        item += sizeof(secure) - 1;
+        size -= sizeof(secure) - 1;
+    } else if (strncasecmp(item, plain, sizeof(plain) - 1) == 0) {
+        endpoint->scheme = ENDPOINT_HTTP;
         item += sizeof(plain) - 1;
         size -= sizeof(plain) - 1;
     }
@@ -77,6 +84,8 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
     is_ipv6 = strchr(endpoint->host, ':') != NULL;
     snprintf(endpoint->name, sizeof(endpoint->name), is_ipv6 ? "[%s]:%s" : "%s:%s", endpoint->host,
              endpoint->port);
+    snprintf(endpoint->url, sizeof(endpoint->url), "%s%s",
+             endpoint->scheme == ENDPOINT_HTTPS ? secure : "", endpoint->name);
     return 0;
 }
 
@@ -87,6 +96,7 @@ int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const cha
     assert(text != NULL);
     assert(ret_endpoints != NULL);
     ret_endpoints->count = 0;
+    at += strspn(at, "," BLANKS);
     for (;;) {
         size_t size = strcspn(at, ",");
         int error;
@@ -95,13 +105,14 @@ int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const cha
             *ret_reason = "too many endpoints; the limit is 64";
             return DECREE_INVALID;
         }
+        while (size > 0 && strchr(BLANKS, at[size - 1]) != NULL)
+            size--;
         error = parse_item(at, size, &ret_endpoints->items[ret_endpoints->count], ret_reason);
         if (error != 0)
             return error;
         ret_endpoints->count++;
-        at += size;
+        at += size + strspn(at + size, "," BLANKS);
         if (*at == '\0')
             return 0;
-        at++;
     }
 }

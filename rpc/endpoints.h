@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* endpoints.h -- the list "host:port,..." that says where the servers are.
  *
- * Each item may begin with http:// and end with a slash, as etcdctl's users write it; an IPv6
- * address stands in brackets. A list has 1 to ENDPOINTS_MAX items.
+ * Each item may begin with http:// or https:// and end with a slash, as etcdctl's users write it; an IPv6
+ * address stands in brackets. Blanks around items, and empty items, are skipped. A list has 1 to ENDPOINTS_MAX items.
  */
 #ifndef DECREE_RPC_ENDPOINTS_H
 #define DECREE_RPC_ENDPOINTS_H
@@ -12,14 +12,19 @@
 #define ENDPOINTS_MAX 64u
 #define ENDPOINT_HOST_BYTES 256u
 #define ENDPOINT_NAME_BYTES (ENDPOINT_HOST_BYTES + 10u)
+#define ENDPOINT_URL_BYTES (ENDPOINT_NAME_BYTES + 8u)
 
 struct tls_context;
+
+enum endpoint_scheme { ENDPOINT_HTTP = 1, ENDPOINT_HTTPS };
 
 struct endpoint {
     char host[ENDPOINT_HOST_BYTES];
     char port[6];
     char name[ENDPOINT_NAME_BYTES]; /* "host:port", for messages and for the :authority header */
-    struct tls_context *tls; /* NULL: without TLS; borrowed until the connection has closed */
+    struct tls_context *tls;      /* NULL: without TLS; borrowed until the connection has closed */
+    enum endpoint_scheme scheme;  /* 0: the item has none */
+    char url[ENDPOINT_URL_BYTES]; /* the name, after https:// if the item has that scheme */
 };
 
 struct endpoints {
@@ -27,7 +32,7 @@ struct endpoints {
     struct endpoint items[ENDPOINTS_MAX];
 };
 
-/* Reads a list. 0, or INVALID with a static sentence in ret_reason. */
+/* Reads a list, and leaves each tls NULL. 0, or INVALID with a static sentence in ret_reason. */
 int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const char **ret_reason);
 
 #endif

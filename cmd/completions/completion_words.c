@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client_access.h"
 #include "commands.h"
 
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
@@ -214,6 +215,23 @@ static char *completion_words_read_all(int source)
     return text;
 }
 
+/* A help that refers to `decree help connection` stands for the options there too. */
+static void completion_words_read_whole(char *help, struct completion_words *words)
+{
+    char *text = NULL;
+    size_t size;
+    FILE *stream = strstr(help, "decree help connection") != NULL ? open_memstream(&text, &size)
+                                                                  : NULL;
+
+    completion_words_read(help, words);
+    if (stream == NULL)
+        return;
+    client_access_print_help(stream);
+    if (fclose(stream) == 0)
+        completion_words_read(text, words);
+    free(text);
+}
+
 /* Adds what the help of the command, or of a verb of it, tells. */
 static int add_help(const struct subcommand *command, const char *verb,
                     struct completion_words *words)
@@ -236,7 +254,7 @@ static int add_help(const struct subcommand *command, const char *verb,
     while (waitpid(pid, &outcome, 0) < 0 && errno == EINTR)
         ;
     if (text != NULL && outcome == 0)
-        completion_words_read(text, words);
+        completion_words_read_whole(text, words);
     else
         fprintf(stderr, "decree completion: cannot read the help of %s\n", command->word);
     free(text);

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "client_connection.h"
+#include "client_hints.h"
 #include "client_session.h"
 #include "commands.h"
 #include "output.h"
@@ -46,6 +47,7 @@ static void on_lost(struct lock_session *session)
     int program = atomic_load(&session->program);
 
     fprintf(stderr, "%s: the lease has ended: no server renewed it in time\n", session->command);
+    (void)client_hint_print(session->client);
     if (program > 0)
         (void)kill(program, SIGTERM);
     fflush(stdout);

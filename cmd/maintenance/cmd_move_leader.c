@@ -150,10 +150,10 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
     if (error != EXIT_OK)
         return error;
     for (size_t i = 0; i < endpoints.count; i++) {
-        settings.endpoints = endpoints.items[i].name;
+        settings.chosen = endpoints.items[i].url;
         if (!is_leaders(move, &settings))
             continue;
-        snprintf(move->endpoints, sizeof(move->endpoints), "%s", endpoints.items[i].name);
+        snprintf(move->endpoints, sizeof(move->endpoints), "%s", endpoints.items[i].url);
         return EXIT_OK;
     }
     for (size_t i = 0; i < move->leader->n_clienturls; i++) {
@@ -181,7 +181,7 @@ static int move_leader(const struct move *move, const struct client_settings *gi
     enum grpc_status code;
     int status;
 
-    settings.endpoints = move->endpoints;
+    settings.chosen = move->endpoints;
     status = client_connect(&settings, &client);
     if (status != EXIT_OK)
         return status;

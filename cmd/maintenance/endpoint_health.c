@@ -9,6 +9,7 @@
 #include <string.h>
 #include <uv.h>
 
+#include "client_hints.h"
 #include "command_line.h"
 #include "commands.h"
 #include "each_endpoint.h"
@@ -16,7 +17,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 
-#define ERROR_BYTES 256u
+#define ERROR_BYTES 600u
 #define TOOK_BYTES 24u
 #define KEY "health" /* what etcdctl reads; it need not be there */
 
@@ -29,6 +30,7 @@ struct health {
 struct healths {
     struct health items[ENDPOINTS_MAX];
     size_t count;
+    const char *hint; /* for the first failure that has one */
 };
 
 static const char doc[] =
@@ -56,6 +58,20 @@ static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse
     }
 }
 
+/* As in etcdctl, the user needs no right to the key. But a denial does not prove a quorum; this call does. */
+static enum grpc_status probe_without_key(struct client *client)
+{
+    Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    Etcdserverpb__MemberListResponse *members;
+    enum grpc_status code;
+
+    request.linearizable = true;
+    code = client_member_list(client, &request, &members);
+    if (code == GRPC_OK)
+        etcdserverpb__member_list_response__free_unpacked(members, NULL);
+    return code;
+}
+
 static enum grpc_status probe(struct client *client, struct health *ret_health)
 {
     Etcdserverpb__RangeRequest read = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -68,9 +84,12 @@ static enum grpc_status probe(struct client *client, struct health *ret_health)
     read.key = (ProtobufCBinaryData){.data = (uint8_t *)(uintptr_t)KEY, .len = strlen(KEY)};
     code = client_range(client, &read, &answer);
     snprintf(ret_health->took, TOOK_BYTES, "%.3fms", (double)(uv_hrtime() - start_ns) / 1e6);
+    if (code == GRPC_OK)
+        etcdserverpb__range_response__free_unpacked(answer, NULL);
+    else if (code == GRPC_PERMISSION_DENIED)
+        code = probe_without_key(client);
     if (code != GRPC_OK)
         return code;
-    etcdserverpb__range_response__free_unpacked(answer, NULL);
     code = client_alarm(client, &list, &alarms);
     if (code != GRPC_OK)
         return code;
@@ -91,6 +110,8 @@ static int endpoint_health_ask(void *context, struct client *client, const char 
     if (code != GRPC_OK)
         snprintf(health->error, ERROR_BYTES, "%s: %s", grpc_status_name(code),
                  client_error_text(client));
+    if (code != GRPC_OK && healths->hint == NULL)
+        healths->hint = client_hint_find(client);
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         return EXIT_UNAVAILABLE;
     return health->error[0] == '\0' ? EXIT_OK : EXIT_FAILED;
@@ -170,5 +191,7 @@ int endpoint_health(int argc, char **argv)
         return worst;
     print_all(settings.client.format, all.items, all.count);
     status = output_finish();
+    if (all.hint != NULL)
+        fprintf(stderr, "%s\n", all.hint);
     return status > worst ? status : worst;
 }

@@ -120,7 +120,7 @@ int snapshot_status(int argc, char **argv)
 {
     static const struct argp argp = {
         NULL, snapshot_status_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
-    struct status_arguments arguments = {0};
+    struct status_arguments arguments = {.settings.access.is_unused = true};
     struct snapshot_summary summary;
     char sentence[SENTENCE_BYTES];
     int error;

@@ -349,13 +349,6 @@ MEMBER_PARTS(PART_FUNCTION)
 int cmd_member(int argc, char **argv)
 {
     static const struct command_part parts[] = {MEMBER_PARTS(PART_ROW){NULL, NULL}};
-    int options = client_options_count(argc - 1, argv + 1);
 
-    if (options + 1 < argc) { /* the common options may precede the part */
-        char *word = argv[options + 1];
-
-        memmove(&argv[2], &argv[1], (size_t)options * sizeof(*argv));
-        argv[1] = word;
-    }
     return command_run_part("member", parts, help, argc, argv);
 }

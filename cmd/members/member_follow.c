@@ -169,12 +169,11 @@ static bool follow_take(void *context, Decree__V1__MembersReport *report)
 
 static void follow_server(struct follow *follow, const char *address)
 {
-    struct client_options options = {
-        .endpoints = address, .dial_timeout_ms = follow->arguments->settings.dial_timeout_ms};
+    struct client_settings settings = follow->arguments->settings;
     struct client *client;
-    const char *reason;
 
-    if (client_new(&client, &options, &reason) != 0)
+    settings.chosen = address;
+    if (client_connect(&settings, &client) != EXIT_OK)
         return;
     follow->useful_ms = follow_now_ms();
     (void)client_members_observe(client, SILENCE_MS, follow_take, follow);
@@ -259,7 +258,7 @@ int member_follow(const struct member_arguments *arguments, const struct client 
     follow.began_ms = follow.heard_ms = follow_now_ms();
     follow_add_server(&follow, client_endpoint(client));
     for (size_t i = 0; i < given.count; i++)
-        follow_add_server(&follow, given.items[i].name);
+        follow_add_server(&follow, given.items[i].url);
     follow_learn_servers(&follow, plan);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);

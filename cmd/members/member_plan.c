@@ -97,18 +97,18 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
 /* ---- replace ---- */
 
 /* The others believe in a member for an election timeout after its end, so the member itself is asked. */
-static bool replace_finds_running(const Decree__V1__MemberReport *member)
+static bool replace_finds_running(struct client_settings settings,
+                                  const Decree__V1__MemberReport *member)
 {
-    struct client_options options = {.timeout_ms = PROBE_TIMEOUT_MS};
     Decree__V1__MembersReport *report = NULL;
     struct client *client;
-    const char *reason;
     bool runs;
 
     if (member->n_client_urls == 0 || !(member_is(member, "ready") || member_is(member, "behind")))
         return false;
-    options.endpoints = member->client_urls[0];
-    if (client_new(&client, &options, &reason) != 0)
+    settings.chosen = client_choose_url(&settings, member->client_urls, member->n_client_urls);
+    settings.timeout_ms = PROBE_TIMEOUT_MS;
+    if (client_connect(&settings, &client) != EXIT_OK)
         return false;
     runs = client_members_status(client, false, &report) == GRPC_OK &&
            report->member_id == member->id && report->leader_id != 0;
@@ -159,7 +159,7 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
         member_print_pending(stderr, report);
         return EXIT_FAILED;
     }
-    if (successor != old || !replace_finds_running(old))
+    if (successor != old || !replace_finds_running(arguments->settings, old))
         return replace_ask(arguments, client, old);
     if (arguments->list != NULL) /* it has moved to this address already */
         return plan_show(arguments, client, report);

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client_hints.h"
 #include "commands.h"
 #include "output_finish.h"
+#include "sentence.h"
 
 #define REQUEST_BYTES_DEFAULT (1536u * 1024) /* of decree's servers and of etcd's */
 
@@ -25,42 +27,97 @@ static const char *endpoints_text(const struct client_settings *settings)
 
 static int bad_endpoints(const char *text, const char *reason)
 {
-    fprintf(stderr, "decree: %s: %s\n", text, reason);
+    if (strchr(text, '@') != NULL) /* the text may hold a password */
+        fprintf(stderr, "decree: an endpoint cannot name a user; use --user\n");
+    else
+        fprintf(stderr, "decree: %s: %s\n", text, reason);
     return EXIT_USAGE;
+}
+
+static const char *servers_text(const struct client_settings *settings)
+{
+    return settings->chosen != NULL ? settings->chosen : endpoints_text(settings);
 }
 
 int client_endpoints(const struct client_settings *settings, struct endpoints *ret_endpoints)
 {
-    const char *text = endpoints_text(settings), *reason;
+    const char *text = servers_text(settings), *reason;
 
     return endpoints_parse(text, ret_endpoints, &reason) == 0 ? EXIT_OK
                                                               : bad_endpoints(text, reason);
 }
 
-int client_connect(const struct client_settings *settings, struct client **ret_client)
+/* If the first endpoint and the options ask for TLS, all connections of the command use it. */
+static bool client_requires_tls(const struct client_settings *settings)
 {
-    struct client_options client_options = {.endpoints = endpoints_text(settings),
-                                            .timeout_ms = settings->timeout_ms,
-                                            .dial_timeout_ms = settings->dial_timeout_ms};
+    struct endpoints given;
     const char *reason;
 
+    if (endpoints_parse(endpoints_text(settings), &given, &reason) != 0)
+        return true;
+    return given.items[0].scheme == 0 ? settings->access.wants_tls
+                                      : given.items[0].scheme == ENDPOINT_HTTPS;
+}
+
+const char *client_choose_url(const struct client_settings *settings, char *const *urls,
+                              size_t count)
+{
+    const char *scheme = client_requires_tls(settings) ? "https://" : "http://";
+
+    assert(count > 0);
+    for (size_t i = 0; i < count; i++)
+        if (strncmp(urls[i], scheme, strlen(scheme)) == 0)
+            return urls[i];
+    return urls[0];
+}
+
+/* Each client has its own context, since clients run on several threads. Without TLS, OpenSSL is not touched. */
+static int client_open_tls(const struct client_settings *settings, const struct endpoints *servers,
+                           struct tls_policy *tls)
+{
+    char error_text[SENTENCE_BYTES];
+    bool is_needed = client_requires_tls(settings);
+
+    tls->allows_plain = !is_needed;
+    for (size_t i = 0; i < servers->count; i++)
+        is_needed = is_needed || servers->items[i].scheme == ENDPOINT_HTTPS;
+    if (!is_needed || tls_context_open(&tls->context, &settings->access.tls, error_text) == 0)
+        return EXIT_OK;
+    fprintf(stderr, "decree: %s\n", error_text);
+    return EXIT_USAGE;
+}
+
+int client_connect(const struct client_settings *settings, struct client **ret_client)
+{
+    struct client_options options = {.endpoints = servers_text(settings),
+                                     .timeout_ms = settings->timeout_ms,
+                                     .dial_timeout_ms = settings->dial_timeout_ms,
+                                     .owns_tls = true,
+                                     .login = settings->access.login};
+    struct endpoints servers;
+    const char *reason;
+    int status = client_endpoints(settings, &servers);
+
+    if (status == EXIT_OK)
+        status = client_open_tls(settings, &servers, &options.tls);
+    if (status != EXIT_OK)
+        return status;
     output_keep_sigpipe();
-    return client_new(ret_client, &client_options, &reason) == 0
-               ? EXIT_OK
-               : bad_endpoints(client_options.endpoints, reason);
+    if (client_new(ret_client, &options, &reason) == 0)
+        return EXIT_OK;
+    tls_context_free(options.tls.context);
+    return bad_endpoints(options.endpoints, reason);
 }
 
 /* Prints what the server itself reports, such as members that it cannot reach. It may be silent: a second
  * is enough for a server that answers at all. */
-static void explain_silence(const char *endpoint)
+static void explain_silence(const struct client *silent)
 {
-    struct client_options options = {
-        .endpoints = endpoint, .timeout_ms = 1000, .dial_timeout_ms = 1000};
+    const char *endpoint = client_endpoint(silent);
     Etcdserverpb__StatusResponse *status;
     struct client *client;
-    const char *reason;
 
-    if (client_new(&client, &options, &reason) != 0)
+    if (client_new_probe(&client, silent, 1000) != 0)
         return;
     if (client_status(client, &status) == GRPC_OK) {
         for (size_t i = 0; i < status->n_errors; i++)
@@ -85,7 +142,7 @@ int client_failure(const struct client *client, enum grpc_status code)
     assert(code != GRPC_OK);
     fprintf(stderr, "decree: %s: %s: %s\n", client_endpoint(client), grpc_status_name(code),
             client_error_text(client));
-    if (code == GRPC_UNAVAILABLE &&
+    if (!client_hint_print(client) && code == GRPC_UNAVAILABLE &&
         strcmp(client_endpoint(client), CLIENT_ENDPOINTS_DEFAULT) == 0 &&
         strstr(client_error_text(client), "cannot connect") != NULL)
         fprintf(
@@ -93,7 +150,7 @@ int client_failure(const struct client *client, enum grpc_status code)
             "Is a server running? `decree serve` starts one. --endpoints or DECREE_ENDPOINTS names "
             "servers elsewhere.\n");
     if (code == GRPC_DEADLINE_EXCEEDED)
-        explain_silence(client_endpoint(client));
+        explain_silence(client);
     if (is_too_large(client, code))
         fprintf(stderr,
                 "The request has %zu bytes. A server takes %u, unless it runs with another "

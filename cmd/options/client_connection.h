@@ -11,6 +11,10 @@
  * stderr. */
 int client_endpoints(const struct client_settings *settings, struct endpoints *ret_endpoints);
 
+/* Returns the first of a member's client URLs whose scheme suits the command, or else the first of all. */
+const char *client_choose_url(const struct client_settings *settings, char *const *urls,
+                              size_t count);
+
 /* Makes a client of these servers. Returns 0, or an exit status after an error text on stderr. */
 int client_connect(const struct client_settings *settings, struct client **ret_client);
 

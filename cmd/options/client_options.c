@@ -22,6 +22,8 @@ static const struct argp_option options[] = {
     {"write-out", 'w', "simple|json|fields|table", 0, "Output format, as in etcdctl", 90},
     {"json", OPTION_JSON, 0, 0, "The same as -w json. Keys and values are in base64, as in etcdctl",
      90},
+    {0, 0, 0, 0, "TLS and users (--certs, --cacert, --user, ...): see `decree help connection`",
+     91},
     {0},
 };
 
@@ -45,6 +47,9 @@ static error_t client_parse_option(int key, char *argument, struct argp_state *s
     struct client_settings *settings = state->input;
 
     switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &settings->access;
+        return 0;
     case OPTION_ENDPOINTS:
         settings->endpoints = argument;
         return 0;
@@ -65,23 +70,18 @@ static error_t client_parse_option(int key, char *argument, struct argp_state *s
     }
 }
 
-const struct argp client_options_argp = {.options = options, .parser = client_parse_option};
+static const struct argp_child children[] = {{&client_access_argp, 0, NULL, 0}, {0}};
+
+const struct argp client_options_argp = {
+    .options = options, .parser = client_parse_option, .children = children};
 const struct argp_child client_options_alone[] = {{&client_options_argp, 0, NULL, 0}, {0}};
 
 /* How many words the option at the front takes with its value; 0: it is none of these. */
 static int option_words(const char *word)
 {
-    size_t size = strcspn(word, "=");
-
     if (strncmp(word, "-w", 2) == 0)
         return word[2] == '\0' ? 2 : 1;
-    if (strncmp(word, "--", 2) != 0)
-        return 0;
-    for (const struct argp_option *option = options; option->group != 0; option++)
-        if (option->name != NULL && strlen(option->name) == size - 2 &&
-            strncmp(option->name, word + 2, size - 2) == 0)
-            return option->arg == NULL || word[size] == '=' ? 1 : 2;
-    return 0;
+    return command_line_option_words(&client_options_argp, word);
 }
 
 int client_options_count(int argc, char **argv)

@@ -11,6 +11,7 @@
 #include <argp.h>
 #include <stdint.h>
 
+#include "client_access.h"
 #include "output.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:2379"
@@ -19,6 +20,10 @@ struct client_settings { /* NULL and 0: not given */
     const char *endpoints;
     uint64_t timeout_ms, dial_timeout_ms;
     enum output_format format;
+    struct client_access access;
+    /* Servers that the command has chosen, such as members from a list. Clients connect to these instead, and
+     * `endpoints` still decides whether they must use TLS. */
+    const char *chosen;
 };
 
 extern const struct argp client_options_argp;

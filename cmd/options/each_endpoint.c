@@ -11,7 +11,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 
-#define LIST_BYTES (ENDPOINTS_MAX * (ENDPOINT_NAME_BYTES + 8u))
+#define LIST_BYTES (ENDPOINTS_MAX * ENDPOINT_URL_BYTES)
 
 enum { OPTION_CLUSTER = 0x200 };
 
@@ -44,7 +44,8 @@ const struct argp each_endpoint_argp = {
     options, each_endpoint_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
 
 /* Where clients reach the members, with commas between. A member that has not told it is named. */
-static void collect(const Etcdserverpb__MemberListResponse *response, char *list)
+static void collect(const struct client_settings *settings,
+                    const Etcdserverpb__MemberListResponse *response, char *list)
 {
     size_t used = 0;
 
@@ -56,8 +57,9 @@ static void collect(const Etcdserverpb__MemberListResponse *response, char *list
             fprintf(stderr, "decree: member %s has not published an address for clients\n",
                     member->name[0] != '\0' ? member->name : "without a name");
         else if (used < LIST_BYTES)
-            used += (size_t)snprintf(list + used, LIST_BYTES - used, "%s%s", used > 0 ? "," : "",
-                                     member->clienturls[0]);
+            used += (size_t)snprintf(
+                list + used, LIST_BYTES - used, "%s%s", used > 0 ? "," : "",
+                client_choose_url(settings, member->clienturls, member->n_clienturls));
     }
 }
 
@@ -73,7 +75,7 @@ static int list_members(const struct client_settings *settings, char *list)
         return status;
     code = client_member_list(client, &request, &response);
     if (code == GRPC_OK) {
-        collect(response, list);
+        collect(settings, response, list);
         etcdserverpb__member_list_response__free_unpacked(response, NULL);
     } else {
         status = client_failure(client, code);
@@ -97,7 +99,7 @@ static int list_endpoints(const struct each_endpoint_settings *settings,
         return status;
     if (list[0] == '\0')
         return EXIT_UNAVAILABLE; /* collect() has said of each why */
-    of_members.endpoints = list;
+    of_members.chosen = list;
     return client_endpoints(&of_members, ret_endpoints);
 }
 
@@ -108,11 +110,11 @@ static int ask_all(const struct each_endpoint_settings *settings, const struct e
     int worst = EXIT_OK;
 
     for (size_t i = 0; i < endpoints->count; i++) {
-        const char *name = endpoints->items[i].name;
+        const char *name = endpoints->items[i].url;
         struct client *client = NULL;
         int status;
 
-        of_one.endpoints = name;
+        of_one.chosen = name;
         status = client_connect(&of_one, &client);
         if (status == EXIT_OK)
             status = ask(context, client, name);

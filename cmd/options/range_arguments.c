@@ -7,12 +7,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command_line.h"
+
 enum { OPTION_FROM_KEY = 0x200 };
 
 static const struct argp_option options[] = {
     {0, 0, 0, 0, "Which keys:", 1},
     {"prefix", 'p', 0, 0, "All keys that begin with KEY. An empty KEY means all keys", 1},
     {"from-key", OPTION_FROM_KEY, 0, 0, "All keys from KEY to the last", 1},
+    {0},
+};
+
+static const struct argp_option options_with_values[] = {
+    {0, 0, 0, 0, "Which keys:", 1},
+    {"prefix", 'p', "BOOL", OPTION_ARG_OPTIONAL,
+     "All keys that begin with KEY. An empty KEY means all keys", 1},
+    {"from-key", OPTION_FROM_KEY, "BOOL", OPTION_ARG_OPTIONAL, "All keys from KEY to the last", 1},
     {0},
 };
 
@@ -33,10 +43,10 @@ static error_t range_parse_option(int key, char *argument, struct argp_state *st
 
     switch (key) {
     case 'p':
-        range->prefix = true;
+        range->prefix = command_line_bool(argument, "--prefix", state);
         return 0;
     case OPTION_FROM_KEY:
-        range->from_key = true;
+        range->from_key = command_line_bool(argument, "--from-key", state);
         return 0;
     case ARGP_KEY_ARG:
         range_parse_argument(range, argument, state);
@@ -55,6 +65,8 @@ static error_t range_parse_option(int key, char *argument, struct argp_state *st
 }
 
 const struct argp range_argp = {.options = options, .parser = range_parse_option};
+const struct argp range_with_values_argp = {.options = options_with_values,
+                                            .parser = range_parse_option};
 
 /* The first key after all that begin with prefix: its last byte that is not 0xff, plus one. When
  * there is none, every key from the prefix on is meant, which the API writes as one zero byte. */

@@ -17,6 +17,9 @@ struct range_arguments {
 
 extern const struct argp range_argp;
 
+/* The same, with options that also take =true and =false, as guides to etcd's roles write them. */
+extern const struct argp range_with_values_argp;
+
 /* The range that is meant, in the API's terms. ret_end may point into memory that the caller frees
  * with free() through ret_memory. False when out of memory. */
 bool range_of(const struct range_arguments *arguments, ProtobufCBinaryData *ret_key,

@@ -38,7 +38,10 @@ static void go_quote_print_quoted(FILE *stream, const void *data, size_t size)
             fprintf(stream, "\\x%02x", bytes[i++]);
         else if (length == 1)
             print_ascii(stream, bytes[i++]);
-        else {
+        else if (bytes[i] == 0xc2 && bytes[i + 1] < 0xa0) { /* a C1 control character */
+            fprintf(stream, "\\u%04x", bytes[i + 1]);
+            i += length;
+        } else {
             fwrite(bytes + i, 1, length, stream);
             i += length;
         }

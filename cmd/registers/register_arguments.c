@@ -209,7 +209,8 @@ void register_parse(int argc, char **argv, struct register_arguments *ret_argume
     }
     if (verb == NULL) {
         if (argc > 1)
-            fprintf(stderr, "decree register: there is no '%s'; ", argv[1]);
+            fprintf(stderr, "decree register: there is no '%.*s'; ", (int)strcspn(argv[1], "="),
+                    argv[1]);
         else
             fprintf(stderr, "decree register: the command is missing: ");
         fprintf(

@@ -56,8 +56,10 @@ void synod_ask_http(struct synod_answer *ret_answer, const struct endpoint *endp
 void synod_ask_grpc(struct synod_answer *ret_answer, const struct endpoint *endpoint,
                     uint64_t timeout_ms)
 {
-    struct client_options options = {
-        .endpoints = endpoint->name, .timeout_ms = timeout_ms, .dial_timeout_ms = timeout_ms};
+    struct client_options options = {.endpoints = endpoint->name,
+                                     .timeout_ms = timeout_ms,
+                                     .dial_timeout_ms = timeout_ms,
+                                     .tls.context = endpoint->tls};
     Decree__V1__ChosenValue *chosen;
     struct client *client;
     const char *reason;

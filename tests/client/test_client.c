@@ -261,8 +261,9 @@ static void test_bad_messages_are_an_error(void **state)
 
 static void test_endpoints_are_checked(void **state)
 {
-    static const char *const bad[] = {"",     "x",     "x:",    ":1",          "x:0", "x:65536",
-                                      "x:1,", "::1:1", "a/b:1", "https://x:1", "x:1x"};
+    static const char *const bad[] = {"",        "x",     "x:",          ":1",    "x:0",
+                                      "x:65536", " , ",   "a b:1",       "u@x:1", "http://",
+                                      "::1:1",   "a/b:1", "https://x:1", "x:1x"};
     struct client_options options = {0};
     struct client *client;
     const char *reason;
@@ -272,7 +273,7 @@ static void test_endpoints_are_checked(void **state)
         options.endpoints = bad[i];
         assert_int_equal(client_new(&client, &options, &reason), DECREE_INVALID);
     }
-    options.endpoints = "http://localhost:2379/,[::1]:2379,host.example:1";
+    options.endpoints = ", http://localhost:2379/ ,,[::1]:2379, host.example:1,\n";
     assert_int_equal(client_new(&client, &options, &reason), 0);
     assert_string_equal(client_endpoint(client), "localhost:2379");
     client_free(client);

@@ -103,7 +103,7 @@ def test_failures_have_exit_statuses_and_sentences(single):
             (["get", "a", "-w", "xml"], b"simple, json, fields or table"),
             (["get", "a", "--timeout", "never"], b"is not a time"),
             (["get", "a", "--endpoints", "nowhere"], b"host:port"),
-            (["get", "a", "--endpoints", "https://a:1"], b"TLS"),
+            (["get", "a", "--endpoints", "ftp://a:1"], b"host:port"),
             (["put"], b"the key is missing"),
             (["put", "a", "b", "c"], b"too many arguments"),
             (["member", "add"], b"expected NAME=HOST:PORT"),
@@ -225,7 +225,7 @@ def test_words_of_etcdctl(cluster):
     assert b"not 'frob'" in decree("endpoint", "frob", expect=64)
     assert decree("compaction", "1", **one) == b"compacted revision 1\n"
     assert decree("txn", "-i", data=b"\nput a b\n\n", **one) == b"SUCCESS\n\nOK\n"
-    assert b"never needed" in decree("defrag", expect=64) and b"no authentication" in decree("user", "list", expect=64)
+    assert b"never needed" in decree("defrag", expect=64)
     for node in cluster.nodes[1:]:
         node.kill()
     told = decree("endpoint", "health", "--timeout", "400ms", endpoints=cluster.endpoints, expect=69).decode()

@@ -13,6 +13,9 @@ SOURCE = os.environ["DECREE_SOURCE"]
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
 PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact"],
          "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
+         "user": ["add", "delete", "get", "list", "passwd", "grant-role", "revoke-role"],
+         "role": ["add", "delete", "get", "list", "grant-permission", "revoke-permission"],
+         "auth": ["enable", "disable", "status", "token"],
          "member": ["list", "status", "replace", "set", "add", "remove", "update", "promote"]}
 PAGES = ["README.md", *sorted("docs/" + name for name in os.listdir(os.path.join(SOURCE, "docs")) if name.endswith(".md"))]
 
@@ -41,8 +44,11 @@ def helps():
 
 @functools.cache
 def options(*words):
-    """Those that a help lists."""
-    return {option for line in help_of(*words).splitlines() if line.strip().startswith("-")
+    """Those that a help lists, or refers to."""
+    text = help_of(*words)
+    if "decree help connection" in text:
+        text += help_of("help", "connection")
+    return {option for line in text.splitlines() if line.strip().startswith("-")
             for option in OPTION.findall(re.split(r"\s{2,}", line.strip())[0])}
 
 

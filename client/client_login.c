@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: MIT */
+/* client_login.c -- gets, shares and drops tokens. */
+#include "client_login.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client_inside.h"
+
+void client_login_init(struct client_login *login, const char *user, const char *password)
+{
+    assert(user != NULL);
+    assert(password != NULL);
+    *login = (struct client_login){.user = user, .password = password};
+    pthread_mutex_init(&login->mutex, NULL);
+}
+
+/* A token must fit into a header field. */
+static bool login_token_is_usable(const char *token)
+{
+    size_t size = 0;
+
+    while (token[size] > ' ' && token[size] <= '~')
+        size++;
+    return size > 0 && size < CLIENT_TOKEN_BYTES && token[size] == '\0';
+}
+
+static void login_copy_token(struct client_login *login, char *target, const char *source)
+{
+    pthread_mutex_lock(&login->mutex);
+    memcpy(target, source, CLIENT_TOKEN_BYTES);
+    pthread_mutex_unlock(&login->mutex);
+}
+
+static bool login_keep_token(struct client *client, const struct reply *reply)
+{
+    size_t size;
+    const uint8_t *message = reply_message(reply, &size);
+    Etcdserverpb__AuthenticateResponse *response = etcdserverpb__authenticate_response__unpack(
+        NULL, size, message);
+    bool is_usable = response != NULL && login_token_is_usable(response->token);
+
+    if (is_usable) {
+        snprintf(client->token, sizeof(client->token), "%s", response->token);
+        login_copy_token(client->login, client->login->token, client->token);
+        explicit_bzero(response->token, strlen(response->token));
+        explicit_bzero((void *)(uintptr_t)message, size);
+    }
+    etcdserverpb__authenticate_response__free_unpacked(response, NULL);
+    return is_usable;
+}
+
+static bool login_take_reply(struct client *client, const struct reply *reply,
+                             struct reply *failure)
+{
+    if (reply->code == GRPC_OK) {
+        if (login_keep_token(client, reply))
+            return true;
+        reply_fail(failure, GRPC_INTERNAL, "the server's answer to the login has no usable token");
+        return false;
+    }
+    client->needs_no_token = reply->code == GRPC_UNIMPLEMENTED ||
+                             strstr(reply->text, "authentication is not enabled") != NULL;
+    if (client->needs_no_token)
+        return true;
+    /* A server that is busy with other logins counts as unavailable, so the next one is tried. */
+    reply_fail(failure, reply->code == GRPC_RESOURCE_EXHAUSTED ? GRPC_UNAVAILABLE : reply->code,
+               reply->text);
+    failure->has_status = reply->has_status;
+    return false;
+}
+
+static bool login_ask(struct client *client, uint64_t timeout_ms, struct reply *failure)
+{
+    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    struct grpc_client_call call = {.path = "/etcdserverpb.Auth/Authenticate"};
+    uint8_t *body;
+    bool may_call;
+
+    request.name = (char *)(uintptr_t)client->login->user;
+    request.password = (char *)(uintptr_t)client->login->password;
+    body = client_frame(&request.base, &call.body_size);
+    if (body == NULL) {
+        reply_fail(failure, GRPC_RESOURCE_EXHAUSTED, "out of memory for the login");
+        return false;
+    }
+    call.body = body;
+    client_exchange(client, &call, timeout_ms);
+    explicit_bzero(body, call.body_size);
+    free(body);
+    may_call = login_take_reply(client, &call.reply, failure);
+    reply_release(&call.reply);
+    return may_call;
+}
+
+bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure)
+{
+    if (client->login == NULL || client->needs_no_token)
+        return true;
+    login_copy_token(client->login, client->token, client->login->token);
+    return client->token[0] != '\0' || login_ask(client, timeout_ms, failure);
+}
+
+void client_drop_token(struct client *client)
+{
+    struct client_login *login = client->login;
+
+    assert(login != NULL);
+    pthread_mutex_lock(&login->mutex);
+    if (strcmp(login->token, client->token) == 0)
+        explicit_bzero(login->token, sizeof(login->token));
+    pthread_mutex_unlock(&login->mutex);
+    explicit_bzero(client->token, sizeof(client->token));
+    client->needs_no_token = false;
+}
+
+/* Only the text counts: etcd's locks, snapshots and watches report these errors with other codes and prefixes.
+ * A denial without a token means that authentication is on by now, and that the certificate named the caller. */
+static bool login_may_cure(const struct client *client, const char *error_text)
+{
+    static const char *const texts[] = {"user name is empty", "invalid auth token",
+                                        "revision of auth store is old"};
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (strstr(error_text, texts[i]) != NULL)
+            return true;
+    return client->needs_no_token && strstr(error_text, "permission denied") != NULL;
+}
+
+bool client_should_log_in_again(struct client *client, const char *error_text, unsigned *repeats)
+{
+    if (client->login == NULL || *repeats >= CLIENT_LOGIN_REPEATS_MAX ||
+        !login_may_cure(client, error_text))
+        return false;
+    (*repeats)++;
+    client_drop_token(client);
+    return true;
+}

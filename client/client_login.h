@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* client_login.h -- a user's name and password, and the token of the last login.
+ *
+ * A client logs in before its first call, and continues without a token if authentication is off. When a server
+ * refuses the token, the client logs in again and repeats the call.
+ *
+ * Clients of any threads may share one login. They then share its token, so the servers hash the password once,
+ * and a member that cannot reach a quorum still answers `decree status --cluster`.
+ */
+#ifndef DECREE_CLIENT_CLIENT_LOGIN_H
+#define DECREE_CLIENT_CLIENT_LOGIN_H
+
+#include <pthread.h>
+
+#define CLIENT_TOKEN_BYTES 8192u
+#define CLIENT_LOGIN_REPEATS_MAX 5u /* of one call */
+
+struct client_login {
+    const char *user, *password; /* borrowed */
+    pthread_mutex_t mutex;       /* guards the token */
+    char token[CLIENT_TOKEN_BYTES];
+};
+
+void client_login_init(struct client_login *login, const char *user, const char *password);
+
+#endif

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_auth.c -- decree auth: switches authentication on and off, and prints tokens. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "auth_part.h"
+#include "auth_print.h"
+#include "commands.h"
+
+static bool auth_has_failed_with(const struct auth_task *task, enum grpc_status code,
+                                 const char *text)
+{
+    return code == GRPC_FAILED_PRECONDITION &&
+           strstr(client_error_text(task->client), text) != NULL;
+}
+
+static enum grpc_status auth_grant_root(struct auth_task *task)
+{
+    Etcdserverpb__AuthRoleAddRequest add = ETCDSERVERPB__AUTH_ROLE_ADD_REQUEST__INIT;
+    Etcdserverpb__AuthUserGrantRoleRequest grant = ETCDSERVERPB__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
+    char root[] = "root";
+    enum grpc_status code;
+
+    add.name = grant.user = grant.role = root;
+    code = auth_task_try(task, &add.base);
+    if (code == GRPC_OK || auth_has_failed_with(task, code, "role name already exists"))
+        code = auth_task_try(task, &grant.base);
+    return code;
+}
+
+/* As in etcdctl, enable and disable print the same line in all formats. */
+static void auth_enable(struct auth_task *task)
+{
+    Etcdserverpb__AuthEnableRequest request = ETCDSERVERPB__AUTH_ENABLE_REQUEST__INIT;
+    enum grpc_status code = auth_task_try(task, &request.base);
+
+    if (auth_has_failed_with(task, code, "root user does not have root role")) {
+        code = auth_grant_root(task);
+        if (code == GRPC_OK)
+            code = auth_task_try(task, &request.base);
+    }
+    if (auth_task_check(task, code))
+        puts("Authentication Enabled");
+}
+
+static void auth_disable(struct auth_task *task)
+{
+    Etcdserverpb__AuthDisableRequest request = ETCDSERVERPB__AUTH_DISABLE_REQUEST__INIT;
+
+    if (auth_task_check(task, auth_task_try(task, &request.base)))
+        puts("Authentication Disabled");
+}
+
+static void auth_status(struct auth_task *task)
+{
+    Etcdserverpb__AuthStatusRequest request = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
+    const Etcdserverpb__AuthStatusResponse *status;
+
+    if (!auth_task_ask(task, &request.base))
+        return;
+    status = (const void *)task->response;
+    printf("Authentication Status: %s\nAuthRevision: %" PRIu64 "\n",
+           status->enabled ? "true" : "false", status->authrevision);
+}
+
+static void auth_token(struct auth_task *task)
+{
+    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    const struct client_login *login = task->settings.access.login;
+    const Etcdserverpb__AuthenticateResponse *response;
+
+    if (login == NULL) {
+        auth_task_reject(task, "a token belongs to a user: add --user NAME");
+        return;
+    }
+    request.name = (char *)(uintptr_t)login->user;
+    request.password = (char *)(uintptr_t)login->password;
+    if (!auth_task_ask(task, &request.base))
+        return;
+    response = (const void *)task->response;
+    auth_print("%\n", response->token, NULL);
+}
+
+/* ---- the parts ---- */
+
+static const struct auth_part auth_enable_part = {
+    .command = "decree auth enable",
+    .run = auth_enable,
+    .doc =
+        "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
+        "if it lacks it. Clients without a user are refused from then on, so give them their users first.\v"
+        "Examples:\n"
+        "  decree user add root\n"
+        "  decree auth enable",
+};
+
+static const struct auth_part auth_disable_part = {
+    .command = "decree auth disable",
+    .run = auth_disable,
+    .doc =
+        "Switches authentication off: every client may then do everything. Users and roles are kept.\v"
+        "Examples:\n"
+        "  decree auth disable --user root",
+};
+
+static const struct auth_part auth_status_part = {
+    .command = "decree auth status",
+    .run = auth_status,
+    .doc =
+        "Prints whether authentication is on, and a revision that grows with each change of users and "
+        "roles.\v"
+        "Examples:\n"
+        "  decree auth status",
+};
+
+static const struct auth_part auth_token_part = {
+    .command = "decree auth token",
+    .logs_in_itself = true,
+    .run = auth_token,
+    .doc =
+        "Logs in as --user and prints the token, for curl and for the port of the ordered log. Keep it as "
+        "secret as the password. By default, a token expires after 5 minutes without use.\v"
+        "Examples:\n"
+        "  token=$(decree auth token --user alice)\n"
+        "  curl -H \"Authorization: $token\" -d '{\"key\":\"YQ==\"}' $url/v3/kv/range",
+};
+
+static const char help[] =
+    "Usage: decree auth enable\n"
+    "  or:  decree auth disable\n"
+    "  or:  decree auth status\n"
+    "  or:  decree auth token\n"
+    "Switches authentication on or off. While it is on, each client needs a user\n"
+    "whose roles permit the request. Use TLS too: without it, passwords and tokens\n"
+    "cross the network in plain text.\n"
+    "\n"
+    "Examples:\n"
+    "  decree user add root\n"
+    "  decree auth enable\n"
+    "  decree user list --user root\n"
+    "\n"
+    "`decree auth enable --help` lists the options of that part.\n"
+    "\n" AUTH_EXIT_HELP;
+
+#define AUTH_PARTS(X)          \
+    X("enable", auth_enable)   \
+    X("disable", auth_disable) \
+    X("status", auth_status)   \
+    X("token", auth_token)
+
+AUTH_PARTS(AUTH_PART_FUNCTION)
+
+int cmd_auth(int argc, char **argv)
+{
+    static const struct command_part parts[] = {AUTH_PARTS(AUTH_PART_ROW){NULL, NULL}};
+
+    return command_run_part("auth", parts, help, argc, argv);
+}

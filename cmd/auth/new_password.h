@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* new_password.h -- the password that `decree user add` or `decree user passwd` sets, and the options for it. */
+#ifndef DECREE_CMD_NEW_PASSWORD_H
+#define DECREE_CMD_NEW_PASSWORD_H
+
+#include <argp.h>
+#include <stdbool.h>
+
+#include "password_input.h"
+
+#define BCRYPT_TEXT_SIZE 60u
+
+struct new_password { /* begins zeroed; the owner wipes it */
+    char text[PASSWORD_INPUT_BYTES];
+    char hash[BCRYPT_TEXT_SIZE / 3 * 4 + 1]; /* in base64, as the API takes it */
+    bool has_text, is_none, from_input;
+};
+
+/* The input of both is a struct new_password. The second has --no-password too. */
+extern const struct argp new_password_argp, new_user_password_argp;
+
+/* Cuts the password off NAME:PASSWORD. If an option has decided on the password, the whole word is the name. */
+void new_password_split(struct new_password *password, char *word, struct argp_state *state);
+
+/* Reads the password from the terminal or from standard input, unless the command line has decided on it. Returns
+ * NULL, or a static error text. */
+const char *new_password_read(struct new_password *password, const char *user);
+
+#endif

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: MIT */
+/* client_access.c -- from options and variables to TLS settings and a login. */
+#include "client_access.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "commands.h"
+#include "go_values.h"
+#include "password_input.h"
+#include "sentence.h"
+#include "tls_folder.h"
+
+#define ACCESS_KEY_BASE 0x180
+
+/* X(name of the variable, option, argument, flags, help) */
+#define ACCESS_OPTIONS(X)                                                                         \
+    X(CERTS, "certs", "DIR", 0,                                                                   \
+      "Folder with ca.pem, client.pem and client-key.pem, from `decree cert client`")             \
+    X(CACERT, "cacert", "FILE", 0, "CA of the servers' certificates (default: the system's CAs)") \
+    X(CERT, "cert", "FILE", 0, "Certificate of this client")                                      \
+    X(KEY, "key", "FILE", 0, "Private key of that certificate")                                   \
+    X(INSECURE_TRANSPORT, "insecure-transport", "BOOL", OPTION_ARG_OPTIONAL,                      \
+      "With =false, use TLS even without certificate options")                                    \
+    X(INSECURE_SKIP_TLS_VERIFY, "insecure-skip-tls-verify", "BOOL", OPTION_ARG_OPTIONAL,          \
+      "Accept any server's certificate. An impostor can then read passwords")                     \
+    X(USER, "user", "NAME[:PASSWORD]", 0,                                                         \
+      "Log in as this user. Without a password, the terminal asks for it")                        \
+    X(PASSWORD, "password", "PASSWORD", 0, "The user's password. All of --user is then the name")
+
+#define ACCESS_ENUM(name, option, argument, flags, help) ACCESS_##name,
+#define ACCESS_VARIABLES(name, option, argument, flags, help) {"DECREE_" #name, "ETCDCTL_" #name},
+#define ACCESS_SHOWN(name, option, argument, flags, help) \
+    {option, ACCESS_KEY_BASE + ACCESS_##name, argument, flags, help, 1 + ACCESS_##name},
+#define ACCESS_HIDDEN(name, option, argument, flags, help) \
+    ACCESS_SHOWN(name, option, argument, (flags) | OPTION_HIDDEN, NULL)
+
+enum { ACCESS_OPTIONS(ACCESS_ENUM) ACCESS_COUNT };
+
+/* A later source overrides an earlier one. */
+enum access_source { FROM_ETCDCTL = 1, FROM_DECREE, FROM_OPTION };
+
+struct access_value {
+    const char *text;          /* NULL: unset or empty */
+    enum access_source source; /* 0: unset */
+};
+
+static const struct argp_option hidden_options[] = {ACCESS_OPTIONS(ACCESS_HIDDEN){0}};
+static const struct argp_option shown_options[] = {ACCESS_OPTIONS(ACCESS_SHOWN){0}};
+static const char *const variables[][2] = {ACCESS_OPTIONS(ACCESS_VARIABLES)};
+
+static const char doc[] =
+    "All commands that ask a server have these options for TLS and users.\v"
+    "Each option is also a variable, such as DECREE_CERTS or DECREE_PASSWORD. An option overrides DECREE_NAME, which "
+    "overrides ETCDCTL_NAME. Prefer the variable or the prompt for a password: other users of the machine can see a "
+    "command line until decree blanks it.\n"
+    "\n"
+    "The first endpoint decides whether a command uses TLS:\n"
+    "  https://HOST:PORT   yes\n"
+    "  http://HOST:PORT    no, even with certificates\n"
+    "  HOST:PORT           if any of the options for TLS is given\n"
+    "A command that uses TLS does so with every server, also with members that it finds by itself. An https:// "
+    "address always gets TLS.\n"
+    "\n"
+    "Without --user, a server that runs with --client-cert-auth takes the certificate's common name as the user. "
+    "While authentication is off, --user has no effect.\n"
+    "\n"
+    "Examples:\n"
+    "  decree get city --certs certs/alice\n"
+    "  decree get city --endpoints https://db1:2379 --cacert ca.pem --user alice\n"
+    "  export DECREE_CERTS=certs/alice";
+
+/* The password stays until the process ends, since any call may need a new login. */
+static struct {
+    struct access_value values[ACCESS_COUNT];
+    struct tls_folder folder;
+    char user[PASSWORD_INPUT_BYTES], password[PASSWORD_INPUT_BYTES];
+    struct client_login login;
+} given;
+
+void client_access_print_help(FILE *stream)
+{
+    static const struct argp argp = {.options = shown_options, .doc = doc};
+
+    argp_help(&argp, stream, ARGP_HELP_DOC | ARGP_HELP_LONG, "decree");
+}
+
+/* ---- values ---- */
+
+static void access_set(int index, const char *text, enum access_source source)
+{
+    if (text != NULL && source >= given.values[index].source &&
+        (text[0] != '\0' || source == FROM_OPTION))
+        given.values[index] = (struct access_value){text[0] != '\0' ? text : NULL, source};
+}
+
+static void access_take_option(int index, char *argument, struct argp_state *state)
+{
+    char *copy = index == ACCESS_USER ? given.user : given.password;
+
+    if (argument == NULL)
+        access_set(index, "true", FROM_OPTION);
+    else if (index != ACCESS_USER && index != ACCESS_PASSWORD)
+        access_set(index, argument, FROM_OPTION);
+    else if (password_input_argument(argument, copy) == NULL)
+        access_set(index, copy, FROM_OPTION);
+    else
+        argp_error(state, "the value of --%s is too long", shown_options[index].name);
+}
+
+static bool access_bool(int index, bool value, struct argp_state *state)
+{
+    const struct access_value *set = &given.values[index];
+
+    if (set->text == NULL || go_bool_parse(set->text, &value))
+        return value;
+    if (set->source == FROM_OPTION)
+        argp_error(state, "--%s must be true or false", shown_options[index].name);
+    else
+        argp_error(state, "%s must be true or false",
+                   variables[index][set->source == FROM_ETCDCTL]);
+    return value;
+}
+
+/* ---- TLS ---- */
+
+/* A single option overrides the folder of --certs, unless it comes from a weaker source. */
+static const char *access_file(int index)
+{
+    const struct access_value *folder = &given.values[ACCESS_CERTS], *file = &given.values[index];
+
+    return folder->text == NULL || file->source >= folder->source ? file->text : NULL;
+}
+
+static void access_settle_tls(struct client_access *settled, struct argp_state *state)
+{
+    struct tls_settings *tls = &settled->tls;
+    const char *folder = given.values[ACCESS_CERTS].text;
+    char error_text[SENTENCE_BYTES];
+
+    tls->label = "client";
+    tls->ca_file = access_file(ACCESS_CACERT);
+    tls->cert_file = access_file(ACCESS_CERT);
+    tls->key_file = access_file(ACCESS_KEY);
+    if (folder != NULL && tls_folder_client(&given.folder, folder, tls, error_text) != 0)
+        argp_failure(state, EXIT_USAGE, 0, "%s", error_text);
+    tls->skip_verify = access_bool(ACCESS_INSECURE_SKIP_TLS_VERIFY, false, state);
+    if (tls->cert_file != NULL && tls->key_file == NULL)
+        argp_error(state, "the certificate %s needs its key: add --key", tls->cert_file);
+    if (tls->cert_file == NULL && tls->key_file != NULL)
+        argp_error(state, "--key needs its certificate: add --cert");
+    settled->wants_tls = !access_bool(ACCESS_INSECURE_TRANSPORT, true, state) || tls->skip_verify ||
+                         tls->ca_file != NULL || tls->cert_file != NULL;
+}
+
+/* ---- the user ---- */
+
+/* Cuts a password off the user's name. A password from a weaker source does not turn NAME:PASSWORD into a name,
+ * which servers would log. */
+static const char *access_find_password(struct argp_state *state)
+{
+    const struct access_value *password = &given.values[ACCESS_PASSWORD];
+    char *colon = strchr(given.user, ':');
+    const char *reason;
+
+    if (password->text != NULL &&
+        (colon == NULL || password->source >= given.values[ACCESS_USER].source))
+        return password->text;
+    if (colon != NULL) {
+        *colon = '\0';
+        return colon + 1;
+    }
+    reason = password_input_prompt("Password: ", given.password);
+    if (reason != NULL)
+        argp_failure(state, EXIT_USAGE, 0, "%s; set DECREE_PASSWORD, or add --password", reason);
+    return given.password;
+}
+
+static void access_settle_user(struct client_access *settled, struct argp_state *state)
+{
+    const struct access_value *user = &given.values[ACCESS_USER];
+
+    if (user->text == NULL) {
+        if (given.values[ACCESS_PASSWORD].text == given.password)
+            argp_error(state, "--password needs --user");
+        return;
+    }
+    if (user->source != FROM_OPTION &&
+        snprintf(given.user, sizeof(given.user), "%s", user->text) >= (int)sizeof(given.user))
+        argp_error(state, "the user's name is too long");
+    client_login_init(&given.login, given.user, access_find_password(state));
+    if (given.user[0] == '\0')
+        argp_error(state, "--user has no name before its colon");
+    settled->login = &given.login;
+}
+
+static void access_settle(struct client_access *settled, struct argp_state *state)
+{
+    for (int i = 0; i < ACCESS_COUNT; i++) {
+        access_set(i, getenv(variables[i][0]), FROM_DECREE);
+        access_set(i, getenv(variables[i][1]), FROM_ETCDCTL);
+    }
+    access_settle_tls(settled, state);
+    access_settle_user(settled, state);
+    settled->is_settled = true;
+}
+
+static error_t access_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct client_access *settled = state->input;
+    int index = key - ACCESS_KEY_BASE;
+
+    if (key == ARGP_KEY_SUCCESS && !settled->is_settled && !settled->is_unused)
+        access_settle(settled, state);
+    if (index < 0 || index >= ACCESS_COUNT)
+        return ARGP_ERR_UNKNOWN;
+    if (settled->is_settled)
+        argp_error(state, "--%s belongs on the command line", shown_options[index].name);
+    access_take_option(index, argument, state);
+    return 0;
+}
+
+const struct argp client_access_argp = {.options = hidden_options, .parser = access_parse_option};

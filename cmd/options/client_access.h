@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* client_access.h -- the options for TLS and the user, which all client commands have.
+ *
+ * A value comes from the command line, else from DECREE_NAME, else from ETCDCTL_NAME. The helps of commands hide
+ * these options; `decree help connection` explains them.
+ *
+ * A process has one set of them, which its first command line fixes. The password prompt ends that line's parsing,
+ * so it comes once, and before a command reads its input, blocks signals or starts threads.
+ */
+#ifndef DECREE_CMD_CLIENT_ACCESS_H
+#define DECREE_CMD_CLIENT_ACCESS_H
+
+#include <argp.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "client_login.h"
+#include "tls_context.h"
+
+struct client_access {
+    bool is_unused; /* set before parsing by a command that asks no server */
+    bool is_settled;
+    bool wants_tls; /* for an endpoint without a scheme */
+    struct tls_settings tls;
+    struct client_login *login; /* NULL: there is no user */
+};
+
+/* Its input is a struct client_access. */
+extern const struct argp client_access_argp;
+
+void client_access_print_help(FILE *stream);
+
+#endif

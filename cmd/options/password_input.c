@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: MIT */
+/* password_input.c -- reads byte by byte, so that no buffer of stdio keeps a copy. */
+#include "password_input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define TOO_LONG "the password is too long"
+#define PROMPT_SIGNALS (sizeof(prompt_signals) / sizeof(prompt_signals[0]))
+
+static const int prompt_signals[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGTSTP};
+
+static struct { /* for the signal handler */
+    int descriptor;
+    struct termios normal, silent;
+    const char *prompt;
+} terminal;
+
+const char *password_input_line(int descriptor, char password[static PASSWORD_INPUT_BYTES])
+{
+    size_t size = 0, mark = strlen(BYTE_ORDER_MARK);
+
+    for (;;) {
+        ssize_t got = read(descriptor, &password[size], 1);
+
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got < 0)
+            return "the password cannot be read";
+        if (got == 0 || password[size] == '\n')
+            break;
+        if (password[size] == '\0')
+            return "the password has a zero byte; write it in UTF-8, not in UTF-16";
+        if (++size == PASSWORD_INPUT_BYTES)
+            return TOO_LONG;
+    }
+    if (size > 0 && password[size - 1] == '\r')
+        size--;
+    password[size] = '\0';
+    if (strncmp(password, BYTE_ORDER_MARK, mark) == 0)
+        memmove(password, password + mark, size - mark + 1);
+    return NULL;
+}
+
+const char *password_input_argument(char *argument, char password[static PASSWORD_INPUT_BYTES])
+{
+    size_t size = strlen(argument);
+
+    if (size >= PASSWORD_INPUT_BYTES)
+        return TOO_LONG;
+    memcpy(password, argument, size + 1);
+    explicit_bzero(argument, size);
+    return NULL;
+}
+
+/* ---- the terminal ---- */
+
+static bool prompt_begin(void)
+{
+    return tcsetattr(terminal.descriptor, TCSANOW, &terminal.silent) == 0 &&
+           write(terminal.descriptor, terminal.prompt, strlen(terminal.prompt)) >= 0;
+}
+
+static void prompt_end(int when)
+{
+    (void)tcsetattr(terminal.descriptor, when, &terminal.normal);
+    (void)!write(terminal.descriptor, "\n", 1);
+}
+
+/* The flush keeps half a password from the shell. raise() returns only when a stopped process continues. */
+static void prompt_on_signal(int number)
+{
+    struct sigaction standard = {.sa_handler = SIG_DFL}, own;
+    int saved_errno = errno;
+
+    prompt_end(TCSAFLUSH);
+    sigaction(number, &standard, &own);
+    raise(number);
+    sigaction(number, &own, NULL);
+    (void)prompt_begin();
+    errno = saved_errno;
+}
+
+static const char *prompt_read(char password[static PASSWORD_INPUT_BYTES])
+{
+    const struct sigaction own = {.sa_handler = prompt_on_signal, .sa_flags = SA_NODEFER};
+    struct sigaction before[PROMPT_SIGNALS];
+    const char *reason = "the terminal cannot hide the password";
+
+    for (size_t i = 0; i < PROMPT_SIGNALS; i++) {
+        sigaction(prompt_signals[i], NULL, &before[i]);
+        if (before[i].sa_handler != SIG_IGN)
+            sigaction(prompt_signals[i], &own, NULL);
+    }
+    if (prompt_begin())
+        reason = password_input_line(terminal.descriptor, password);
+    prompt_end(reason == NULL ? TCSANOW : TCSAFLUSH);
+    for (size_t i = 0; i < PROMPT_SIGNALS; i++)
+        sigaction(prompt_signals[i], &before[i], NULL);
+    return reason;
+}
+
+const char *password_input_prompt(const char *prompt, char password[static PASSWORD_INPUT_BYTES])
+{
+    const char *reason = "there is no terminal to ask for the password";
+
+    terminal.descriptor = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    if (terminal.descriptor < 0)
+        return reason;
+    if (tcgetattr(terminal.descriptor, &terminal.normal) == 0) {
+        terminal.prompt = prompt;
+        terminal.silent = terminal.normal;
+        terminal.silent.c_lflag &= ~(tcflag_t)(ECHO | ECHONL);
+        reason = prompt_read(password);
+    }
+    close(terminal.descriptor);
+    return reason;
+}
