@@ -23,3 +23,6 @@ test('mutants-leases', import('python').find_installation(), suite: 'mutants', t
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('leases.txt'),
     'tests/server/test_lessor_pair'],
   depends: lessor_pair)
+test('mutants-users', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/kv/auth_test'],
+  depends: auth_stories)
