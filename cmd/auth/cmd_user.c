@@ -5,18 +5,20 @@
 
 #include "auth_part.h"
 #include "auth_print.h"
+#include "client_members.h"
 #include "commands.h"
 
-/* etcd before 3.5 ignores a hash, and would set an empty password instead. Those versions lack AuthStatus too. */
+/* etcd ignores the hash of a new user, and sets an empty password instead. Only decree has the Members service. */
 static bool user_may_send_hash(struct auth_task *task)
 {
-    Etcdserverpb__AuthStatusRequest request = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
-    enum grpc_status code = auth_task_try(task, &request.base);
+    Decree__V1__MembersReport *report = NULL;
+    enum grpc_status code = client_members_status(task->client, false, &report);
 
+    decree__v1__members_report__free_unpacked(report, NULL);
     if (code != GRPC_UNIMPLEMENTED)
         return auth_task_check(task, code);
-    fprintf(stderr, "%s: %s is too old for --password-hash\n", task->part->command,
-            client_endpoint(task->client));
+    fprintf(stderr, "%s: %s does not support --password-hash, which needs a decree server\n",
+            task->part->command, client_endpoint(task->client));
     task->status = EXIT_FAILED;
     return false;
 }

@@ -21,8 +21,7 @@ static const struct argp_option options[] = {
     {"interactive", OPTION_INTERACTIVE, "BOOL", OPTION_ARG_OPTIONAL,
      "With =false, read one line of standard input even if that is a terminal", 1},
     {"new-user-password", OPTION_TEXT, "PASSWORD", 0, "The new password", 1},
-    {"password-hash", OPTION_HASH, "HASH", 0, "The bcrypt hash of the password, as etcd stores it",
-     1},
+    {"password-hash", OPTION_HASH, "HASH", 0, "Its bcrypt hash instead, as etcd stores it", 1},
     {0},
 };
 

@@ -56,6 +56,9 @@ int command_line_option_words(const struct argp *argp, const char *word)
 /* getopt prints an unknown option with its value, as in --pasword=secret. So the value is cut off first. */
 static void command_line_cut_unknown(const struct argp *argp, unsigned flags, int argc, char **argv)
 {
+    static const struct argp_option built_in[] = {{.name = "usage"}, {.name = "program-name"}, {0}};
+    static const struct argp of_argp = {.options = built_in};
+
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
         struct option_matches matches = {0};
         char *value = strchr(argv[i], '=');
@@ -67,6 +70,7 @@ static void command_line_cut_unknown(const struct argp *argp, unsigned flags, in
             continue;
         }
         command_line_match(argp, argv[i] + 2, &matches);
+        command_line_match(&of_argp, argv[i] + 2, &matches);
         if (matches.abbreviations == 1)
             matches.exact = matches.abbreviated;
         if (matches.exact != NULL)
