@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client_options.h"
-
 const struct subcommand subcommands[] = {
 #define COMMAND_ROW(word, name, help) {word, cmd_##name, help},
     COMMAND_TABLE(COMMAND_ROW)
@@ -27,9 +25,14 @@ const struct subcommand *subcommand_find(const char *word)
 
 bool subcommand_has_parts(const char *word)
 {
+    static const char *const words[] = {"auth", "endpoint", "member", "register",
+                                        "role", "snapshot", "user"};
+
     assert(word != NULL);
-    return strcmp(word, "endpoint") == 0 || strcmp(word, "snapshot") == 0 ||
-           strcmp(word, "register") == 0;
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (strcmp(word, words[i]) == 0)
+            return true;
+    return false;
 }
 
 static int complain_of_part(const char *command, const struct command_part *parts, const char *word)
@@ -43,24 +46,10 @@ static int complain_of_part(const char *command, const struct command_part *part
     return EXIT_USAGE;
 }
 
-/* The common options may precede the part, whose word is then moved to argv[1]. */
-static const char *command_find_part(int argc, char **argv)
-{
-    int options = client_options_count(argc - 1, argv + 1);
-    char *word;
-
-    if (options + 1 >= argc)
-        return "";
-    word = argv[options + 1];
-    memmove(&argv[2], &argv[1], (size_t)options * sizeof(*argv));
-    argv[1] = word;
-    return word;
-}
-
 int command_run_part(const char *command, const struct command_part *parts, const char *help,
                      int argc, char **argv)
 {
-    const char *word = command_find_part(argc, argv);
+    const char *word = argc > 1 ? argv[1] : "";
 
     for (size_t i = 0; parts[i].word != NULL; i++)
         if (strcmp(word, parts[i].word) == 0)

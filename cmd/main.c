@@ -82,18 +82,19 @@ static void finish_output(void)
         _exit(EXIT_FAILED);
 }
 
-/* etcdctl's users have the common options before the command: they are moved behind it, and behind
- * the word that says which of its parts is meant. */
-static void move_options(int count, int argc, char **argv)
+/* etcdctl's users write the common options before the command, or before its part. This moves the word after those
+ * options to the front. Returns false if there is no such word. */
+static bool move_word_forward(int argc, char **argv)
 {
-    int words = argc - count > 1 && subcommand_has_parts(argv[count]) ? 2 : 1;
+    int count = client_options_count(argc, argv);
+    char *word;
 
-    for (int i = 0; i < words; i++) {
-        char *word = argv[count + i];
-
-        memmove(&argv[i + 1], &argv[i], (size_t)count * sizeof(*argv));
-        argv[i] = word;
-    }
+    if (count == argc)
+        return false;
+    word = argv[count];
+    memmove(&argv[1], &argv[0], (size_t)count * sizeof(*argv));
+    argv[0] = word;
+    return true;
 }
 
 static int run_command(int argc, char **argv)
@@ -109,17 +110,15 @@ static int run_command(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    int options;
-
     fill_standard_descriptors();
     if (serve_is_etcd(argc, argv))
         return serve_as_etcd(argc, argv);
-    options = client_options_count(argc - 1, argv + 1);
-    if (argc < 2 || options == argc - 1) {
+    if (argc < 2 || !move_word_forward(argc - 1, argv + 1)) {
         main_print_help(stderr);
         return EXIT_USAGE;
     }
-    move_options(options, argc - 1, argv + 1);
+    if (subcommand_has_parts(argv[1]))
+        (void)move_word_forward(argc - 2, argv + 2);
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "version") == 0)
         return print_version(argc > 2 && strcmp(argv[2], "--help") == 0);
     if (strcmp(argv[1], "help") == 0 || strcmp(argv[1], "--help") == 0 ||
