@@ -74,7 +74,7 @@ static void count_lease(struct backend *backend, enum command_op op)
     backend->leases_expired += op == COMMAND_LEASE_EXPIRE;
 }
 
-/* Reads the op before it decodes the command: most commands are not about leases. */
+/* Reads the op before it decodes the command: most commands are about keys. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result)
 {
@@ -83,6 +83,8 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
     if (result->error != KV_OK || size < 2 || data[1] < COMMAND_LEASE_GRANT ||
         !command_decode(data, size, &command))
         return;
+    if (command.op == COMMAND_AUTH && backend->on_auth_command != NULL)
+        backend->on_auth_command(backend->auth_context, &command);
     count_lease(backend, command.op);
     if (backend->on_lease_event == NULL)
         return;

@@ -47,6 +47,9 @@ struct backend {
      * lease. May be NULL. */
     void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
     void *lease_context;
+    /* Called for each auth command that was applied without an error. May be NULL. */
+    void (*on_auth_command)(void *context, const struct command *command);
+    void *auth_context;
     /* How often another store, with a later revision, has taken the place of the store. Services that
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
@@ -125,6 +128,9 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
+    /* As engine_all_know_users(). */
+    bool (*all_know_users)(struct backend *backend, const char **ret_name);
+
     /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
      * call of done: FULL, NOMEM, CLOSED. */
     int (*change_members)(struct backend *backend, struct roster_change *change,
@@ -132,7 +138,7 @@ struct backend_ops {
 };
 
 /* To be called by adapters after each command: counts what it did to leases, and calls
- * on_lease_event. */
+ * on_lease_event or on_auth_command. */
 void backend_report_leases(struct backend *backend, const uint8_t *command, size_t size,
                            const struct kv_result *result);
 

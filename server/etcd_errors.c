@@ -11,6 +11,18 @@ static const struct {
 #undef ETCD_ERROR_ROW
 };
 
+enum grpc_status etcd_error_status(enum etcd_error error)
+{
+    assert(error < sizeof(ERRORS) / sizeof(ERRORS[0]));
+    return ERRORS[error].status;
+}
+
+const char *etcd_error_text(enum etcd_error error)
+{
+    assert(error < sizeof(ERRORS) / sizeof(ERRORS[0]));
+    return ERRORS[error].text;
+}
+
 void etcd_fail(struct grpc_call *call, enum etcd_error error)
 {
     assert(error != ETCD_OK);

@@ -50,6 +50,22 @@
       "etcdserver: limit of 10000 permissions for a role is reached")                            \
     X(AUTH_FULL, GRPC_FAILED_PRECONDITION,                                                       \
       "etcdserver: limit of 8 MiB for all grants is reached; revoke some")                       \
+    X(INVALID_AUTH_TOKEN, GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token")                \
+    X(AUTH_FAILED, GRPC_INVALID_ARGUMENT,                                                        \
+      "etcdserver: authentication failed, invalid user ID or password")                          \
+    X(NO_PASSWORD_USER, GRPC_UNKNOWN,                                                            \
+      "auth: authentication failed, password was given for no password user")                    \
+    X(VERIFY_ONLY, GRPC_UNKNOWN, "auth: token signing attempted with verify-only key")           \
+    X(PERMISSION_NOT_GIVEN, GRPC_INVALID_ARGUMENT, "etcdserver: permission not given")           \
+    X(PASSWORD_UNUSABLE, GRPC_INVALID_ARGUMENT,                                                  \
+      "decree: a password must have at most 72 bytes, and no zero byte")                         \
+    X(PASSWORD_EMPTY, GRPC_INVALID_ARGUMENT, "decree: the new password is empty")                \
+    X(HASH_MALFORMED, GRPC_INVALID_ARGUMENT,                                                     \
+      "decree: hashedPassword must be a bcrypt hash in base64")                                  \
+    X(HASH_TOO_COSTLY, GRPC_INVALID_ARGUMENT,                                                    \
+      "decree: the cost of hashedPassword is above 14 and above --bcrypt-cost")                  \
+    X(NAME_NOT_TEXT, GRPC_INVALID_ARGUMENT, "decree: a name must be UTF-8 without a zero byte")  \
+    X(MALFORMED_REQUEST, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message")  \
     X(NO_MEMORY, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests")                       \
     X(SESSION_EXPIRED, GRPC_UNKNOWN, "mutex: session is expired")                                \
     X(NOT_LEADER, GRPC_UNKNOWN, "election: not leader")                                          \
@@ -85,6 +101,9 @@ enum etcd_error {
     ETCD_ERROR_TABLE(ETCD_ERROR_ENUM)
 #undef ETCD_ERROR_ENUM
 };
+
+enum grpc_status etcd_error_status(enum etcd_error error);
+const char *etcd_error_text(enum etcd_error error);
 
 /* Answers the call with the error, which is not ETCD_OK. */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);

@@ -4,6 +4,7 @@
 
 #include <sys/resource.h>
 
+#include "auth_state.h"
 #include "deferred_calls.h"
 #include "election.pb-c.h"
 #include "health.pb-c.h"
@@ -19,6 +20,7 @@
 #include "reflection_v1alpha.pb-c.h"
 #include "register.pb-c.h"
 #include "rpc.pb-c.h"
+#include "sentence.h"
 #include "service_routes.h"
 #include "services.h"
 #include "snapshot_pump.h"
@@ -53,6 +55,7 @@ struct etcd_front {
     unsigned closing_ports;
     void (*closed)(void *context);
     void *closed_context;
+    struct auth_state auth;
 };
 
 static const ProtobufCServiceDescriptor *const SERVICES[] = {
@@ -73,10 +76,19 @@ static const ProtobufCServiceDescriptor *const SERVICES[] = {
     NULL,
 };
 
-static const struct grpc_route *const ROUTES[] = {
-    kv_routes,      txn_routes,     lease_routes,    maintenance_routes,
-    cluster_routes, members_routes, register_routes, paxoskv_routes,
-    health_routes,  lock_routes,    election_routes, NULL};
+static const struct grpc_route *const ROUTES[] = {kv_routes,
+                                                  txn_routes,
+                                                  lease_routes,
+                                                  maintenance_routes,
+                                                  cluster_routes,
+                                                  members_routes,
+                                                  register_routes,
+                                                  paxoskv_routes,
+                                                  health_routes,
+                                                  lock_routes,
+                                                  election_routes,
+                                                  auth_routes,
+                                                  NULL};
 
 static const struct grpc_stream_route *const STREAM_ROUTES[] = {
     watch_routes,           snapshot_routes,
@@ -108,10 +120,11 @@ static bool admit(struct grpc_call *call)
     }
     if (learner_gate_refuses_method(call))
         return false;
-    if (!call->requires_leader || finds_leader(call))
-        return true;
-    etcd_fail(call, ETCD_NO_LEADER);
-    return false;
+    if (call->requires_leader && !finds_leader(call)) {
+        etcd_fail(call, ETCD_NO_LEADER);
+        return false;
+    }
+    return call_identify(call);
 }
 
 static void end_if_leader_required(struct grpc_call *call)
@@ -164,6 +177,7 @@ static void free_services(struct services *services)
 {
     watch_hub_free(services->watch_hub);
     lessor_free(services->lessor);
+    auth_state_release(services->auth);
 }
 
 /* Errors: NOMEM. */
@@ -219,6 +233,8 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->leader_watch = &front->leader_watch;
     services->members_observers = &front->members_observers;
     services->shared_flags = options->shared_flags;
+    front->web.auth = &front->auth;
+    auth_state_start(&front->auth);
     web_serve(&front->web, front->grpc, services->watch_hub);
     lock_tasks_start(&front->lock_tasks, loop, options->backend, services->watch_hub);
     start_watches(front, loop, options->watch_progress_ms);
@@ -229,8 +245,26 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
                        front);
 }
 
+static int make_parts(struct etcd_front *front, uv_loop_t *loop,
+                      const struct etcd_front_options *options, char *error_text)
+{
+    int error = auth_state_init(&front->auth, loop, options, error_text);
+
+    front->services.auth = &front->auth;
+    if (error != 0)
+        return error;
+    error = make_services(&front->services, options);
+    if (error == 0)
+        error = web_open(&front->web, loop, options);
+    if (error == DECREE_INVALID)
+        return sentence_fail(
+            error_text, error,
+            "--cors: an origin must have no spaces and at most 200 characters, such as https://page.example");
+    return sentence_explain(error_text, error);
+}
+
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
-                    const struct etcd_front_options *options)
+                    const struct etcd_front_options *options, char *error_text)
 {
     struct etcd_front *front = calloc(1, sizeof(*front));
     struct http2_limits limits = options->limits != NULL ? *options->limits
@@ -240,6 +274,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         .routes = ROUTES,
         .stream_routes = STREAM_ROUTES,
         .admit = admit,
+        .dismiss = call_dismiss,
         .limits = &limits,
         .logger = options->logger,
         .request_timeout_ms = options->request_timeout_ms,
@@ -248,12 +283,10 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
 
     assert(options->backend != NULL);
     if (front == NULL)
-        return DECREE_NOMEM;
+        return sentence_explain(error_text, DECREE_NOMEM);
     bound_connections(&limits);
     grpc.context = &front->services;
-    error = make_services(&front->services, options);
-    if (error == 0)
-        error = web_open(&front->web, loop, options);
+    error = make_parts(front, loop, options, error_text);
     if (error != 0) {
         free_services(&front->services);
         free(front);
@@ -265,7 +298,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     error = grpc_open(&front->grpc, loop, &grpc);
     if (error != 0) {
         http1_close(front->web.http1, 0, on_web_closed, front);
-        return error;
+        return sentence_explain(error_text, error);
     }
     start_services(front, loop, options);
     *ret_front = front;
@@ -282,6 +315,16 @@ int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16
                               const struct tls_policy *tls, uint16_t *ret_port)
 {
     return web_listen_metrics(&front->web, host, port, tls, ret_port);
+}
+
+struct auth_state *etcd_front_auth(struct etcd_front *front)
+{
+    return &front->auth;
+}
+
+void etcd_front_reopen_audit(struct etcd_front *front)
+{
+    audit_log_reopen(&front->auth.audit);
 }
 
 void etcd_front_flush(struct etcd_front *front)
@@ -320,11 +363,18 @@ static void on_lock_tasks_closed(void *context)
     lessor_close(front->services.lessor, on_lessor_closed, front);
 }
 
-static void on_deferred_calls_closed(void *context)
+static void on_auth_closed(void *context)
 {
     struct etcd_front *front = context;
 
     lock_tasks_close(&front->lock_tasks, on_lock_tasks_closed, front);
+}
+
+static void on_deferred_calls_closed(void *context)
+{
+    struct etcd_front *front = context;
+
+    auth_state_close(&front->auth, on_auth_closed, front);
 }
 
 static void on_leader_watch_closed(void *context)

@@ -17,11 +17,12 @@
 
 #include "etcd_front_options.h"
 
+struct auth_state;
 struct etcd_front;
 
-/* Errors: NOMEM; INVALID: cors lists something that is no origin. */
+/* Errors, with a sentence in error_text: NOMEM; INVALID, IO: cors or auth is unusable. */
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
-                    const struct etcd_front_options *options);
+                    const struct etcd_front_options *options, char *error_text);
 
 /* Listens on a numeric address; may be called for several. Port 0 takes a free one. Returns 0 or
  * libuv's error. */
@@ -32,6 +33,12 @@ int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
  * etcd_front_close(). */
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
                               const struct tls_policy *tls, uint16_t *ret_port);
+
+/* For other ports, see caller.h; valid until etcd_front_free(). */
+struct auth_state *etcd_front_auth(struct etcd_front *front);
+
+/* Opens the audit file anew, after a rotation. */
+void etcd_front_reopen_audit(struct etcd_front *front);
 
 /* Writes all responses now. Does nothing once the front is closed. */
 void etcd_front_flush(struct etcd_front *front);

@@ -170,6 +170,14 @@ static int change_members(struct backend *backend, struct roster_change *change,
     return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
+static bool backend_all_know_users(struct backend *backend, const char **ret_name)
+{
+    const struct host *host = kv_backend_of(backend)->host;
+
+    *ret_name = NULL;
+    return host != NULL && engine_all_know_users(backend_engine(backend), ret_name);
+}
+
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
@@ -204,6 +212,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .change_members = change_members,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
+                                       .all_know_users = backend_all_know_users,
                                        .room = room,
                                        .hand_over = hand_over};
 

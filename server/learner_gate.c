@@ -11,6 +11,7 @@ static const char *const SERVED_PREFIXES[] = {"/etcdserverpb.KV/Range",
                                               "/etcdserverpb.Maintenance/Status",
                                               "/etcdserverpb.Maintenance/Snapshot",
                                               "/etcdserverpb.Maintenance/Defragment",
+                                              "/etcdserverpb.Auth/Authenticate",
                                               "/decree.v1.Member",
                                               "/grpc."};
 

@@ -391,15 +391,10 @@ static int open_front(struct member *member, char *error_text)
         .auth = options->auth,
     };
     char urls[SERVE_URLS_BYTES];
-    int error = etcd_front_open(&member->front, &member->loop, &front);
+    int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
-    if (error == DECREE_INVALID)
-        return sentence_fail(
-            error_text, error,
-            "--cors: an origin must have no spaces and at most 200 characters, such as "
-            "https://page.example");
     if (error != 0)
-        return sentence_explain(error_text, error);
+        return error;
     error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
                          error_text);
     if (error != 0)

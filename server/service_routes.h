@@ -15,6 +15,7 @@ extern const struct grpc_route members_routes[];
 extern const struct grpc_route register_routes[];
 extern const struct grpc_route paxoskv_routes[];
 extern const struct grpc_route health_routes[];
+extern const struct grpc_route auth_routes[];
 extern const struct grpc_route lock_routes[];
 extern const struct grpc_route election_routes[];
 

@@ -7,6 +7,7 @@
 #include "etcd_errors.h"
 #include "grpc.h"
 
+struct auth_state;
 struct watch_hub;
 struct lessor;
 struct snapshot_pump;
@@ -17,6 +18,7 @@ struct members_observers;
 
 struct services {
     struct backend *backend;
+    struct auth_state *auth;
     struct watch_hub *watch_hub;
     struct lessor *lessor;
     struct snapshot_pump *snapshots;

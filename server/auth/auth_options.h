@@ -13,7 +13,10 @@ struct auth_options {       /* strings are borrowed; 0 and NULL take the default
     bool common_names;      /* the common name of a client's certificate names its user */
     const char *audit_file;
     const char *root_password_file; /* the member gives root this password once it can */
-    uint32_t user_requests_max;     /* open calls of one user at this member */
+    uint32_t user_requests_max;     /* open calls of one user at this member; default 65,536 */
 };
+
+/* Checks the token option, its keys and the password file, and changes nothing. Errors, with a sentence: INVALID, IO, NOMEM. */
+int auth_options_check(const struct auth_options *options, char *error_text);
 
 #endif

@@ -42,7 +42,7 @@ void call_dismiss(struct grpc_call *call);
 
 /* ---- for ports that have no calls ---- */
 
-struct auth; /* see etcd_front_auth() */
+struct auth_state; /* see etcd_front_auth() */
 
 struct caller_proof {
     struct kv_bytes token;   /* empty: none */
@@ -50,11 +50,11 @@ struct caller_proof {
 };
 
 /* ret_caller is always written. Errors: as call_proof_error(). */
-enum etcd_error caller_identify(struct auth *auth, const struct caller_proof *proof,
+enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller);
 
 /* For a token that has given no user: whether the reason may be that this member lags. If so, the
  * verdict after one linearizable read is final. */
-bool caller_token_may_be_new(struct auth *auth, struct kv_bytes token);
+bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token);
 
 #endif

@@ -219,6 +219,7 @@ void metrics(struct http1_call *call)
     }
     put_numbers(web, &out);
     put_version_metrics(&out, web->backend->member_id);
+    metrics_auth_put(web->auth, &out);
     metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, &out);
     metrics_grpc_put(&web->calls, web->grpc, &out);

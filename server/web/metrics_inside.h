@@ -2,6 +2,7 @@
 /* metrics_inside.h -- what the files of the metrics share.
  *
  *     metrics.c           the page, and the table of its plain numbers
+ *     metrics_auth.c      logins, tokens and the audit log
  *     metrics_grpc.c      calls of clients, by method
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
@@ -15,6 +16,10 @@
 #include "grpc_counters.h"
 #include "metrics.h"
 #include "metrics_text.h"
+
+struct auth_state;
+
+void metrics_auth_put(const struct auth_state *auth, struct byte_buffer *out);
 
 /* The parts of grpc's families. */
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,

@@ -16,10 +16,12 @@
 #include "metrics.h"
 #include "web_access.h"
 
+struct auth_state;
 struct watch_hub;
 
 struct web {
     struct backend *backend; /* borrowed */
+    const struct auth_state *auth;
     struct grpc_server *grpc;
     struct http1_server *http1;
     struct http1_server *metrics; /* of the port for metrics; NULL: there is none */

@@ -197,6 +197,12 @@ static void init_roster(struct memory_backend *backend)
     }
 }
 
+static bool all_know_users(struct backend *backend, const char **ret_name)
+{
+    *ret_name = memory_of(backend)->old_member;
+    return *ret_name == NULL;
+}
+
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&memory_of(backend)->quota, size);
@@ -218,6 +224,7 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .roster = get_roster,
                                        .progress = get_progress,
                                        .change_members = change_members,
+                                       .all_know_users = all_know_users,
                                        .room = room,
                                        .hand_over = hand_over};
 

@@ -11,7 +11,8 @@
  * that is asked of the backend is ever done. fail: of what the front allocates while it serves, the
  * Nth allocation finds no memory; the store is spared, for it may not go on without. step: so many
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
- * checkpoint.
+ * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
+ * name of a member that does not know users.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -21,6 +22,7 @@
 
 #include "etcd_front.h"
 #include "memory_backend.h"
+#include "sentence.h"
 
 #define GRACE_MS 1000u
 
@@ -145,6 +147,16 @@ static const char *text_option(char **argv, const char *name)
     return NULL;
 }
 
+static struct auth_options auth_options_of(char **argv)
+{
+    return (struct auth_options){
+        .token = text_option(argv, "token"),
+        .token_seconds = (uint32_t)option(argv, "token_seconds"),
+        .bcrypt_cost = option(argv, "cost") != 0 ? (uint32_t)option(argv, "cost") : 4,
+        .audit_file = text_option(argv, "audit"),
+        .user_requests_max = (uint32_t)option(argv, "user_requests")};
+}
+
 int main(int argc, char **argv)
 {
     struct logger logger = {.level = DECREE_LOG_INFO, .write = write_line};
@@ -152,9 +164,11 @@ int main(int argc, char **argv)
     struct etcd_front_options options = {.backend = &program->backend.base, .logger = &logger};
     struct kv_options store = {.resize = resize_of_store};
     uint16_t port = (uint16_t)option(argv, "port");
+    char error_text[SENTENCE_BYTES];
     int error;
 
     (void)argc;
+    options.auth = auth_options_of(argv);
     store.keys_per_step = (uint32_t)option(argv, "step");
     options.request_timeout_ms = (uint32_t)option(argv, "timeout");
     options.cors = text_option(argv, "cors");
@@ -169,11 +183,14 @@ int main(int argc, char **argv)
     if (option(argv, "room") != 0)
         program->backend.room = (uint32_t)option(argv, "room");
     kv_quota_init(&program->backend.quota, &program->backend.base, (int64_t)option(argv, "quota"));
+    program->backend.old_member = text_option(argv, "old_member");
     program->backend.held = option(argv, "held") != 0;
     program->backend.leaderless = option(argv, "leaderless") != 0;
     program->backend.receiving = option(argv, "receiving") != 0;
-    if (etcd_front_open(&program->front, &program->loop, &options) != 0)
+    if (etcd_front_open(&program->front, &program->loop, &options, error_text) != 0) {
+        fprintf(stderr, "%s\n", error_text);
         return 1;
+    }
     error = etcd_front_listen(program->front, "127.0.0.1", port, NULL, &port);
     if (error != 0) {
         fprintf(stderr, "cannot listen: %s\n", uv_strerror(error));

@@ -12,6 +12,7 @@
 
 #include "etcd_front.h"
 #include "memory_backend.h"
+#include "sentence.h"
 
 #define HOST "127.0.0.1"
 
@@ -70,7 +71,8 @@ static void complete_late(const char *path, const char *body)
     memory_backend_init(&world->backend, &world->loop, NULL);
     world->backend.held = true;
     world->backend.leader_id = 2; /* else the lessor here has something to say, too */
-    assert_int_equal(etcd_front_open(&world->front, &world->loop, &options), 0);
+    assert_int_equal(
+        etcd_front_open(&world->front, &world->loop, &options, (char[SENTENCE_BYTES]){0}), 0);
     assert_int_equal(etcd_front_listen(world->front, HOST, 0, NULL, &port), 0);
     snprintf(world->request, sizeof(world->request),
              "POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: %zu\r\n\r\n%s", path, strlen(body),

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT */
+/* audit_log.h -- records refused logins and changes of users, a line of JSON for each:
+ *
+ *     {"time":"2025-01-31T12:00:00.123Z","event":"user_add","outcome":"done","client":"10.0.0.9:40312",
+ *      "caller":"root","user":"alice"}
+ *
+ * Empty fields are left out. A byte that is no UTF-8 is written as the character of the same number. Long fields
+ * are cut, and end in "...". Lines wait in a bounded buffer, and libuv's pool writes them. The number of lines lost
+ * since the start is in all later lines, as "dropped". Without a file, a limited number of lines go to the ordinary log. In both cases
+ * a part of the room is reserved for changes that were made, so a flood of refusals cannot hide them.
+ */
+#ifndef DECREE_SERVER_AUDIT_LOG_H
+#define DECREE_SERVER_AUDIT_LOG_H
+
+#include <uv.h>
+
+#include "byte_buffer.h"
+#include "command.h"
+#include "logger.h"
+
+enum audit_outcome {
+    AUDIT_DONE = 1,
+    AUDIT_REFUSED,
+    AUDIT_ABANDONED, /* the call ended before anything was changed */
+    AUDIT_UNKNOWN    /* the change was proposed, and may take effect */
+};
+
+struct audit_entry {
+    const char *event;
+    enum audit_outcome outcome;
+    const char *reason, *client; /* may be NULL */
+    struct kv_bytes caller, user, role;
+    struct auth_permission permission;
+};
+
+struct audit_log {
+    uv_loop_t *loop;
+    const struct logger *logger;
+    const char *path; /* NULL: there is no file */
+    struct byte_buffer waiting;
+    bool is_writing, wants_reopening, is_failing;
+    uint64_t dropped;
+    uint64_t period_ends_ms; /* of the limit for the ordinary log */
+    uint32_t period_lines;
+    struct audit_batch { /* belongs to the pool while is_writing */
+        uv_work_t work;
+        struct byte_buffer lines;
+        size_t written;
+        int descriptor;
+        int error; /* an errno */
+        bool reopens;
+        bool is_torn; /* the file ends inside a line */
+    } batch;
+};
+
+/* path may be NULL; it and logger are borrowed. Errors, with a sentence: IO. */
+int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
+                   const struct logger *logger, char *error_text);
+
+/* After the loop has ended: it runs until all lines are written. Also for a log that is all zero. */
+void audit_log_release(struct audit_log *log);
+
+void audit_log_add(struct audit_log *log, const struct audit_entry *entry);
+
+/* Opens the path anew, for a rotation. After a failure the old file stays in use. */
+void audit_log_reopen(struct audit_log *log);
+
+#endif

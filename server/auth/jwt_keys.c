@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: MIT */
+/* jwt_keys.c -- reads the options of --auth-token jwt and the files that they name. */
+#include "jwt_keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include "secret_file.h"
+#include "sentence.h"
+
+#define FLAG "--auth-token"
+#define INVALID_OPTIONS FLAG ": invalid auth options: "
+#define LIFE_SECONDS_DEFAULT 300u
+#define LIFE_SECONDS_MAX 4e9
+#define RSA_BITS_MIN 2048
+
+static const struct jwt_method METHODS[] = {
+    {"HS256", "SHA256", "HMAC", JWT_HMAC, 0},
+    {"HS384", "SHA384", "HMAC", JWT_HMAC, 0},
+    {"HS512", "SHA512", "HMAC", JWT_HMAC, 0},
+    {"RS256", "SHA256", "RSA", JWT_RSA, 0},
+    {"RS384", "SHA384", "RSA", JWT_RSA, 0},
+    {"RS512", "SHA512", "RSA", JWT_RSA, 0},
+    {"PS256", "SHA256", "RSA", JWT_RSA_PSS, 0},
+    {"PS384", "SHA384", "RSA", JWT_RSA_PSS, 0},
+    {"PS512", "SHA512", "RSA", JWT_RSA_PSS, 0},
+    {"ES256", "SHA256", "EC", JWT_ECDSA, NID_X9_62_prime256v1},
+    {"ES384", "SHA384", "EC", JWT_ECDSA, NID_secp384r1},
+    {"ES512", "SHA512", "EC", JWT_ECDSA, NID_secp521r1},
+    {"EdDSA", NULL, "ED25519", JWT_EDDSA, 0},
+};
+
+struct jwt_options { /* NULL: not given */
+    const char *method, *private_file, *public_file, *life;
+};
+
+/* ---- options ---- */
+
+static const char **jwt_option_place(struct jwt_options *options, const char *name)
+{
+    if (strcmp(name, "sign-method") == 0)
+        return &options->method;
+    if (strcmp(name, "priv-key") == 0)
+        return &options->private_file;
+    if (strcmp(name, "pub-key") == 0)
+        return &options->public_file;
+    return strcmp(name, "ttl") == 0 ? &options->life : NULL;
+}
+
+static int jwt_options_split(struct jwt_options *options, char *text, const struct logger *logger,
+                             char *error_text)
+{
+    while (text != NULL && *text != '\0') {
+        char *value = strsep(&text, ",");
+        const char *name = strsep(&value, "=");
+        const char **place = jwt_option_place(options, name);
+
+        if (value == NULL || (place != NULL && *place != NULL))
+            return sentence_fail(error_text, DECREE_INVALID,
+                                 INVALID_OPTIONS "give \"%s\" once, as NAME=VALUE", name);
+        if (place == NULL)
+            log_warn(logger, "jwt_option_unknown", "name=\"%s\"", name);
+        else if (*value != '\0')
+            *place = value;
+    }
+    return 0;
+}
+
+static double jwt_unit_seconds(const char *unit, size_t size)
+{
+    static const struct {
+        const char *name;
+        double seconds;
+    } UNITS[] = {{"h", 3600}, {"m", 60}, {"s", 1}, {"ms", 1e-3}, {"us", 1e-6}, {"ns", 1e-9}};
+
+    for (size_t i = 0; i < sizeof(UNITS) / sizeof(UNITS[0]); i++)
+        if (strlen(UNITS[i].name) == size && memcmp(UNITS[i].name, unit, size) == 0)
+            return UNITS[i].seconds;
+    return 0;
+}
+
+/* Reads a duration as Go writes it: "1h30m". Returns 0 if it is malformed or out of range. */
+static uint64_t jwt_life_seconds(const char *text)
+{
+    static const char DIGITS[] = "0123456789.";
+    double seconds = 0;
+
+    while (*text != '\0') {
+        char *unit;
+        double number = strtod(text, &unit);
+        size_t size = strcspn(unit, DIGITS);
+
+        if (unit == text || unit != text + strspn(text, DIGITS) ||
+            jwt_unit_seconds(unit, size) <= 0)
+            return 0;
+        seconds += number * jwt_unit_seconds(unit, size);
+        text = unit + size;
+    }
+    return seconds <= LIFE_SECONDS_MAX ? (uint64_t)seconds : 0;
+}
+
+static const struct jwt_method *jwt_method_named(const char *name)
+{
+    for (size_t i = 0; name != NULL && i < sizeof(METHODS) / sizeof(METHODS[0]); i++)
+        if (strcmp(METHODS[i].name, name) == 0)
+            return &METHODS[i];
+    return NULL;
+}
+
+/* ---- keys ---- */
+
+/* A public key may be in a certificate. The empty passphrase keeps OpenSSL from asking for one. */
+static EVP_PKEY *jwt_key_from_pem(const struct secret_file *file, bool is_private)
+{
+    BIO *pem = BIO_new_mem_buf(file->bytes, (int)file->size);
+    char passphrase[] = "";
+    X509 *certificate = NULL;
+    EVP_PKEY *key;
+
+    if (pem == NULL)
+        return NULL;
+    key = is_private ? PEM_read_bio_PrivateKey(pem, NULL, NULL, passphrase)
+                     : PEM_read_bio_PUBKEY(pem, NULL, NULL, passphrase);
+    if (key == NULL && !is_private && BIO_reset(pem) == 1)
+        certificate = PEM_read_bio_X509(pem, NULL, NULL, passphrase);
+    if (certificate != NULL)
+        key = X509_get_pubkey(certificate);
+    X509_free(certificate);
+    BIO_free(pem);
+    return key;
+}
+
+static int jwt_key_check(const struct jwt_method *method, const EVP_PKEY *key, const char *path,
+                         char *error_text)
+{
+    char curve[64];
+
+    if (EVP_PKEY_is_a(key, method->key_type) != 1)
+        return sentence_fail(error_text, DECREE_INVALID,
+                             INVALID_OPTIONS "%s needs an %s key, but %s has another kind",
+                             method->name, method->key_type, path);
+    if (method->family == JWT_ECDSA &&
+        (EVP_PKEY_get_group_name(key, curve, sizeof(curve), NULL) != 1 ||
+         OBJ_sn2nid(curve) != method->curve))
+        return sentence_fail(error_text, DECREE_INVALID,
+                             INVALID_OPTIONS "%s needs the curve %s, but %s has another one",
+                             method->name, OBJ_nid2sn(method->curve), path);
+    if (EVP_PKEY_is_a(key, "RSA") == 1 && (EVP_PKEY_get_bits(key) < RSA_BITS_MIN ||
+                                           EVP_PKEY_get_size(key) > (int)JWT_SIGNATURE_BYTES_MAX))
+        return sentence_fail(error_text, DECREE_INVALID,
+                             INVALID_OPTIONS "the key in %s must have 2048 to 8192 bits", path);
+    return 0;
+}
+
+/* The caller frees *key after an error too. */
+static int jwt_key_load(const struct jwt_method *method, const char *path, bool is_private,
+                        EVP_PKEY **key, char *error_text)
+{
+    struct secret_file file;
+    int error = secret_file_read(&file, path, FLAG, error_text);
+
+    if (error == 0 && method->family == JWT_HMAC)
+        *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, NULL, file.bytes, file.size);
+    else if (error == 0)
+        *key = jwt_key_from_pem(&file, is_private);
+    explicit_bzero(&file, sizeof(file));
+    if (error != 0)
+        return error;
+    if (*key == NULL)
+        return sentence_fail(error_text, DECREE_INVALID,
+                             INVALID_OPTIONS "%s has no %s key in PEM form", path,
+                             is_private ? "unencrypted private" : "public");
+    return jwt_key_check(method, *key, path, error_text);
+}
+
+static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *options, char *error_text)
+{
+    bool has_public = options->public_file != NULL && keys->method->family != JWT_HMAC;
+    EVP_PKEY *public_key = NULL;
+    int error;
+
+    keys->can_sign = options->private_file != NULL;
+    if (!keys->can_sign && !has_public)
+        return sentence_fail(error_text, DECREE_INVALID, INVALID_OPTIONS "add priv-key=FILE");
+    error = jwt_key_load(keys->method,
+                         keys->can_sign ? options->private_file : options->public_file,
+                         keys->can_sign, &keys->key, error_text);
+    if (error != 0 || !keys->can_sign || !has_public)
+        return error;
+    error = jwt_key_load(keys->method, options->public_file, false, &public_key, error_text);
+    if (error == 0 && EVP_PKEY_eq(keys->key, public_key) != 1)
+        error = sentence_fail(error_text, DECREE_INVALID,
+                              INVALID_OPTIONS "%s is not the public key of %s",
+                              options->public_file, options->private_file);
+    EVP_PKEY_free(public_key);
+    return error;
+}
+
+static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options *options,
+                                 char *error_text)
+{
+    keys->method = jwt_method_named(options->method);
+    if (keys->method == NULL)
+        return sentence_fail(
+            error_text, DECREE_INVALID,
+            INVALID_OPTIONS
+            "sign-method must be EdDSA, or one of ES, RS, PS and HS with 256, 384 or 512, such as sign-method=ES256");
+    keys->life_seconds = options->life != NULL ? jwt_life_seconds(options->life)
+                                               : LIFE_SECONDS_DEFAULT;
+    if (keys->life_seconds == 0)
+        return sentence_fail(error_text, DECREE_INVALID,
+                             INVALID_OPTIONS "ttl must be a second or more, such as ttl=10m");
+    return jwt_keys_load(keys, options, error_text);
+}
+
+int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
+                  char *error_text)
+{
+    struct jwt_options given = {0};
+    char *copy = strdup(options);
+    int error;
+
+    *keys = (struct jwt_keys){0};
+    if (copy == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = jwt_options_split(&given, copy, logger, error_text);
+    if (error == 0)
+        error = jwt_keys_take_options(keys, &given, error_text);
+    free(copy);
+    ERR_clear_error();
+    return error;
+}
+
+void jwt_keys_release(struct jwt_keys *keys)
+{
+    EVP_PKEY_free(keys->key);
+}

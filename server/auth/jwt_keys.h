@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/* jwt_keys.h -- the method and key that sign and verify JSON Web Tokens (RFC 7518), from --auth-token. */
+#ifndef DECREE_SERVER_JWT_KEYS_H
+#define DECREE_SERVER_JWT_KEYS_H
+
+#include <openssl/evp.h>
+
+#include "command.h"
+#include "logger.h"
+
+#define JWT_SIGNATURE_BYTES_MAX 1024u /* RSA with 8192 bits */
+
+enum jwt_family { JWT_HMAC = 1, JWT_RSA, JWT_RSA_PSS, JWT_ECDSA, JWT_EDDSA };
+
+struct jwt_method {
+    const char *name;
+    const char *digest; /* OpenSSL's name, like the next; NULL: the algorithm has its own */
+    const char *key_type;
+    enum jwt_family family;
+    int curve; /* of ECDSA: OpenSSL's number */
+};
+
+struct jwt_keys { /* constant once read, so any thread may use them */
+    const struct jwt_method *method;
+    EVP_PKEY *key;
+    bool can_sign;
+    uint64_t life_seconds;
+};
+
+/* options: "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are logged. The keys are to
+ * be released after an error too. Errors, with a sentence: INVALID, IO, NOMEM. */
+int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
+                  char *error_text);
+void jwt_keys_release(struct jwt_keys *keys); /* also of keys that are all zero */
+
+/* ret_signature has JWT_SIGNATURE_BYTES_MAX bytes. Returns the size, or 0 if out of memory. */
+size_t jwt_signature_make(const struct jwt_keys *keys, struct kv_bytes text,
+                          uint8_t *ret_signature);
+bool jwt_signature_is_valid(const struct jwt_keys *keys, struct kv_bytes text,
+                            struct kv_bytes signature);
+
+#endif

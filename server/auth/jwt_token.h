@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* jwt_token.h -- JSON Web Tokens (RFC 7519) with etcd's claims.
+ *
+ *     {"alg":"ES256","typ":"JWT"} . {"exp":1700000000,"revision":7,"username":"alice"} . signature
+ *
+ * Each part is in base64 with the URL alphabet and no padding. Any thread may call these functions.
+ */
+#ifndef DECREE_SERVER_JWT_TOKEN_H
+#define DECREE_SERVER_JWT_TOKEN_H
+
+#include "jwt_keys.h"
+
+#define JWT_TOKEN_BYTES 4096u
+
+struct jwt_claims {
+    uint64_t expires_seconds; /* since 1970 */
+    uint64_t revision;
+    size_t name_size;
+    uint8_t name[AUTH_NAME_BYTES_MAX];
+};
+
+/* Returns the token, which the caller wipes and frees; NULL if out of memory. */
+char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claims);
+
+bool jwt_token_has_form(struct kv_bytes text);
+
+/* Returns true if the token has all three claims, is valid now, and is signed by the method and key. */
+bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
+                      struct jwt_claims *ret_claims);
+
+#endif

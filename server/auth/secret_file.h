@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/* secret_file.h -- reads a small file with a key or a password, and leaves no copy in memory. */
+#ifndef DECREE_SERVER_SECRET_FILE_H
+#define DECREE_SERVER_SECRET_FILE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define SECRET_FILE_BYTES 16384u
+
+struct secret_file { /* the owner wipes it */
+    size_t size;
+    uint8_t bytes[SECRET_FILE_BYTES];
+};
+
+/* Errors, with a sentence that begins with flag: IO; INVALID: the file is empty or too large. */
+int secret_file_read(struct secret_file *file, const char *path, const char *flag,
+                     char *error_text);
+
+#endif
