@@ -48,7 +48,7 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
     struct tls_settings settings[] = {options->clients, options->peers};
     struct tls_policy *policies[] = {&tls->clients, &tls->peers};
     /* A self-signed pair is written only after the other side's files have proved good. */
-    size_t first = options->clients.auto_folder != NULL;
+    size_t first = options->clients.auto_folder != NULL && options->peers.auto_folder == NULL;
 
     *tls = (struct serve_tls){.clients.allows_plain = options->clients_allow_plain,
                               .peers.allows_plain = options->peers_allow_plain};

@@ -82,7 +82,7 @@
       "--initial-cluster names the members; decree does not discover them") \
     X(EXPERIMENTAL_ENABLE_V2V3, "experimental-enable-v2v3", TEXT, REFUSED, NULL, "decree does not support the v2 API") \
     X(AUTH_TOKEN, "auth-token", TEXT, GUARDS, "KIND", \
-      "simple, or jwt,sign-method=ES256,pub-key=FILE,priv-key=FILE,ttl=10m (default simple)") \
+      "simple, or jwt with options after commas: sign-method=ES256, pub-key=FILE, priv-key=FILE, ttl=10m (default simple)") \
     X(AUTH_TOKEN_TTL, "auth-token-ttl", NUMBER, GUARDS, "SECONDS", \
       "Time that a simple token lives without use (default 300)") \
     X(BCRYPT_COST, "bcrypt-cost", NUMBER, GUARDS, "N", \

@@ -235,8 +235,18 @@ static void tell_variable(const struct etcd_flags *flags, const char *entry,
                  etcd_flag_rows[flag].name);
 }
 
+static bool has_any_value(const struct etcd_flags *flags)
+{
+    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
+        if (flags->values[flag] != NULL)
+            return true;
+    return false;
+}
+
 static void warn_of_file(const struct etcd_flags *flags, const struct logger *logger)
 {
+    if (flags->from_file && !has_any_value(flags))
+        log_warn(logger, "config_empty", "reason=\"the file sets nothing, so the defaults apply\"");
     for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
         if (flags->is_ignored[flag])
             log_warn(logger, "flag_without_effect", "flag=--%s " FILE_REASON,

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include <decree/node.h>
 
@@ -30,6 +31,14 @@ int yaml_text_fail(const struct yaml_text *text, yaml_mark_t mark, const char *f
                          mark.line + 1, what);
 }
 
+/* An editor does not show these causes. */
+static const char *hint_at_blanks(const struct yaml_text *text)
+{
+    if (memmem(text->bytes, text->size, "\302\240", 2) != NULL)
+        return "; the file has a no-break space, which YAML does not take for a space";
+    return memchr(text->bytes, '\t', text->size) != NULL ? "; indent with spaces, not tabs" : "";
+}
+
 static int explain_parser(const struct yaml_text *text, const yaml_parser_t *parser)
 {
     if (parser->problem == NULL)
@@ -40,9 +49,11 @@ static int explain_parser(const struct yaml_text *text, const yaml_parser_t *par
             "%.200s, byte %zu: %s. The file may be in a Windows code page, or in UTF-16 without a byte order mark; save it as UTF-8",
             text->path, parser->problem_offset + 1, parser->problem);
     if (parser->context == NULL)
-        return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s", parser->problem);
-    return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s (%s, line %zu)",
-                          parser->problem, parser->context, parser->context_mark.line + 1);
+        return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s%s", parser->problem,
+                              hint_at_blanks(text));
+    return yaml_text_fail(text, parser->problem_mark, "invalid YAML: %s (%s, line %zu)%s",
+                          parser->problem, parser->context, parser->context_mark.line + 1,
+                          hint_at_blanks(text));
 }
 
 static int shape_add_event(struct yaml_shape *shape, const struct yaml_text *text,

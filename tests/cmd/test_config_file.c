@@ -135,6 +135,8 @@ static void mistakes_name_their_line(void **state)
     (void)state;
     assert_file_refused("name:a", "etcd.yml, line 1: expected 'flag: value'");
     assert_file_refused("name: a\n\tdata-dir: d", "line 2: invalid YAML");
+    assert_file_refused(PEER "\n\tauto-tls: true", "not tabs");
+    assert_file_refused("name:\302\240a\ndata-dir: d", "no-break space");
     assert_file_refused("name: *a", "undefined alias");
     assert_file_refused("name: {a: b}", "must be a text");
     assert_file_refused("name: \"a\\0b\"", "must be a text");
