@@ -88,7 +88,7 @@ static void client_socket_on_read(uv_stream_t *tcp, ssize_t size, const uv_buf_t
     if (size > 0) {
         socket->calls->received(socket->context, (const uint8_t *)buffer->base, (size_t)size);
     } else if (size == UV_EOF) {
-        if (socket->calls->received_all != NULL)
+        if (socket->calls->received_all != NULL && !channel_may_be_truncated(&socket->channel))
             socket->calls->received_all(socket->context);
         client_socket_end(socket, "the server has closed the connection");
     } else if (size < 0) {

@@ -60,6 +60,31 @@ static void newcomer_close(struct newcomer *newcomer)
     channel_close(&newcomer->channel, newcomer_on_closed);
 }
 
+static void http_port_log(struct http_port *port, const char *event,
+                          const struct channel_peer *peer, const char *reason)
+{
+    struct refusal refusal = {.event = event, .address = peer->address, .reason = reason};
+
+    refusal_log_write(&port->refusals, port->logger, uv_now(port->loop), &refusal);
+}
+
+void http_port_log_dropped(struct http_port *port, const struct channel_peer *peer,
+                           const char *reason)
+{
+    http_port_log(port, "client_dropped", peer, reason);
+}
+
+static void newcomer_refuse_tls(struct newcomer *newcomer)
+{
+    struct channel_peer peer;
+
+    channel_peer(&newcomer->channel, &peer);
+    http_port_log(
+        newcomer->port, "tls_refused", &peer,
+        "the other side began a TLS handshake, but this port has no TLS; it must use http://, or this port needs a certificate");
+    newcomer_close(newcomer);
+}
+
 /* ---- the first bytes ---- */
 
 static void newcomer_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
@@ -142,7 +167,9 @@ static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t 
         return;
     }
     memcpy(port->read_bytes, PREFACE, newcomer->size);
-    if (memcmp(port->read_bytes, PREFACE, sniffed) != 0)
+    if (channel_begins_tls(port->read_bytes[0]))
+        newcomer_refuse_tls(newcomer);
+    else if (memcmp(port->read_bytes, PREFACE, sniffed) != 0)
         greet(newcomer, size, false);
     else if (sniffed == SNIFFED_BYTES)
         greet(newcomer, size, true);
@@ -161,6 +188,20 @@ static void note_refused(struct http_port *port)
     if ((refused & (refused - 1)) == 0)
         log_warn(port->logger, "client_refused", "connections=%u refused=%" PRIu64,
                  port->sink.connections(port->sink.context) + port->newcomer_count, refused);
+}
+
+/* Returns false if the port has no room for its newest connection, which is counted already. */
+static bool http_port_make_room(struct http_port *port, const struct newcomer *newest)
+{
+    struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);
+
+    if (port->sink.connections(port->sink.context) + port->newcomer_count <= port->connections_max)
+        return true;
+    if (oldest == newest || oldest->channel.tls == NULL)
+        return false;
+    newcomer_close(oldest);
+    note_refused(port);
+    return true;
 }
 
 /* Accepts the next connection; one over the limit is closed at once. */
@@ -182,7 +223,7 @@ static int listener_accept(struct http_port_listener *listener)
     port->newcomer_count++;
     loop_part_hold(&port->part);
     if (uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)&newcomer->channel.tcp) != 0 ||
-        port->sink.connections(port->sink.context) + port->newcomer_count > port->connections_max ||
+        !http_port_make_room(port, newcomer) ||
         channel_accept(&newcomer->channel, &listener->tls, port->sink.takes_http2) != 0 ||
         channel_read_start(&newcomer->channel, newcomer_on_allocate, newcomer_on_read) != 0) {
         newcomer_close(newcomer);

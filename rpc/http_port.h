@@ -5,7 +5,9 @@
  *     accept -> newcomer -> "PRI " ?  HTTP/2 : HTTP/1.1 -> sink.take()
  *
  * HTTP/2 with prior knowledge begins with "PRI * HTTP/2.0", and no method of HTTP/1.1 begins so. A
- * connection is a newcomer until it has sent these bytes, and is closed if they take too long.
+ * connection is a newcomer until it has sent these bytes, and is closed if they take too long. With TLS
+ * they come after the handshake, and a full port closes its oldest newcomer for a new one, so connections
+ * that never finish a handshake lock no client out.
  */
 #ifndef DECREE_RPC_HTTP_PORT_H
 #define DECREE_RPC_HTTP_PORT_H
@@ -20,6 +22,7 @@
 #include "linked_list.h"
 #include "logger.h"
 #include "loop_part.h"
+#include "refusal_log.h"
 
 #define HTTP_PORT_READ_BYTES 65536u
 #define HTTP_PORT_LISTENERS_MAX 16u
@@ -51,6 +54,7 @@ struct http_port {
     uint32_t connections_max; /* newcomers too */
     uint32_t greeting_ms;     /* within which the first bytes must come */
     uint64_t accepted, refused;
+    struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;
     uint32_t accepts_left, greetings_left; /* in this turn */
@@ -71,6 +75,10 @@ int http_port_listen(struct http_port *port, const char *host, uint16_t number,
 
 /* Closes the listeners and the newcomers. closed(context) is called from the loop. */
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context);
+
+/* Logs that a connection is closed for a limit or a broken protocol. */
+void http_port_log_dropped(struct http_port *port, const struct channel_peer *peer,
+                           const char *reason);
 
 /* How many connections were not given to the sink yet. */
 uint32_t http_port_newcomers(const struct http_port *port);

@@ -8,7 +8,7 @@
  * Without TLS they only pass the call on. With it, the owner sees no byte before the other side has
  * passed the handshake; a failure arrives as an error of reading.
  *
- * All calls and callbacks are on the loop's thread.
+ * All calls and callbacks are on the loop's thread. The open channels of one context share one loop.
  */
 #ifndef DECREE_TLS_CHANNEL_H
 #define DECREE_TLS_CHANNEL_H
@@ -19,6 +19,9 @@
 
 #define CHANNEL_ADDRESS_BYTES 56u
 #define CHANNEL_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
+
+/* The first line of the answer that plain HTTP gets on a port with TLS. */
+#define CHANNEL_TLS_REQUIRED "HTTP/1.1 400 TLS Required\r\n"
 
 struct channel {
     uv_tcp_t tcp; /* first, so a callback's handle is the channel; tcp.data is the owner's */
@@ -35,8 +38,8 @@ struct channel_peer {
 /* Functions that return int return libuv's errors. */
 int channel_init(struct channel *channel, uv_loop_t *loop);
 
-/* For an accepted connection, before reading starts. policy is copied. Handshakes are bounded in number
- * and time, and refused ones are logged. */
+/* For an accepted connection, before reading starts. policy is copied, and may be NULL. Handshakes are
+ * bounded in number and time, and refused ones are logged. */
 int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2);
 
 /* Begins the handshake on a connected socket; the certificate must be for host. done is called once,
@@ -47,7 +50,8 @@ int channel_connect(struct channel *channel, struct tls_context *context, const 
 int channel_read_start(struct channel *channel, uv_alloc_cb allocate, uv_read_cb read);
 void channel_read_stop(struct channel *channel);
 
-/* Returns the number of bytes taken, or UV_EAGAIN. */
+/* Returns the number of bytes taken, or UV_EAGAIN. If all are taken, the kernel has them. Otherwise the
+ * next write must begin with the first byte that was not taken. */
 int channel_try_write(struct channel *channel, const uv_buf_t *buffers, unsigned count);
 
 /* One write at a time. */
@@ -55,6 +59,8 @@ int channel_write(uv_write_t *write, struct channel *channel, const uv_buf_t *bu
                   unsigned count, uv_write_cb written);
 
 int channel_shutdown(uv_shutdown_t *shutdown, struct channel *channel, uv_shutdown_cb shut);
+
+/* uv_is_closing() is true at once. A write or shutdown that waits ends with UV_ECANCELED before closed. */
 void channel_close(struct channel *channel, uv_close_cb closed);
 
 /* Explains an error of this channel to people; borrowed until it is closed. */
@@ -64,6 +70,14 @@ const char *channel_error_text(const struct channel *channel, int error);
  * that the server refuses its certificate; that counts too. */
 bool channel_handshake_failed(const struct channel *channel);
 
+/* After UV_EOF: returns true if TLS has ended without close_notify. Many programs close that way, but a
+ * third party can too, so a message must not count as whole because of this end. */
+bool channel_may_be_truncated(const struct channel *channel);
+
+/* Returns true if a connection that begins with this byte speaks TLS. */
+bool channel_begins_tls(uint8_t first_byte);
+
+/* Only the address is known before the handshake has ended, which the first read of bytes shows. */
 void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);
 
 #endif

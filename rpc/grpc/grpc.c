@@ -298,6 +298,14 @@ static void grpc_on_whole(struct http2_stream *stream)
     grpc_deadline_arm(call, call->server->options.request_timeout_ms, true);
 }
 
+static void grpc_on_late(struct http2_stream *stream, uint32_t limit_ms)
+{
+    char text[80];
+
+    snprintf(text, sizeof(text), "decree: the request was not complete within %u ms", limit_ms);
+    grpc_fail(call_of(stream), GRPC_DEADLINE_EXCEEDED, text);
+}
+
 /* The callee may set call->answer again, for another turn. */
 static void answer_now(struct grpc_call *call)
 {
@@ -419,6 +427,7 @@ static const struct http2_handler HANDLER = {
     .head = grpc_on_head,
     .body = grpc_on_body,
     .whole = grpc_on_whole,
+    .late = grpc_on_late,
     .request = grpc_on_request,
     .closed = grpc_on_stream_closed,
 };

@@ -116,6 +116,15 @@ void http1_fail(struct http1_call *call, unsigned status, const char *text)
     http1_answer(call, status, "text/plain; charset=utf-8", line, (size_t)size);
 }
 
+/* The texts of these statuses have no bytes of the client. */
+static void log_if_limit(struct http1_connection *connection)
+{
+    unsigned status = connection->wrong_status;
+
+    if (status == 408 || status == 413 || status == 431)
+        http_port_log_dropped(&connection->server->port, &connection->peer, connection->wrong);
+}
+
 /* A request that no handler sees. If not all of it has come there is no telling where the next one
  * begins. */
 void http1_answer_wrong(struct http1_connection *connection)
@@ -129,6 +138,7 @@ void http1_answer_wrong(struct http1_connection *connection)
     if (!connection->whole) {
         connection->keep_alive = false;
         connection->server->broken_count += connection->wrong_status < 500;
+        log_if_limit(connection);
     }
     give(connection, connection->wrong_status, "text/plain; charset=utf-8", line, (size_t)size);
 }

@@ -77,6 +77,7 @@ struct http1_connection {
     struct byte_buffer writing; /* the socket has it, from writing_at on; empty: nothing */
     size_t writing_at;
     size_t header_bytes;
+    uint32_t header_count;
     unsigned wrong_status; /* 0: nothing is wrong with this request so far */
     char wrong[160];
     uint64_t since_ms;    /* when the request began, or the last one ended */

@@ -68,6 +68,7 @@ static int on_begin(http_parser *parser)
     byte_buffer_reset(&connection->body, KEPT_BYTES_MAX);
     connection->call.request = (struct http1_request){0};
     connection->header_bytes = 0;
+    connection->header_count = 0;
     connection->wrong_status = 0;
     connection->part = HTTP1_URL;
     connection->route = NULL;
@@ -79,6 +80,16 @@ static int on_url(http_parser *parser, const char *bytes, size_t size)
     return add_text(connection_of(parser), bytes, size);
 }
 
+/* Returns 0 or STOP. */
+static int begin_header(struct http1_connection *connection)
+{
+    uint32_t limit = connection->server->limits.header_count_max;
+
+    if (++connection->header_count > limit)
+        return wrong(connection, 431, "the request has more than %u headers", limit);
+    return add_to_head(connection, "", 1);
+}
+
 static int on_header_name(http_parser *parser, const char *bytes, size_t size)
 {
     struct http1_connection *connection = connection_of(parser);
@@ -86,7 +97,7 @@ static int on_header_name(http_parser *parser, const char *bytes, size_t size)
 
     if (connection->part == HTTP1_DONE) /* a trailer, which nobody reads */
         return 0;
-    if (connection->part != HTTP1_NAME && add_to_head(connection, "", 1) != 0)
+    if (connection->part != HTTP1_NAME && begin_header(connection) != 0)
         return STOP;
     connection->part = HTTP1_NAME;
     start = connection->head.size;

@@ -16,6 +16,7 @@
 static const struct http1_limits DEFAULTS = {
     .connections_max = 20000,
     .header_bytes_max = 32 * 1024,
+    .header_count_max = 256,
     .body_bytes_max = 4 * 1024 * 1024,
     .request_bytes_max = (size_t)256 * 1024 * 1024,
     .unsent_bytes_max = 1024 * 1024,
@@ -31,6 +32,7 @@ static void http1_fill_limits(struct http1_limits *limits)
 {
     OR_DEFAULT(limits, connections_max);
     OR_DEFAULT(limits, header_bytes_max);
+    OR_DEFAULT(limits, header_count_max);
     OR_DEFAULT(limits, body_bytes_max);
     OR_DEFAULT(limits, request_bytes_max);
     OR_DEFAULT(limits, unsent_bytes_max);
@@ -85,6 +87,8 @@ static void check_time_limits(struct http1_connection *connection, uint64_t now_
     if (connection->closing)
         return;
     if (unread && now_ms - connection->progress_ms >= limits->unread_ms) {
+        http_port_log_dropped(&connection->server->port, &connection->peer,
+                              "the client does not read its answer");
         http1_connection_close(connection);
     } else if (connection->phase == HTTP1_LEAVING) {
         if (!unread && age_ms >= HTTP1_LINGER_MS)

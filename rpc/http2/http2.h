@@ -41,10 +41,14 @@ struct http2_stream {
     size_t out_sent;             /* bytes of out that nghttp2 has taken */
     const nghttp2_nv *trailers;  /* after the body; they live as long as the stream */
     size_t trailer_count;
+    struct list_link arriving_link; /* those of the server whose requests are not whole yet */
+    uint64_t began_ms;
     size_t header_bytes;
+    uint32_t header_count;
     size_t unconsumed; /* of what came, not given back to the client's window yet */
     uint32_t refs;     /* the connection's, and one for each operation under way */
     int32_t id;
+    bool has_head;   /* all header fields have come */
     bool complete;   /* the request is whole */
     bool answered;   /* or refused: there will be no more of an answer */
     bool in_parts;   /* the request is handed on piece by piece, see http2_take_parts() */
@@ -68,6 +72,8 @@ struct http2_handler {
     void (*body)(struct http2_stream *stream);
     /* The request is whole, and from now on waits for its turn. */
     void (*whole)(struct http2_stream *stream);
+    /* The body has not come within the time limit: the handler answers with an error. */
+    void (*late)(struct http2_stream *stream, uint32_t limit_ms);
     /* Its turn has come. FULL: offer it again after a turn of the loop; otherwise 0. */
     int (*request)(struct http2_stream *stream);
     /* The stream is gone, answered or not; stream->connection is NULL. It lives on while it is

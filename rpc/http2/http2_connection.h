@@ -5,6 +5,7 @@
  *     http2_connection.c  bytes between socket and nghttp2; the hand-over of whole requests
  *     http2_stream.c      nghttp2's callbacks: what a peer's frames do to streams
  *     http2_answer.c      answers, in one piece and in many
+ *     http2_limits.c      limits on frames, headers and time
  *
  * A connection is never closed inside a callback of nghttp2, which would go on with it. An error there
  * sets failed, and the function that called nghttp2 closes the connection afterwards.
@@ -17,6 +18,7 @@
 #include "http_port.h"
 #include "pool_memory.h"
 
+#define HTTP2_REASON_BYTES 128u
 #define HTTP2_READ_BYTES (256u * 1024)
 #define HTTP2_WRITE_BYTES (256u * 1024)    /* collected for one write */
 #define HTTP2_FRAME_BYTES_MAX (32u * 1024) /* nghttp2 hands out no more at a time */
@@ -48,6 +50,7 @@ struct http2_server {
     uint64_t releases;            /* answers and streams released so far */
     uint64_t releases_then;       /* ... when the stalled requests were last offered */
     uint64_t asked_ms;            /* when that was */
+    struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
     struct list_link free_streams;
     uint32_t free_stream_count;
     bool closing;
@@ -72,6 +75,7 @@ struct http2_connection {
     size_t request_bytes, answer_bytes;
     size_t unconsumed; /* received bytes, not returned to the client's window yet */
     uint64_t accepted_ms;
+    uint64_t resets, reset_ms; /* of unanswered requests, less those forgiven; the last one */
     uint64_t control_since_ms;
     uint32_t control_frames;
     uint32_t stream_count;
@@ -98,7 +102,13 @@ void http2_connection_adopt(struct http2_server *server, struct channel *channel
 void http2_connection_flush(struct http2_connection *connection);
 void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);
-void http2_connection_note_broken(struct http2_connection *connection);
+
+/* http2_limits.c */
+void http2_connection_note_broken(struct http2_connection *connection, const char *reason);
+void http2_limit_control_frame(struct http2_connection *connection);
+void http2_limit_reset(struct http2_stream *stream);
+void http2_limit_header(struct http2_stream *stream, size_t size);
+void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
 /* http2_stream.c */
 void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks);

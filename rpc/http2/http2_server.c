@@ -27,12 +27,14 @@ static const struct http2_limits DEFAULTS = {
     .streams_max = 262144,
     .connection_streams_max = 8192,
     .header_bytes_max = 64 * 1024,
+    .header_count_max = 256,
     .request_bytes_max = (size_t)512 * 1024 * 1024,
     .connection_request_bytes_max = (size_t)64 * 1024 * 1024,
     .answer_bytes_max = (size_t)1024 * 1024 * 1024,
     .connection_answer_bytes_max = (size_t)16 * 1024 * 1024,
     .control_frames_max = 10000,
     .greeting_ms = 10000,
+    .request_ms = 30000,
 };
 
 #define OR_DEFAULT(limits, name) \
@@ -44,12 +46,14 @@ static void http2_fill_limits(struct http2_limits *limits)
     OR_DEFAULT(limits, streams_max);
     OR_DEFAULT(limits, connection_streams_max);
     OR_DEFAULT(limits, header_bytes_max);
+    OR_DEFAULT(limits, header_count_max);
     OR_DEFAULT(limits, request_bytes_max);
     OR_DEFAULT(limits, connection_request_bytes_max);
     OR_DEFAULT(limits, answer_bytes_max);
     OR_DEFAULT(limits, connection_answer_bytes_max);
     OR_DEFAULT(limits, control_frames_max);
     OR_DEFAULT(limits, greeting_ms);
+    OR_DEFAULT(limits, request_ms);
 }
 
 /* ---- the pool of streams ---- */
@@ -70,10 +74,12 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
             return NULL;
         stream->handler = server->handler;
         list_init(&stream->link);
+        list_init(&stream->arriving_link);
         list_init(&stream->ready_link);
     }
     server->counters.streams++;
     stream->refs = 1;
+    stream->has_head = false;
     stream->complete = false;
     stream->answered = false;
     stream->in_parts = false;
@@ -82,6 +88,7 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
     stream->idle = false;
     stream->wants_room = false;
     stream->header_bytes = 0;
+    stream->header_count = 0;
     stream->unconsumed = 0;
     stream->out_sent = 0;
     return stream;
@@ -300,6 +307,7 @@ static void http2_server_on_timer(void *context)
         close_all(&server->connections);
         return;
     }
+    http2_limit_time(server, now_ms);
     for (struct list_link *link = server->newcomers.next; link != &server->newcomers;
          link = link->next) {
         struct http2_connection *connection = list_owner(link, struct http2_connection, link);
@@ -322,6 +330,10 @@ static int init_nghttp2(struct http2_server *server)
     /* nghttp2 would refuse the authority that etcdctl sends, which is a whole URL, and check the bytes of
      * headers that are never read. The handler checks the headers that it uses. */
     nghttp2_option_set_no_http_messaging(server->option, 1);
+#ifdef HAVE_NGHTTP2_RESET_RATE_LIMIT
+    /* nghttp2 would end a connection that cancels 1,000 watches; http2_limit_reset() judges instead. */
+    nghttp2_option_set_stream_reset_rate_limit(server->option, UINT32_MAX, UINT32_MAX);
+#endif
     return 0;
 }
 
@@ -348,6 +360,7 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     list_init(&server->dirty);
     list_init(&server->stalled);
     list_init(&server->gone);
+    list_init(&server->arriving);
     list_init(&server->free_streams);
     if (init_nghttp2(server) != 0) {
         free_server(server);

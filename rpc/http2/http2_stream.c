@@ -16,6 +16,7 @@
 #include "http2_connection.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include <decree/error.h>
 
@@ -34,24 +35,19 @@ static void reset(struct http2_connection *connection, int32_t id, uint32_t code
         connection->failed = true;
 }
 
-/* Frames without a request cost the sender little and the server much, so their number between two requests
- * is bounded. */
 static int on_begin_frame(nghttp2_session *session, const nghttp2_frame_hd *frame, void *user_data)
 {
     struct http2_connection *connection = user_data;
-    uint64_t now_ms;
+    struct http2_stream *stream;
 
     assert(session == connection->session);
     if (frame->type == NGHTTP2_HEADERS || (frame->type == NGHTTP2_DATA && frame->length > 0))
         return 0;
-    now_ms = uv_now(connection->server->loop);
-    if (now_ms - connection->control_since_ms >= 1000) {
-        connection->control_since_ms = now_ms;
-        connection->control_frames = 0;
-    }
-    if (++connection->control_frames == connection->server->limits.control_frames_max &&
-        nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM) != 0)
-        connection->failed = true;
+    stream = frame->type == NGHTTP2_RST_STREAM ? find_stream(connection, frame->stream_id) : NULL;
+    if (stream != NULL)
+        http2_limit_reset(stream);
+    else
+        http2_limit_control_frame(connection);
     return 0;
 }
 
@@ -72,6 +68,8 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     stream->connection = connection;
     stream->id = frame->hd.stream_id;
     list_append(&connection->streams, &stream->link);
+    stream->began_ms = uv_now(server->loop);
+    list_append(&server->arriving, &stream->arriving_link);
     connection->stream_count++;
     connection->latest = stream;
     nghttp2_session_set_stream_user_data(session, stream->id, stream);
@@ -87,15 +85,12 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     struct http2_stream *stream = find_stream(connection, frame->hd.stream_id);
 
     (void)flags;
-    if (stream == NULL || frame->headers.cat != NGHTTP2_HCAT_REQUEST)
+    (void)session;
+    if (stream == NULL)
         return 0;
-    stream->header_bytes += name_size + value_size + 32;
-    if (stream->header_bytes > connection->server->limits.header_bytes_max) {
-        if (nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM) != 0)
-            connection->failed = true;
-        return 0;
-    }
-    connection->server->handler->header(stream, name, name_size, value, value_size);
+    http2_limit_header(stream, name_size + value_size);
+    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST && !connection->broken)
+        connection->server->handler->header(stream, name, name_size, value, value_size);
     return 0;
 }
 
@@ -104,6 +99,7 @@ static void note_complete(struct http2_stream *stream)
     if (stream->complete)
         return;
     stream->complete = true;
+    list_remove(&stream->arriving_link);
     if (stream->answered)
         return;
     if (list_alone(&stream->ready_link))
@@ -117,6 +113,7 @@ static void on_headers_frame(struct http2_connection *connection, const nghttp2_
 
     if (stream == NULL)
         return;
+    stream->has_head = true;
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST)
         connection->server->handler->head(stream);
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
@@ -147,6 +144,8 @@ static int on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, v
     struct http2_connection *connection = user_data;
 
     assert(session == connection->session);
+    if (connection->broken) /* a request may lack some of its headers */
+        return 0;
     switch (frame->hd.type) {
     case NGHTTP2_HEADERS:
         on_headers_frame(connection, frame);
@@ -211,7 +210,7 @@ static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, co
     (void)flags;
     (void)session;
     connection->unconsumed += size;
-    if (stream == NULL || stream->answered)
+    if (stream == NULL || stream->answered || connection->broken)
         return 0;
     stream->unconsumed += size;
     if (keep_body(stream, data, size))
@@ -281,6 +280,7 @@ void http2_stream_detach(struct http2_stream *stream)
         server->counters.answer_bytes -= unsent;
     }
     list_remove(&stream->ready_link);
+    list_remove(&stream->arriving_link);
     list_remove(&stream->link);
     connection->stream_count--;
     if (connection->latest == stream)
@@ -303,6 +303,19 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, 
     return 0;
 }
 
+/* The text of the frame is nghttp2's own, and has no bytes of the client. */
+static void note_goaway(struct http2_connection *connection, const nghttp2_goaway *goaway)
+{
+    char reason[HTTP2_REASON_BYTES];
+
+    if (goaway->opaque_data_len > 0)
+        (void)snprintf(reason, sizeof(reason), "%.*s", (int)goaway->opaque_data_len,
+                       (const char *)goaway->opaque_data);
+    else
+        (void)snprintf(reason, sizeof(reason), "%s", nghttp2_http2_strerror(goaway->error_code));
+    http2_connection_note_broken(connection, reason);
+}
+
 /* nghttp2 itself reports broken protocol to the client. A client that still sends after its answer gets a
  * reset; not before the answer is sent, because nghttp2 would drop it. */
 static int on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void *user_data)
@@ -312,7 +325,7 @@ static int on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, v
 
     assert(session == connection->session);
     if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR)
-        http2_connection_note_broken(connection);
+        note_goaway(connection, &frame->goaway);
     if (frame->hd.type != NGHTTP2_HEADERS || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0)
         return 0;
     stream = find_stream(connection, frame->hd.stream_id);

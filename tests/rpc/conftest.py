@@ -23,6 +23,12 @@ class Server:
         with open(f"/proc/{self.process.pid}/statm", encoding="ascii") as file:
             return int(file.read().split()[1]) * os.sysconf("SC_PAGESIZE")
 
+    def logged(self):
+        """Stops a server that has log=1, and returns its log."""
+        self.stop()
+        self.stopped = True
+        return self.process.stdout.read()
+
     def stop(self):
         if self.stopped:
             return

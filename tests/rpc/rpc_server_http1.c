@@ -2,6 +2,7 @@
 /* rpc_server_http1.c -- the paths of the test server.
  *
  *     GET  /hello        a sentence
+ *     GET  /peer         the client's address, tls or plain, and its common name
  *     any  /echo         what was sent, with its content type
  *     GET  /asked        method, path, query and the header x-test
  *     GET  /later?N      answers after N milliseconds
@@ -24,6 +25,16 @@
 static void hello(struct http1_call *call)
 {
     http1_answer(call, 200, "text/plain", "hello", 5);
+}
+
+static void describe_peer(struct http1_call *call)
+{
+    const struct channel_peer *peer = http1_call_peer(call);
+    char text[512];
+    int size = snprintf(text, sizeof(text), "%s %s %s", peer->address,
+                        peer->has_tls ? "tls" : "plain", peer->common_name);
+
+    http1_answer(call, 200, "text/plain", text, (size_t)size);
 }
 
 static void echo(struct http1_call *call)
@@ -186,8 +197,8 @@ static void counters(struct http1_call *call)
 }
 
 const struct http1_route rpc_server_http1_routes[] = {
-    {"GET", "/hello", hello},   {NULL, "/echo", echo},    {"GET", "/asked", asked},
-    {"GET", "/asked/*", asked}, {"GET", "/later", later}, {"GET", "/flood", start_flood},
-    {"GET", "/ticks", ticks},   {"POST", "/tick", tick},  {"GET", "/counters", counters},
-    {NULL, NULL, NULL},
+    {"GET", "/hello", hello},        {NULL, "/echo", echo},    {"GET", "/asked", asked},
+    {"GET", "/asked/*", asked},      {"GET", "/later", later}, {"GET", "/flood", start_flood},
+    {"GET", "/ticks", ticks},        {"POST", "/tick", tick},  {"GET", "/counters", counters},
+    {"GET", "/peer", describe_peer}, {NULL, NULL, NULL},
 };

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* refusal_log.h -- logs refused connections, so that a flood makes few lines and hides nothing new.
+ *
+ * In each interval, a pair of host and reason makes one line. One host, or one reason, gets only a part of
+ * the interval's lines. The next line counts the refusals that made none.
+ */
+#ifndef DECREE_BASE_REFUSAL_LOG_H
+#define DECREE_BASE_REFUSAL_LOG_H
+
+#include <stdint.h>
+
+#include "logger.h"
+
+#define REFUSAL_LOG_INTERVAL_MS 10000u
+#define REFUSAL_LOG_LINES_MAX 64u
+#define REFUSAL_LOG_SIMILAR_LINES_MAX 16u
+
+struct refusal_log { /* all zero at first */
+    uint64_t since_ms;
+    uint64_t suppressed;
+    uint32_t line_count;
+    struct refusal_line {
+        uint64_t host, reason; /* hashes */
+    } lines[REFUSAL_LOG_LINES_MAX];
+};
+
+struct refusal {
+    const char *event;
+    const char *side;    /* "client" or "peer"; may be NULL */
+    const char *address; /* "host:port" */
+    const char *reason;  /* without control characters and double quotes */
+};
+
+void refusal_log_write(struct refusal_log *log, const struct logger *logger, uint64_t now_ms,
+                       const struct refusal *refusal);
+
+#endif

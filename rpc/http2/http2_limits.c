@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_limits.c -- the limits on frames, headers and time, and the end of a connection that exceeds one. */
+#include "http2_connection.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#define HEADER_OVERHEAD_BYTES 32u /* as HTTP/2 counts */
+#define RESETS_SPARE 10000u
+#define RESETS_PER_MS 2u
+
+void http2_connection_note_broken(struct http2_connection *connection, const char *reason)
+{
+    if (connection->broken)
+        return;
+    connection->broken = true;
+    connection->server->counters.broken++;
+    http_port_log_dropped(&connection->server->port, &connection->peer, reason);
+}
+
+/* Only the first GOAWAY can carry the reason, and only the second makes nghttp2 stop. */
+static void limit_exceeded(struct http2_connection *connection, const char *what, uint32_t limit)
+{
+    nghttp2_session *session = connection->session;
+    char reason[HTTP2_REASON_BYTES];
+
+    if (connection->broken)
+        return;
+    (void)snprintf(reason, sizeof(reason), "more than %u %s", limit, what);
+    http2_connection_note_broken(connection, reason);
+    if (connection->writing != NULL ||
+        nghttp2_submit_goaway(
+            session, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session),
+            NGHTTP2_ENHANCE_YOUR_CALM, (const uint8_t *)reason, strlen(reason)) != 0 ||
+        nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM) != 0)
+        connection->failed = true;
+    http2_server_note_dirty(connection->server, connection);
+}
+
+/* Frames without a request cost the sender little and the server much, so their number between two requests
+ * is bounded. */
+void http2_limit_control_frame(struct http2_connection *connection)
+{
+    uint32_t limit = connection->server->limits.control_frames_max;
+    uint64_t now_ms = uv_now(connection->server->loop);
+
+    if (now_ms - connection->control_since_ms >= 1000) {
+        connection->control_since_ms = now_ms;
+        connection->control_frames = 0;
+    }
+    if (++connection->control_frames > limit)
+        limit_exceeded(connection, "frames without a request in one second", limit);
+}
+
+/* A client may cancel all of its calls at once, and any number of calls whose answers have begun. */
+void http2_limit_reset(struct http2_stream *stream)
+{
+    struct http2_connection *connection = stream->connection;
+    const struct http2_limits *limits = &connection->server->limits;
+    uint64_t open_max = limits->connection_streams_max < limits->streams_max
+                            ? limits->connection_streams_max
+                            : limits->streams_max;
+    uint64_t now_ms = uv_now(connection->server->loop);
+    uint64_t forgiven = (now_ms - connection->reset_ms) * RESETS_PER_MS;
+
+    if (stream->answered || stream->begun)
+        return;
+    connection->resets -= forgiven < connection->resets ? forgiven : connection->resets;
+    connection->reset_ms = now_ms;
+    if (++connection->resets > open_max + RESETS_SPARE)
+        limit_exceeded(connection, "requests a second are cancelled before their answer",
+                       RESETS_PER_MS * 1000);
+}
+
+void http2_limit_header(struct http2_stream *stream, size_t size)
+{
+    struct http2_connection *connection = stream->connection;
+    const struct http2_limits *limits = &connection->server->limits;
+
+    stream->header_bytes += size + HEADER_OVERHEAD_BYTES;
+    if (stream->header_bytes > limits->header_bytes_max)
+        limit_exceeded(connection, "bytes of headers in one request", limits->header_bytes_max);
+    else if (++stream->header_count > limits->header_count_max)
+        limit_exceeded(connection, "headers in one request", limits->header_count_max);
+}
+
+/* Unfinished headers block their whole connection; an unfinished body concerns only its request. */
+void http2_limit_time(struct http2_server *server, uint64_t now_ms)
+{
+    while (!list_alone(&server->arriving)) {
+        struct http2_stream *stream = list_owner(server->arriving.next, struct http2_stream,
+                                                 arriving_link);
+
+        assert(stream->connection != NULL);
+        if (now_ms - stream->began_ms < server->limits.request_ms)
+            return;
+        list_remove(&stream->arriving_link);
+        if (!stream->has_head)
+            limit_exceeded(stream->connection, "ms for the headers of one request",
+                           server->limits.request_ms);
+        else if (!stream->answered && !stream->in_parts)
+            server->handler->late(stream, server->limits.request_ms);
+    }
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: MIT */
+/* channel_inside.h -- shared by the files of channels.
+ *
+ *     channel.c            opening, failing, closing
+ *     channel_read.c       socket -> session -> owner
+ *     channel_write.c      owner -> session -> socket
+ *     channel_handshake.c  the handshake of one channel
+ *     channel_group.c      the channels of one context: the order and the bounds of their handshakes
+ *     channel_peer.c       address and name of the other side
+ *
+ *     NEW --a whole record--> QUEUED --> WORKING --> OPEN        any --> ENDED
+ *      |                        ^           |         ^
+ *      |                        +- WAITING -+         |
+ *      +---------- no TLS, and allows_plain ----------+
+ *
+ * The owner is never called from within one of its own calls: channel_wake() defers that to the loop.
+ */
+#ifndef DECREE_TLS_CHANNEL_INSIDE_H
+#define DECREE_TLS_CHANNEL_INSIDE_H
+
+#include "channel.h"
+#include "channel_wire.h"
+#include "linked_list.h"
+#include "refusal_log.h"
+#include "tls_session.h"
+
+#define CHANNEL_READ_BYTES (128u * 1024)
+#define CHANNEL_HANDSHAKE_READ_BYTES 8192u /* these are copied */
+#define CHANNEL_RECORD_BYTES 16384u
+#define CHANNEL_JOBS 2u           /* half of libuv's pool */
+#define CHANNEL_JOB_STEPS_MAX 16u /* so that a loop with long turns still keeps the pool busy */
+
+#define CHANNEL_REVOKED "the certificate of the other side is revoked"
+#define CHANNEL_BROKEN_OFF \
+    "the other side has closed the connection during the TLS handshake; check that it trusts the CA and the names of this side's certificate"
+
+enum channel_phase {
+    CHANNEL_NEW = 1,
+    CHANNEL_QUEUED,
+    CHANNEL_WORKING,
+    CHANNEL_WAITING,
+    CHANNEL_OPEN,
+    CHANNEL_ENDED
+};
+
+struct channel_tls {
+    struct channel *channel;
+    struct channel_group *group;
+    struct list_link link; /* in the group's list for the phase */
+    enum channel_phase phase;
+
+    bool is_in_job; /* session and wire belong to a thread of the pool */
+    SSL *session;   /* NULL before the first step, and without TLS */
+    struct channel_wire wire;
+
+    uv_idle_t wake;
+    uv_timer_t timer; /* of the handshake; closed only when the job has returned */
+    uint32_t open_handles;
+    uv_close_cb closed;
+
+    bool is_server, allows_plain, offers_http2;
+    bool is_confirmed; /* the other side is known to have accepted the handshake */
+    bool has_opened, handshake_failed;
+    uint64_t began_ms, session_ms;
+    struct list_link session_link;
+    void (*connected)(struct channel *channel, int error); /* NULL once it was called */
+    char address[CHANNEL_ADDRESS_BYTES];
+    int error;
+    char *reason; /* of error; NULL: libuv's text */
+
+    uv_alloc_cb allocate;
+    uv_read_cb read; /* NULL: the owner does not read */
+    bool reads_socket, saw_end;
+    size_t overhead_bytes; /* received since the last plaintext */
+
+    uv_write_t send;
+    uint8_t *sending;   /* the bytes of send; NULL: the socket has taken all */
+    bool is_byte_ahead; /* the next byte that the owner offers is encrypted already */
+    uv_write_t *write;  /* the owner's; NULL: none */
+    uv_write_cb written;
+    uv_buf_t *buffers; /* of write */
+    size_t write_size, write_at;
+    uv_shutdown_t *shutdown; /* the owner's, while bytes before it are unsent */
+    uv_shutdown_cb shut;
+    bool is_shut;
+};
+
+enum channel_outcome { CHANNEL_STEP_WAITS = 1, CHANNEL_STEP_DONE, CHANNEL_STEP_FAILED };
+
+struct channel_step {
+    struct channel_tls *tls;
+    enum channel_outcome outcome;
+    char reason[TLS_REASON_BYTES];
+};
+
+struct channel_job {
+    uv_work_t work;
+    uint32_t step_count; /* 0: the job is free */
+    struct channel_step steps[CHANNEL_JOB_STEPS_MAX];
+};
+
+struct channel_limits {
+    uint32_t handshake_ms;
+    uint32_t handshakes_max; /* accepted connections that are not open yet */
+    uint32_t sessions_max;   /* those of them that have a session */
+    uint32_t grace_ms;       /* a younger session keeps its place */
+};
+
+struct channel_group {
+    struct tls_context *context;
+    struct tls_shared *shared;
+    struct channel_limits limits;
+    BIO_METHOD *method;
+    struct list_link silent;                  /* NEW; all lists have the oldest first */
+    struct list_link first_steps, next_steps; /* QUEUED, without and with a session */
+    struct list_link open;                    /* OPEN, with TLS */
+    struct list_link sessions; /* accepted channels in their handshake, by session_link */
+    uint32_t session_count;
+    bool takes_newest;
+    struct channel_job jobs[CHANNEL_JOBS];
+    struct refusal_log refusals;
+    struct byte_buffer encrypted;
+    uint8_t gathered[CHANNEL_RECORD_BYTES];
+    uint8_t received[CHANNEL_READ_BYTES];
+};
+
+static inline uv_stream_t *channel_stream(struct channel *channel)
+{
+    return (uv_stream_t *)&channel->tcp;
+}
+
+static inline uint64_t channel_now_ms(const struct channel_tls *tls)
+{
+    return uv_now(tls->channel->tcp.loop);
+}
+
+/* channel.c */
+int channel_socket(const struct channel_tls *tls);
+void channel_wake(struct channel_tls *tls);
+void channel_fail(struct channel_tls *tls, int error, const char *reason); /* reason may be NULL */
+void channel_fail_session(struct channel_tls *tls);
+void channel_leave_job(struct channel_tls *tls);
+
+/* channel_read.c */
+void channel_pace_reading(struct channel_tls *tls);
+void channel_deliver(struct channel_tls *tls);
+void channel_read_alert(struct channel_tls *tls);
+
+/* channel_write.c */
+void channel_flush(struct channel_tls *tls);
+void channel_continue_writing(struct channel_tls *tls);
+void channel_abort_writing(struct channel_tls *tls, int error);
+void channel_add_close_notify(struct channel_tls *tls);
+void channel_send_last(struct channel_tls *tls);
+
+/* channel_handshake.c */
+void channel_handshake_begin(struct channel_tls *tls);
+void channel_handshake_receive(struct channel_tls *tls, const uint8_t *bytes, ssize_t size);
+void channel_handshake_step(struct channel_step *step); /* on the pool */
+void channel_handshake_stepped(const struct channel_step *step);
+void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason);
+
+/* channel_group.c */
+struct channel_group *channel_group_of(struct tls_context *context); /* NULL: out of memory */
+void channel_group_move(struct channel_tls *tls, enum channel_phase phase);
+void channel_group_make_room(struct channel_group *group);
+void channel_group_dispatch(struct channel_group *group);
+void channel_group_log(const struct channel_tls *tls, const char *event, const char *reason);
+
+/* channel_peer.c */
+void channel_address(const struct channel *channel, char ret_address[static CHANNEL_ADDRESS_BYTES]);
+
+#endif

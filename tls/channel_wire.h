@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* channel_wire.h -- the BIO between a session and the bytes of its socket. It makes no system call, and
+ * reads from and writes to whichever buffers the channel points it at. */
+#ifndef DECREE_TLS_CHANNEL_WIRE_H
+#define DECREE_TLS_CHANNEL_WIRE_H
+
+#include <openssl/ssl.h>
+
+#include "byte_buffer.h"
+
+/* Bounds the replies that TLS itself owes to a peer that does not read. */
+#define CHANNEL_WIRE_OUTPUT_BYTES_MAX (512u * 1024)
+
+struct channel_wire {
+    const uint8_t *input; /* received and not taken yet; in kept, or in a shared buffer */
+    size_t input_size;
+    uint32_t reads_left; /* at 0 the session has to wait; a record takes two */
+    struct byte_buffer kept;
+    struct byte_buffer *output; /* unsent, or a shared buffer */
+    struct byte_buffer unsent;
+};
+
+/* For BIO_meth_free(). NULL: out of memory. */
+BIO_METHOD *channel_wire_method(void);
+
+/* These three return false when out of memory. */
+bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SSL *session);
+bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
+/* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */
+bool channel_wire_keep(struct channel_wire *wire);
+
+/* Moves up to room bytes of input to target, and returns their number. */
+size_t channel_wire_take(struct channel_wire *wire, void *target, size_t room);
+
+#endif
