@@ -69,7 +69,8 @@ struct channel_tls {
     char *reason; /* of error; NULL: libuv's text */
 
     uv_alloc_cb allocate;
-    uv_read_cb read; /* NULL: the owner does not read */
+    uv_read_cb read;  /* NULL: the owner does not read */
+    uint64_t read_ms; /* of the turn that wire.reads_left is for */
     bool reads_socket, saw_end;
     size_t overhead_bytes; /* received since the last plaintext */
 

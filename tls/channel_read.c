@@ -79,7 +79,10 @@ static void channel_deliver_buffer(struct channel_tls *tls)
 
 static void channel_deliver_input(struct channel_tls *tls)
 {
-    tls->wire.reads_left = WIRE_READS_PER_TURN;
+    /* libuv may read a socket many times in one turn; these reads share one allowance. */
+    if (!tls->reads_socket || tls->read_ms != channel_now_ms(tls))
+        tls->wire.reads_left = WIRE_READS_PER_TURN;
+    tls->read_ms = channel_now_ms(tls);
     for (unsigned i = 0; tls->read != NULL && channel_has_input(tls); i++) {
         if (i == DELIVERIES_PER_TURN || tls->wire.reads_left == 0) {
             channel_wake(tls);

@@ -10,6 +10,9 @@ test('rpc-client_socket', executable('test_rpc_client_socket', 'test_client_sock
 test('rpc-grpc_client', executable('test_rpc_grpc_client', 'test_grpc_client.c', 'rpc_server_grpc.c',
   dependencies: [rpc_dep, cmocka_dep]), suite: 'rpc', timeout: 60)
 
+test('rpc-tls_clients', executable('test_rpc_tls_clients', 'test_tls_clients.c', 'rpc_server_grpc.c', 'rpc_server_http1.c',
+  dependencies: [rpc_dep, channel_bed_dep]), suite: ['rpc', 'threads'], timeout: 60)
+
 rpc_server = executable('rpc_server', 'rpc_server.c', 'rpc_server_grpc.c', 'rpc_server_http1.c', dependencies: rpc_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 

@@ -2,3 +2,10 @@
 # For tests that need certificates.
 tls_fixture_dep = declare_dependency(include_directories: include_directories('.'), dependencies: tls_dep,
   link_with: static_library('tls_fixture', 'tls_fixture.c', dependencies: tls_dep))
+
+channel_bed_dep = declare_dependency(dependencies: [tls_fixture_dep, cmocka_dep],
+  link_with: static_library('channel_bed', 'channel_bed.c', dependencies: [tls_fixture_dep, cmocka_dep]))
+foreach name : ['channel', 'channel_handshake']
+  test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', dependencies: channel_bed_dep),
+    suite: ['tls', 'threads'], timeout: 60)
+endforeach
