@@ -33,6 +33,7 @@
     X("user", user, "add, list and delete users, and give them roles")                     \
     X("role", role, "add, list and delete roles, and give them rights to keys")            \
     X("auth", auth, "switch authentication on or off, or print a token")                   \
+    X("cert", cert, "make, renew and revoke certificates for TLS")                         \
     X("register", register, "set and get registers: versioned keys without a leader")      \
     X("synod", synod, "choose a single value with other nodes")                            \
     X("log", log, "run a member of an ordered log, for telnet and programs")               \

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'members', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'completions', 'demo', 'keys', 'lease', 'log', 'maintenance', 'members', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'watch')
 cmd_sources = files(
   'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
+  'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
+  'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
   'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c',
   'chat/master_child.c', 'chat/master_play.c', 'chat/master_script.c', 'chat/pid_end.c', 'chat/pid_file.c', 'chat/process_lines.c',
   'chat/process_server.c', 'chat/process_work.c', 'chat/run_folder.c',

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: MIT */
+/* cert_holder.c -- see cert_holder.h. */
+#include "cert_holder.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <strings.h>
+#include <time.h>
+
+#include <openssl/x509v3.h>
+
+#include "cluster_spec.h"
+#include "tls_list.h"
+#include "tls_save.h"
+
+#define LOCAL_HOSTS "localhost,127.0.0.1,::1"
+
+struct holder_part {
+    const char *cert_file, *key_file;
+    size_t side;
+    bool is_server, is_client;
+};
+
+static const struct holder_part server_part = {"server.pem", "server-key.pem", CERT_CLIENT_CA, true,
+                                               false};
+static const struct holder_part peer_part = {"peer.pem", "peer-key.pem", CERT_PEER_CA, true, true};
+static const struct holder_part client_part = {"client.pem", "client-key.pem", CERT_CLIENT_CA,
+                                               false, true};
+
+const char *cert_name_fault(const char *name, bool is_member)
+{
+    size_t size = strlen(name);
+
+    if (size == 0 || size >= CLUSTER_NAME_BYTES)
+        return "a name has 1 to 63 characters";
+    if (is_member && !cluster_name_is_valid(name))
+        return "a member's name has only letters, digits and - _ .";
+    for (size_t i = 0; i < size; i++)
+        if (!isalnum((unsigned char)name[i]) && strchr("-_.@:+", name[i]) == NULL)
+            return "a client's name has only letters, digits and - _ . @ : +";
+    if (name[0] == '.' || name[0] == '-' || (size > 4 && strcasecmp(name + size - 4, ".pem") == 0))
+        return "a name becomes a folder, so it cannot begin with . or -, or end with .pem";
+    return NULL;
+}
+
+bool cert_hosts_add(char *hosts, size_t size, const char *host)
+{
+    size_t used = strlen(hosts);
+
+    assert(used < size);
+    return tls_list_has(hosts, host) || (size_t)snprintf(hosts + used, size - used, "%s%s",
+                                                         used > 0 ? "," : "", host) < size - used;
+}
+
+static bool holder_owns(const char *name, const X509 *certificate)
+{
+    char found[TLS_NAME_BYTES];
+
+    return tls_certificate_common_name(certificate, found) && strcasecmp(found, name) == 0;
+}
+
+/* Returns false for a server.pem, which adds nothing to the peer.pem of its member. */
+static bool holder_describe(X509 *certificate, struct cert_holder *holder)
+{
+    uint32_t usage = X509_get_extended_key_usage(certificate);
+
+    holder->is_member = (usage & XKU_SSL_SERVER) != 0;
+    holder->start = tls_certificate_start(certificate);
+    holder->end = tls_certificate_end(certificate);
+    return (usage & XKU_SSL_CLIENT) != 0 &&
+           tls_certificate_common_name(certificate, holder->name) &&
+           cert_name_fault(holder->name, holder->is_member) == NULL &&
+           tls_certificate_hosts(certificate, holder->hosts, sizeof(holder->hosts));
+}
+
+/* Returns the index of the certificate that describes the holder, or -1. */
+static int holder_locate(const STACK_OF(X509) *record, const char *name, struct cert_holder *holder)
+{
+    for (int i = sk_X509_num(record) - 1; i >= 0; i--)
+        if (holder_owns(name, sk_X509_value(record, i)) &&
+            holder_describe(sk_X509_value(record, i), holder))
+            return i;
+    return -1;
+}
+
+bool cert_holder_find(const STACK_OF(X509) *record, const char *name,
+                      struct cert_holder *ret_holder)
+{
+    return holder_locate(record, name, ret_holder) >= 0;
+}
+
+int cert_holders_visit(struct cert_store *store,
+                       int (*visit)(struct cert_store *store, const struct cert_holder *holder))
+{
+    STACK_OF(X509) *record = X509_chain_up_ref(store->issued);
+    int error = record != NULL ? 0 : sentence_explain(store->error_text, DECREE_NOMEM);
+    struct cert_holder holder;
+    char name[TLS_NAME_BYTES];
+
+    for (int i = 0; error == 0 && i < sk_X509_num(record); i++)
+        if (tls_certificate_common_name(sk_X509_value(record, i), name) &&
+            holder_locate(record, name, &holder) == i)
+            error = visit(store, &holder);
+    sk_X509_pop_free(record, X509_free);
+    return error;
+}
+
+int cert_holder_check_new(struct cert_store *store, const char *name, bool is_member)
+{
+    struct cert_holder found;
+
+    if (cert_holder_find(store->issued, name, &found))
+        return cert_store_refuse(store, "the %s %s exists already: %s",
+                                 found.is_member ? "member" : "client", found.name,
+                                 found.is_member == is_member && strcmp(found.name, name) == 0
+                                     ? "add --renew to replace its files"
+                                     : "choose another name");
+    if (cert_holder_find(store->revoked, name, &found) && found.is_member == is_member)
+        return 0;
+    if (cert_store_has(store, name, NULL))
+        return cert_store_refuse(store, "%s exists already: remove it, or choose another name",
+                                 cert_store_path(store, name, NULL).text);
+    return 0;
+}
+
+int cert_holder_export_trust(struct cert_store *store, const struct cert_holder *holder)
+{
+    int error = tls_save_folder(cert_store_path(store, holder->name, NULL).text, store->error_text);
+
+    if (error == 0)
+        error = cert_store_export_cas(store, CERT_CLIENT_CA,
+                                      cert_store_path(store, holder->name, "ca.pem").text);
+    if (error == 0 && holder->is_member)
+        error = cert_store_export_cas(store, CERT_PEER_CA,
+                                      cert_store_path(store, holder->name, "peer-ca.pem").text);
+    return error != 0 ? error
+                      : cert_store_export_crls(
+                            store, cert_store_path(store, holder->name, "crl.pem").text);
+}
+
+/* Removes the name's certificates that end by a time from the record of issued ones. */
+static void holder_forget(struct cert_store *store, const char *name, int64_t end_max)
+{
+    for (int i = sk_X509_num(store->issued) - 1; i >= 0; i--) {
+        const X509 *certificate = sk_X509_value(store->issued, i);
+
+        if (holder_owns(name, certificate) && tls_certificate_end(certificate) <= end_max)
+            X509_free(sk_X509_delete(store->issued, i));
+    }
+}
+
+static int holder_record(struct cert_store *store, STACK_OF(X509) *record, X509 *certificate)
+{
+    if (X509_add_cert(record, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP) != 1)
+        return sentence_explain(store->error_text, DECREE_NOMEM);
+    return 0;
+}
+
+static int holder_make_pair(struct cert_store *store, const struct cert_holder *holder,
+                            const struct holder_part *part, struct tls_pair *pair)
+{
+    char hosts[CERT_HOSTS_BYTES + sizeof(LOCAL_HOSTS)], host[TLS_ENTRY_BYTES];
+    struct tls_request request = {
+        .common_name = holder->name,
+        .hosts = hosts,
+        .is_server = part->is_server,
+        .is_client = part->is_client,
+        .start = holder->start,
+        .end = holder->end,
+    };
+
+    if (tls_certificate_end(store->cas[part->side].certificate) <= time(NULL))
+        return cert_store_refuse(
+            store, "the CAs in %s have expired: replace them with `decree cert rotate`",
+            store->folder);
+    (void)snprintf(hosts, sizeof(hosts), "%s", holder->hosts);
+    for (const char *list = LOCAL_HOSTS; part == &server_part && tls_list_next(&list, host);)
+        (void)cert_hosts_add(hosts, sizeof(hosts), host);
+    if (!tls_issue(&store->cas[part->side], &request, pair))
+        return cert_store_refuse(store, "OpenSSL cannot make the certificate of %s", holder->name);
+    return holder_record(store, store->issued, pair->certificate);
+}
+
+/* The record is saved before the folder, so each certificate that exists can be revoked. */
+int cert_holder_issue(struct cert_store *store, const struct cert_holder *holder)
+{
+    const struct holder_part *parts[] = {holder->is_member ? &server_part : &client_part,
+                                         &peer_part};
+    size_t count = holder->is_member ? 2 : 1;
+    struct tls_pair pairs[2] = {0};
+    int error = 0;
+
+    assert(cert_name_fault(holder->name, holder->is_member) == NULL);
+    holder_forget(store, holder->name, time(NULL));
+    for (size_t i = 0; error == 0 && i < count; i++)
+        error = holder_make_pair(store, holder, parts[i], &pairs[i]);
+    if (error == 0)
+        error = cert_store_save_records(store);
+    if (error == 0)
+        error = cert_holder_export_trust(store, holder);
+    for (size_t i = 0; error == 0 && i < count; i++)
+        error = tls_save_pair(cert_store_path(store, holder->name, parts[i]->cert_file).text,
+                              cert_store_path(store, holder->name, parts[i]->key_file).text,
+                              &pairs[i], store->error_text);
+    for (size_t i = 0; i < count; i++)
+        tls_pair_release(&pairs[i]);
+    return error;
+}
+
+int cert_holder_revoke(struct cert_store *store, const char *name)
+{
+    int error = 0;
+
+    for (int i = 0; error == 0 && i < sk_X509_num(store->issued); i++)
+        if (holder_owns(name, sk_X509_value(store->issued, i)))
+            error = holder_record(store, store->revoked, sk_X509_value(store->issued, i));
+    if (error != 0)
+        return error;
+    holder_forget(store, name, INT64_MAX);
+    error = cert_store_save_records(store);
+    return error != 0 ? error : cert_holders_visit(store, cert_holder_export_trust);
+}

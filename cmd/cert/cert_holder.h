@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* cert_holder.h -- a member or a client: its certificates in the store's records, and its folder, which
+ * tls_folder.h describes. The records name all holders, so a folder may be moved to its machine. */
+#ifndef DECREE_CMD_CERT_HOLDER_H
+#define DECREE_CMD_CERT_HOLDER_H
+
+#include "cert_store.h"
+#include "tls_certificate.h"
+
+#define CERT_HOSTS_BYTES 4096u
+
+struct cert_holder {
+    char name[TLS_NAME_BYTES];
+    bool is_member;
+    char hosts[CERT_HOSTS_BYTES]; /* of a member, with commas */
+    int64_t start, end;
+};
+
+/* Returns the rule that a name breaks, or NULL. */
+const char *cert_name_fault(const char *name, bool is_member);
+
+/* Appends a host unless the list has it. Returns false if the list is full. */
+bool cert_hosts_add(char *hosts, size_t size, const char *host);
+
+/* Describes the newest certificate for a name. Ignores case, as some file systems do. */
+bool cert_holder_find(const STACK_OF(X509) *record, const char *name,
+                      struct cert_holder *ret_holder);
+
+/* Visits each holder that is not revoked, until visit fails. visit may issue certificates. */
+int cert_holders_visit(struct cert_store *store,
+                       int (*visit)(struct cert_store *store, const struct cert_holder *holder));
+
+/* Fails if the name or the folder of a new holder is taken. */
+int cert_holder_check_new(struct cert_store *store, const char *name, bool is_member);
+
+/* Makes new keys and certificates, and writes the whole folder. */
+int cert_holder_issue(struct cert_store *store, const struct cert_holder *holder);
+
+/* Writes the CAs and the revocation lists into the folder. */
+int cert_holder_export_trust(struct cert_store *store, const struct cert_holder *holder);
+
+/* Revokes all certificates that the name has had, and updates all folders. */
+int cert_holder_revoke(struct cert_store *store, const char *name);
+
+#endif
