@@ -19,6 +19,7 @@
 #include "reflection.pb-c.h"
 #include "reflection_v1alpha.pb-c.h"
 #include "register.pb-c.h"
+#include "rights.h"
 #include "rpc.pb-c.h"
 #include "sentence.h"
 #include "service_routes.h"
@@ -56,6 +57,7 @@ struct etcd_front {
     void (*closed)(void *context);
     void *closed_context;
     struct auth_state auth;
+    struct rights rights;
 };
 
 static const ProtobufCServiceDescriptor *const SERVICES[] = {
@@ -124,7 +126,7 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_LEADER);
         return false;
     }
-    return call_identify(call);
+    return call_identify(call) && rights_admit(call);
 }
 
 static void end_if_leader_required(struct grpc_call *call)
@@ -233,8 +235,10 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->leader_watch = &front->leader_watch;
     services->members_observers = &front->members_observers;
     services->shared_flags = options->shared_flags;
+    services->rights = &front->rights;
     front->web.auth = &front->auth;
     auth_state_start(&front->auth);
+    rights_barrier_start(&front->rights.barrier, loop, options->backend);
     web_serve(&front->web, front->grpc, services->watch_hub);
     lock_tasks_start(&front->lock_tasks, loop, options->backend, services->watch_hub);
     start_watches(front, loop, options->watch_progress_ms);
@@ -363,11 +367,18 @@ static void on_lock_tasks_closed(void *context)
     lessor_close(front->services.lessor, on_lessor_closed, front);
 }
 
-static void on_auth_closed(void *context)
+static void on_rights_closed(void *context)
 {
     struct etcd_front *front = context;
 
     lock_tasks_close(&front->lock_tasks, on_lock_tasks_closed, front);
+}
+
+static void on_auth_closed(void *context)
+{
+    struct etcd_front *front = context;
+
+    rights_barrier_close(&front->rights.barrier, on_rights_closed, front);
 }
 
 static void on_deferred_calls_closed(void *context)

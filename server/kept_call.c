@@ -30,6 +30,8 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error)
 
 int kept_call_offered(struct grpc_call *call, int error)
 {
+    if (error == KEPT_CALL_UNPERMITTED)
+        return 0;
     switch (kept_call_settle(call, error)) {
     case KEPT_CALL_WAITS:
         return 0;

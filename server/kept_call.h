@@ -11,6 +11,10 @@
 
 #include "etcd_errors.h"
 
+/* In place of an error of the backend: the operation was not offered, because the caller lacks a right.
+ * The call is not kept for it, and needs no answer from the handler. */
+#define KEPT_CALL_UNPERMITTED 2
+
 /* What the backend did with the operation that it was offered for a kept call. */
 enum kept_call_state {
     KEPT_CALL_WAITS = 1, /* it took the operation: the call is kept until done() is called */

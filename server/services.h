@@ -8,6 +8,7 @@
 #include "grpc.h"
 
 struct auth_state;
+struct rights;
 struct watch_hub;
 struct lessor;
 struct snapshot_pump;
@@ -19,6 +20,7 @@ struct members_observers;
 struct services {
     struct backend *backend;
     struct auth_state *auth;
+    struct rights *rights;
     struct watch_hub *watch_hub;
     struct lessor *lessor;
     struct snapshot_pump *snapshots;

@@ -138,6 +138,7 @@ static void grpc_on_begin(struct http2_stream *stream)
     call->requires_leader = false;
     call->is_own = false;
     call->has_admission = false;
+    call->waits = 0;
     call->bad_version = false;
     call->version = 0;
     assert(!call->counted);

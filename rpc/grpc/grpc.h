@@ -59,6 +59,7 @@ struct grpc_call {
     bool requires_leader;
     bool has_token;
     bool has_admission;           /* set by admit() when it first writes to admission */
+    uint8_t waits;                /* for the services, when they offer the call again; 0 at first */
     bool is_own;                  /* the server makes it for itself, not for a client */
     bool bad_version;             /* what the client says of his version is no text */
     bool counted;                 /* as started, and not yet as handled */
@@ -146,6 +147,15 @@ void grpc_counters(const struct grpc_server *server, struct http2_counters *ret_
 
 /* "/package.Service/Method", of a call that has reached admit(). */
 const char *grpc_call_path(const struct grpc_call *call);
+
+/* The place of the call's method among all methods of the port, from 0. */
+size_t grpc_method_index(const struct grpc_call *call);
+
+/* Whether the call has a stream handler, which has not got it yet. */
+bool grpc_is_unopened_stream(const struct grpc_call *call);
+
+/* The time since the call's headers came. */
+uint64_t grpc_age_ms(const struct grpc_call *call);
 
 /* The value of the metadata "token", or else of "authorization", without "Bearer ". Returns its size, or 0
  * if there is none or the client has gone. A token that could not be kept reads as "?". */

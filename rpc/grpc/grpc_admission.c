@@ -97,6 +97,21 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call)
     return call->stream.connection != NULL ? http2_stream_peer(&call->stream) : &UNKNOWN;
 }
 
+size_t grpc_method_index(const struct grpc_call *call)
+{
+    return (size_t)(call->method - call->server->methods.methods);
+}
+
+bool grpc_is_unopened_stream(const struct grpc_call *call)
+{
+    return call->method->stream != NULL && !call->opened;
+}
+
+uint64_t grpc_age_ms(const struct grpc_call *call)
+{
+    return uv_now(call->server->loop) - call->started_ms;
+}
+
 void grpc_wipe_request(struct grpc_call *call)
 {
     if (call->stream.in.size > 0)

@@ -7,6 +7,7 @@
 
 #include "kept_call.h"
 #include "kv_checks.h"
+#include "rights.h"
 
 static void free_value(struct decree_value *value)
 {
@@ -51,10 +52,10 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
-int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
-             void *argument)
+/* Takes the reference to value, which is NULL when out of memory. */
+static int offer_value(struct backend *backend, const struct command *command,
+                       struct decree_value *value, decree_done *done, void *argument)
 {
-    struct decree_value *value = command_value(command);
     int error = DECREE_NOMEM;
 
     if (value != NULL && takes_room(command) && !backend->ops->room(backend, value->size))
@@ -65,8 +66,40 @@ int kv_offer(struct backend *backend, const struct command *command, decree_done
     return error;
 }
 
+int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
+             void *argument)
+{
+    return offer_value(backend, command, command_value(command), done, argument);
+}
+
+struct decree_value *command_value_of_call(const struct grpc_call *call,
+                                           const struct command *command)
+{
+    struct command named = *command;
+
+    named.caller = caller_for_command(call_caller(call));
+    return command_value(&named);
+}
+
+static int ask_for_user(struct grpc_call *call, const struct command *command, decree_done *done)
+{
+    struct decree_value *value = command_value_of_call(call, command);
+    enum kv_error verdict = value == NULL
+                                ? KV_OK
+                                : kv_permits_command(call_kv(call), value->data, value->size);
+
+    if (!rights_pass(call, etcd_error_of_kv(verdict))) {
+        decree_value_unref(value);
+        return KEPT_CALL_UNPERMITTED;
+    }
+    grpc_keep(call);
+    return offer_value(call_backend(call), command, value, done, call);
+}
+
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done)
 {
+    if (kv_auth_is_enabled(call_kv(call)))
+        return ask_for_user(call, command, done);
     grpc_keep(call);
     return kv_offer(call_backend(call), command, done, call);
 }

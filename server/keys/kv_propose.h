@@ -11,12 +11,17 @@
 /* Returns the encoded command, with one reference; NULL when out of memory. */
 struct decree_value *command_value(const struct command *command);
 
+/* The same, with the call's user as the caller. */
+struct decree_value *command_value_of_call(const struct grpc_call *call,
+                                           const struct command *command);
+
 /* Proposes the command, if the store has room for it. After an error done is not called. Errors:
  * those of backend_ops.propose, and BACKEND_NO_SPACE. */
 int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
              void *argument);
 
-/* Keeps the call and proposes the command. The caller passes the result on to
+/* Keeps the call and proposes the command for its user. The rights are judged first, so a refused
+ * command reaches neither the journal nor the quota. The handler passes the result on to
  * kept_call_offered(). */
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "kv_propose.h"
+#include "rights.h"
 
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes)
 {
@@ -35,7 +36,7 @@ static bool rings(const struct kv_quota *quota)
     return false;
 }
 
-/* If it was lost, the next check raises it again. */
+/* If the alarm was lost, or authentication came on before it, the next check raises it again. */
 static void on_raised(void *argument, int error, decree_slot slot, void *result)
 {
     struct kv_quota *quota = argument;
@@ -51,6 +52,7 @@ static void raise_alarm(struct kv_quota *quota)
 {
     struct command command = {
         .op = COMMAND_ALARM,
+        .caller = rights_server_caller(quota->backend->ops->kv(quota->backend)),
         .u.alarm = {.member = quota->backend->member_id, .type = ALARM_NOSPACE, .activate = true}};
     struct decree_value *value;
 

@@ -17,6 +17,7 @@
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "learner_gate.h"
+#include "rights.h"
 #include "service_routes.h"
 
 /* ---- Put and DeleteRange ---- */
@@ -105,12 +106,19 @@ static int delete_range(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* ---- Range ---- */
 
+/* The rights are judged at the state that the answer shows; later slices read that same state. */
 static void reply_range(struct grpc_call *call)
 {
     const struct range_request *request = (const struct range_request *)(const void *)call->state;
+    enum etcd_error verdict = rights_on_keys(call, AUTH_READ, request->key, request->range_end);
     struct answer answer;
     enum kv_error error;
 
+    if (verdict != ETCD_OK) {
+        if (!request->serializable || !rights_postpone(call, verdict))
+            etcd_fail(call, verdict);
+        return;
+    }
     answer_begin(&answer, call, kv_revision(call_kv(call)));
     error = answer_range(&answer, request, 0);
     if (error == KV_OK)

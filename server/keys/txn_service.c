@@ -14,6 +14,7 @@
 #include "kept_call.h"
 #include "kv_checks.h"
 #include "kv_propose.h"
+#include "rights.h"
 #include "service_routes.h"
 #include "txn_request.h"
 #include "txn_response.h"
@@ -71,11 +72,11 @@ static void txn_done(void *argument, int error, decree_slot slot, void *result)
 
 static void answer_query(struct grpc_call *call);
 
-/* A txn that writes nothing needs no slot. */
+/* A txn that writes nothing needs no slot. The store judges its rights. */
 static void txn_query(struct grpc_call *call, const struct txn_request *txn)
 {
     struct backend *backend = call_backend(call);
-    struct decree_value *command = command_value(&txn->command);
+    struct decree_value *command = command_value_of_call(call, &txn->command);
     const struct kv_result *outcome;
 
     if (command == NULL) {
@@ -85,7 +86,7 @@ static void txn_query(struct grpc_call *call, const struct txn_request *txn)
     outcome = backend->ops->query(backend, command);
     if (outcome->error == KV_OK)
         txn_reply(call, txn, outcome, answer_query);
-    else
+    else if (!txn->serializable || !rights_postpone(call, etcd_error_of_kv(outcome->error)))
         etcd_fail(call, etcd_error_of_kv(outcome->error));
     decree_value_unref(command);
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_service.c -- etcdserverpb.Lease without its stream, which is in lease_stream.c. */
+/* lease_service.c -- etcdserverpb.Lease without lease_stream.c and lease_list.c. */
 #include <assert.h>
 #include <stdlib.h>
 
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lease_id.h"
+#include "lease_list.h"
 #include "lessor.h"
 #include "random_seed.h"
+#include "rights.h"
 #include "rpc.pb-c.h"
 #include "service_routes.h"
 
@@ -126,6 +128,15 @@ static void reply_time_to_live(struct grpc_call *call, int64_t seconds)
     grpc_reply_end(call);
 }
 
+/* Returns false if the call was refused. */
+static bool question_is_permitted(struct grpc_call *call)
+{
+    const struct question *question = question_of(call);
+
+    return rights_enforce(call, question->with_keys ? rights_on_lease(call, AUTH_READ, question->id)
+                                                    : rights_on_user(call));
+}
+
 struct asked { /* a question to the lessor, for a kept call */
     struct lease_question question;
     struct grpc_call *call;
@@ -138,7 +149,7 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
     if (error == LESSOR_LATE) {
         if (grpc_resume(asked->call))
             etcd_fail(asked->call, ETCD_TIMEOUT);
-    } else if (kept_call_resume(asked->call, error)) {
+    } else if (kept_call_resume(asked->call, error) && question_is_permitted(asked->call)) {
         reply_time_to_live(asked->call, seconds);
     }
     free(asked);
@@ -149,14 +160,18 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
 static void time_to_live_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
-    struct asked *asked = error == 0 ? calloc(1, sizeof(*asked)) : NULL;
+    struct asked *asked;
 
     (void)slot;
     (void)result;
+    if (!kept_call_resume(call, error) || !question_is_permitted(call))
+        return;
+    asked = malloc(sizeof(*asked));
     if (asked == NULL) {
-        (void)kept_call_resume(call, error != 0 ? error : DECREE_NOMEM);
+        etcd_fail(call, ETCD_NO_MEMORY);
         return;
     }
+    grpc_keep(call);
     *asked = (struct asked){.question = {.id = question_of(call)->id, .done = on_told},
                             .call = call};
     lessor_ask(call_services(call)->lessor, &asked->question);
@@ -173,84 +188,10 @@ static int time_to_live(struct grpc_call *call, const uint8_t *message, size_t s
     return kept_call_read(call, time_to_live_done);
 }
 
-/* ---- LeaseLeases ---- */
-
-struct listed {
-    int64_t id;
-    uint64_t ends_ms, stamp;
-};
-
-/* The lease that ends first comes first, as in etcd; of two that end together, the older one
- * does. */
-static int compare_listed(const void *a, const void *b)
-{
-    const struct listed *one = a, *other = b;
-
-    if (one->ends_ms != other->ends_ms)
-        return one->ends_ms < other->ends_ms ? -1 : 1;
-    return (one->stamp > other->stamp) - (one->stamp < other->stamp);
-}
-
-/* Returns NULL when out of memory. */
-static struct listed *list_leases(struct grpc_call *call, size_t *ret_count)
-{
-    const struct kv *kv = call_kv(call);
-    struct kv_stats stats;
-    struct listed *list;
-    struct kv_lease lease;
-    size_t at = 0, count = 0;
-
-    kv_stats(kv, &stats);
-    list = malloc((stats.leases + 1) * sizeof(*list));
-    if (list == NULL)
-        return NULL;
-    while (kv_next_lease(kv, &at, &lease))
-        list[count++] = (struct listed){
-            lease.id, lessor_ends_ms(call_services(call)->lessor, lease.id), lease.stamp};
-    assert(count == stats.leases);
-    qsort(list, count, sizeof(*list), compare_listed);
-    *ret_count = count;
-    return list;
-}
-
-static void leases_done(void *argument, int error, decree_slot slot, void *result)
-{
-    struct grpc_call *call = argument;
-    struct listed *list;
-    struct byte_buffer *out;
-    size_t count;
-
-    (void)slot;
-    (void)result;
-    if (!kept_call_resume(call, error))
-        return;
-    list = list_leases(call, &count);
-    if (list == NULL) {
-        etcd_fail(call, ETCD_NO_MEMORY);
-        return;
-    }
-    out = kv_reply_begin(call, kv_revision(call_kv(call)));
-    for (size_t i = 0; i < count; i++) {
-        size_t begun = message_begin(out, 2);
-
-        number_write(out, 1, (uint64_t)list[i].id);
-        message_end(out, begun);
-    }
-    free(list);
-    grpc_reply_end(call);
-}
-
-static int leases(struct grpc_call *call, const uint8_t *message, size_t size)
-{
-    if (grpc_decode(call, &etcdserverpb__lease_leases_request__descriptor, message, size) == NULL)
-        return 0;
-    return kept_call_read(call, leases_done);
-}
-
 const struct grpc_route lease_routes[] = {
     {"/etcdserverpb.Lease/LeaseGrant", grant},
     {"/etcdserverpb.Lease/LeaseRevoke", revoke_lease},
     {"/etcdserverpb.Lease/LeaseTimeToLive", time_to_live},
-    {"/etcdserverpb.Lease/LeaseLeases", leases},
+    {"/etcdserverpb.Lease/LeaseLeases", lease_list},
     {NULL, NULL},
 };

@@ -3,12 +3,16 @@
  *
  * A stream has a bounded number of renewals under way. While responses wait for the client to read,
  * its next requests wait too.
+ *
+ * A renewal needs WRITE on all keys of its lease. It is judged when it comes, and again when it is
+ * done, because this member may have lagged. A refusal ends the stream, as in etcd.
  */
 #include <assert.h>
 #include <stdlib.h>
 
 #include "kv_propose.h"
 #include "lessor.h"
+#include "rights.h"
 #include "rpc.pb-c.h"
 #include "service_routes.h"
 
@@ -26,6 +30,9 @@ struct lease_stream { /* in the state of the call */
     struct list_link under_way, answers;
     uint32_t count;
     bool request_waits, half_closed;
+    /* The last lease that was permitted, and the state of the store then: a lease may have many keys. */
+    int64_t permitted_id, permitted_revision;
+    uint64_t permitted_version;
 };
 
 _Static_assert(sizeof(struct lease_stream) <= GRPC_STATE_BYTES, "a call has room for its stream");
@@ -33,6 +40,36 @@ _Static_assert(sizeof(struct lease_stream) <= GRPC_STATE_BYTES, "a call has room
 static struct lease_stream *lease_stream_of(struct grpc_call *call)
 {
     return (struct lease_stream *)(void *)call->state;
+}
+
+static enum etcd_error keep_alive_judge(struct grpc_call *call, int64_t id)
+{
+    struct lease_stream *stream = lease_stream_of(call);
+    const struct kv *kv = call_kv(call);
+    enum etcd_error verdict;
+
+    if (!kv_auth_is_enabled(kv) ||
+        (stream->permitted_id == id && stream->permitted_revision == kv_revision(kv) &&
+         stream->permitted_version == rights_version(kv)))
+        return ETCD_OK;
+    verdict = rights_on_lease(call, AUTH_WRITE, id);
+    if (verdict == ETCD_OK) {
+        stream->permitted_id = id;
+        stream->permitted_revision = kv_revision(kv);
+        stream->permitted_version = rights_version(kv);
+    }
+    return verdict;
+}
+
+/* Returns false if the request waits, or the stream was ended. */
+static bool keep_alive_admit(struct grpc_call *call, int64_t id)
+{
+    enum etcd_error verdict = rights_on_proof(call);
+
+    if (!rights_pass(call, verdict != ETCD_OK ? verdict : keep_alive_judge(call, id)))
+        return false;
+    rights_barrier_reset(call);
+    return true;
 }
 
 static int keep_alive_answer(const struct keep_alive *keep_alive)
@@ -91,6 +128,11 @@ static void keep_alive_done(struct lease_renewal *renewal, int error, int64_t se
         keep_alive_drop(keep_alive);
         return;
     }
+    if (keep_alive_judge(call, renewal->id) != ETCD_OK) {
+        rights_end_stream(call);
+        keep_alive_drop(keep_alive);
+        return;
+    }
     keep_alive->seconds = seconds;
     list_remove(&keep_alive->link);
     list_append(&lease_stream_of(call)->answers, &keep_alive->link);
@@ -125,6 +167,8 @@ static int keep_alive_message(struct grpc_call *call, const uint8_t *message, si
     request = grpc_decode(call, &etcdserverpb__lease_keep_alive_request__descriptor, message, size);
     if (request == NULL)
         return 0;
+    if (rights_barrier_has(call) || !keep_alive_admit(call, request->id))
+        return DECREE_FULL;
     keep_alive = calloc(1, sizeof(*keep_alive));
     if (keep_alive == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);

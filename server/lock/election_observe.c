@@ -18,6 +18,7 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_call.h"
+#include "rights.h"
 #include "service_routes.h"
 #include "watch_hub.h"
 
@@ -28,6 +29,7 @@ struct observer {
     struct lock_tasks *tasks;
     struct grpc_call *call; /* NULL: the call has ended */
     enum observer_state state;
+    bool was_permitted;
     bool is_reading;        /* the backend has a read of it */
     bool is_watching;       /* stream is open */
     bool ignores_watch;     /* the next step comes from its task */
@@ -85,6 +87,23 @@ static void observer_schedule(struct observer *observer, enum observer_state sta
     observer->state = state;
     observer->ignores_watch = true;
     lock_tasks_add(observer->tasks, &observer->task);
+}
+
+/* Returns false if the call was ended. Without a watch the observer hears of no change of rights, so it
+ * asks before it reads the store or begins to watch. */
+static bool observer_is_permitted(struct observer *observer)
+{
+    struct grpc_call *call = observer->call;
+    enum etcd_error verdict = lock_prefix_judge(&observer->prefix, observer_kv(observer),
+                                                call_caller(call));
+
+    if (verdict == ETCD_OK)
+        observer->was_permitted = true;
+    else if (observer->was_permitted)
+        rights_end_stream(call);
+    else
+        observer_fail(observer, verdict);
+    return verdict == ETCD_OK;
 }
 
 /* ---- responses to the client ---- */
@@ -213,7 +232,14 @@ static void observer_on_watch_failed(struct watch_stream *stream, enum etcd_erro
     observer_fail(observer, error);
 }
 
-static const struct watch_sink SINK = {observer_on_response, observer_on_watch_failed, NULL};
+static void observer_on_rights_changed(struct watch_stream *stream)
+{
+    (void)observer_is_permitted(list_owner(stream, struct observer, stream));
+}
+
+static const struct watch_sink SINK = {.send = observer_on_response,
+                                       .fail = observer_on_watch_failed,
+                                       .rights_changed = observer_on_rights_changed};
 
 static void observer_watch(struct observer *observer, struct watch_request *request)
 {
@@ -318,6 +344,8 @@ static void observer_run(struct lock_task *task)
 
     assert(observer->call != NULL);
     assert(!observer->is_reading);
+    if (observer->state != READING && !observer_is_permitted(observer))
+        return;
     switch (observer->state) {
     case READING:
         observer_read(observer);

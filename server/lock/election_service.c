@@ -14,6 +14,7 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_call.h"
+#include "rights.h"
 #include "service_routes.h"
 
 static struct kv_bytes bytes_of_message(ProtobufCBinaryData data)
@@ -62,8 +63,7 @@ static int campaign(struct grpc_call *call, const uint8_t *message, size_t size)
     wanted.name = bytes_of_message(request->name);
     wanted.value = bytes_of_message(request->value);
     wanted.lease = request->lease;
-    lock_call_begin(call, size, &wanted, &events);
-    return 0;
+    return lock_call_begin(call, size, &wanted, &events);
 }
 
 static const struct grpc_stream_handler CAMPAIGN = {
@@ -110,6 +110,7 @@ static int proclaim(struct grpc_call *call, const uint8_t *message, size_t size)
     const V3electionpb__ProclaimRequest *request = grpc_decode(
         call, &v3electionpb__proclaim_request__descriptor, message, size);
     struct lock_entry entry = {0};
+    struct lock_command parts;
     enum etcd_error error;
 
     if (request == NULL)
@@ -122,9 +123,7 @@ static int proclaim(struct grpc_call *call, const uint8_t *message, size_t size)
     entry.key = bytes_of_message(request->leader->key);
     entry.value = bytes_of_message(request->value);
     entry.lease = request->leader->lease;
-    grpc_keep(call);
-    return kept_call_offered(
-        call, lock_proclaim(call_backend(call), &entry, request->leader->rev, proclaim_done, call));
+    return kv_propose(call, lock_proclaim(&parts, &entry, request->leader->rev), proclaim_done);
 }
 
 static void resign_done(void *argument, int error, decree_slot slot, void *result)
@@ -140,6 +139,7 @@ static int resign(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const V3electionpb__ResignRequest *request = grpc_decode(
         call, &v3electionpb__resign_request__descriptor, message, size);
+    struct lock_command parts;
     enum etcd_error error;
 
     if (request == NULL)
@@ -149,10 +149,9 @@ static int resign(struct grpc_call *call, const uint8_t *message, size_t size)
         etcd_fail_bare(call, error);
         return 0;
     }
-    grpc_keep(call);
-    return kept_call_offered(call, lock_release(call_backend(call),
-                                                bytes_of_message(request->leader->key),
-                                                request->leader->rev, resign_done, call));
+    return kv_propose(
+        call, lock_release(&parts, bytes_of_message(request->leader->key), request->leader->rev),
+        resign_done);
 }
 
 /* ---- Leader ---- */
@@ -172,6 +171,8 @@ static void answer_leader(struct grpc_call *call, const struct lock_prefix *pref
     const struct kv *kv = call_kv(call);
     struct kv_pair pair;
 
+    if (!rights_enforce(call, lock_prefix_judge(prefix, kv, call_caller(call))))
+        return;
     if (!lock_first(kv, prefix, &pair)) {
         etcd_fail_bare(call, ETCD_ELECTION_NO_LEADER);
         return;

@@ -7,6 +7,7 @@
 #include "kept_call.h"
 #include "kv_checks.h"
 #include "kv_propose.h"
+#include "rights.h"
 
 struct lock_call {                    /* in the state of the call */
     struct lock_contender *contender; /* NULL: not made yet, or freed */
@@ -40,22 +41,30 @@ void lock_call_gone(struct grpc_call *call)
     state->contender = NULL;
 }
 
-void lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
-                     const struct lock_contender_events *events)
+int lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
+                    const struct lock_contender_events *events)
 {
     const struct services *services = call_services(call);
     struct lock_call *state = lock_call_of(call);
+    enum etcd_error verdict;
 
     if (state->begun)
-        return;
-    state->begun = true;
+        return 0;
     if (size > services->request_bytes_max) {
         etcd_fail_bare(call, ETCD_TOO_LARGE);
-        return;
+        return 0;
     }
-    state->contender = lock_contender_new(services->lock_tasks, request, events, call);
-    if (state->contender == NULL)
+    state->contender = lock_contender_new(services->lock_tasks, request, call_caller(call), events,
+                                          call);
+    if (state->contender == NULL) {
         etcd_fail_bare(call, ETCD_NO_MEMORY);
+        return 0;
+    }
+    verdict = lock_contender_judge(state->contender);
+    state->begun = verdict == ETCD_OK;
+    if (!state->begun) /* the contender has taken no step yet */
+        lock_call_gone(call);
+    return rights_pass(call, verdict) ? 0 : DECREE_FULL;
 }
 
 bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *response)

@@ -15,9 +15,9 @@ void lock_call_half_close(struct grpc_call *call);
 void lock_call_gone(struct grpc_call *call);
 
 /* Makes the contender. Its events get the call as context. A second message of one call is ignored,
- * as in etcd. */
-void lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
-                     const struct lock_contender_events *events);
+ * as in etcd. Returns what the handler has to return: 0, or FULL. */
+int lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
+                    const struct lock_contender_events *events);
 
 /* For won(). Returns false if the call has ended, or there is no memory for the response. */
 bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *response);

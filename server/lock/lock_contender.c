@@ -17,6 +17,7 @@
 #include "kv_checks.h"
 #include "kv_propose.h"
 #include "lease_id.h"
+#include "rights.h"
 #include "services.h"
 #include "watch_hub.h"
 
@@ -29,6 +30,7 @@ enum contender_state {
     CONFIRMING,
     FAILING, /* out of memory */
     LEAVING,
+    EVICTING, /* the server deletes the key, because the user may not */
 };
 
 struct lock_contender {
@@ -44,6 +46,7 @@ struct lock_contender {
     bool joined;    /* another call had made the key before */
     bool sets_value;
     bool watching;
+    struct caller caller;
     struct watch_stream stream;
     int64_t lease, made, entry_revision;
     struct lock_prefix prefix;
@@ -103,6 +106,19 @@ static void contender_drop(struct lock_task *task)
     contender_free(list_owner(task, struct lock_contender, task));
 }
 
+enum etcd_error lock_contender_judge(const struct lock_contender *contender)
+{
+    const struct kv *kv = contender_kv(contender);
+    struct command_caller caller = caller_for_command(&contender->caller);
+    enum kv_error error = kv_permits_keys(kv, &caller, AUTH_WRITE, contender->key,
+                                          (struct kv_bytes){0});
+
+    if (error == KV_OK && !contender->entered)
+        error = kv_permits_lease(kv, &caller, AUTH_WRITE, contender->lease);
+    return error != KV_OK ? etcd_error_of_kv(error)
+                          : lock_prefix_judge(&contender->prefix, kv, &contender->caller);
+}
+
 /* ---- winning, losing, giving up ---- */
 
 /* Whether another call waits with the same key. Reads all contenders, so it is for tasks only,
@@ -149,10 +165,28 @@ static void contender_win(struct lock_contender *contender, int64_t revision)
         contender_give_up(contender);
 }
 
+static bool asks_for_login(enum etcd_error error)
+{
+    return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
+}
+
+/* A client repeats its call after a new login, so it is asked for one only if nothing was changed. */
 static void contender_lose(struct lock_contender *contender, enum etcd_error error)
 {
+    if (asks_for_login(error) && (contender->granted || contender->entered))
+        error = ETCD_PERMISSION_DENIED;
     contender->events->lost(contender->context, error);
     contender_give_up(contender);
+}
+
+/* Returns false if the contender has lost; it may be freed then. */
+static bool contender_keeps_rights(struct lock_contender *contender)
+{
+    enum etcd_error verdict = lock_contender_judge(contender);
+
+    if (verdict != ETCD_OK)
+        contender_lose(contender, verdict);
+    return verdict == ETCD_OK;
 }
 
 void lock_contender_leave(struct lock_contender *contender)
@@ -186,10 +220,20 @@ static void contender_offered(struct lock_contender *contender, int error)
     contender->under_way = error == 0;
     if (error == DECREE_FULL)
         lock_tasks_add_later(contender->tasks, &contender->task);
-    else if (error != 0 && contender->state == LEAVING)
+    else if (error != 0 && contender->events == NULL)
         contender_free(contender);
     else if (error != 0)
         contender_lose(contender, etcd_error_of_backend(error));
+}
+
+static void contender_propose(struct lock_contender *contender, struct command *command,
+                              decree_done *done)
+{
+    if (contender->state == EVICTING)
+        command->caller = rights_server_caller(contender_kv(contender));
+    else if (kv_auth_is_enabled(contender_kv(contender)))
+        command->caller = caller_for_command(&contender->caller);
+    contender_offered(contender, kv_offer(contender->tasks->backend, command, done, contender));
 }
 
 /* ---- a lease ---- */
@@ -221,10 +265,8 @@ static void contender_grant(struct lock_contender *contender)
 {
     struct command command = {.op = COMMAND_LEASE_GRANT};
 
-    contender_set_lease(contender, lease_id_choose(contender_kv(contender)));
     command.u.lease_grant = (struct command_lease_grant){contender->lease, GRANTED_SECONDS};
-    contender_offered(contender,
-                      kv_offer(contender->tasks->backend, &command, on_granted, contender));
+    contender_propose(contender, &command, on_granted);
 }
 
 /* ---- waiting ---- */
@@ -255,7 +297,8 @@ static void contender_on_watch_failed(struct watch_stream *stream, enum etcd_err
     contender_schedule(contender, FAILING);
 }
 
-static const struct watch_sink SINK = {contender_on_response, contender_on_watch_failed, NULL};
+static const struct watch_sink SINK = {.send = contender_on_response,
+                                       .fail = contender_on_watch_failed};
 
 static void contender_watch(struct lock_contender *contender, struct kv_bytes key)
 {
@@ -289,7 +332,7 @@ static void on_confirmed(void *argument, int error, decree_slot slot, void *resu
 
     (void)slot;
     (void)result;
-    if (!contender_completed(contender, error))
+    if (!contender_completed(contender, error) || !contender_keeps_rights(contender))
         return;
     if (lock_is_there(contender_kv(contender), contender->key, contender->made)) {
         contender_win(contender, kv_revision(contender_kv(contender)));
@@ -337,7 +380,7 @@ static void on_entered(void *argument, int error, decree_slot slot, void *result
         contender_lose(contender, etcd_error_of_kv(outcome->error));
     else if (!lock_is_alone(contender_kv(contender), &contender->prefix))
         contender_schedule(contender, WAITING);
-    else
+    else if (contender_keeps_rights(contender))
         contender_win(contender, outcome->revision);
 }
 
@@ -345,9 +388,9 @@ static void contender_enter(struct lock_contender *contender)
 {
     const struct lock_entry entry = {contender->key, contender->value, contender->lease,
                                      contender->sets_value};
+    struct lock_command parts;
 
-    contender_offered(contender,
-                      lock_enter(contender->tasks->backend, &entry, on_entered, contender));
+    contender_propose(contender, lock_enter(&parts, &entry), on_entered);
 }
 
 /* ---- leaving ---- */
@@ -355,27 +398,31 @@ static void contender_enter(struct lock_contender *contender)
 static void on_left(void *argument, int error, decree_slot slot, void *result)
 {
     struct lock_contender *contender = argument;
+    const struct kv_result *outcome = result;
+    enum etcd_error verdict = error == 0 ? etcd_error_of_kv(outcome->error) : ETCD_OK;
+    bool is_refused = asks_for_login(verdict) || verdict == ETCD_PERMISSION_DENIED;
 
-    (void)error;
     (void)slot;
-    (void)result;
     contender->under_way = false;
-    contender_free(contender);
+    if (is_refused && contender->entered && !contender->joined)
+        contender_schedule(contender, EVICTING);
+    else
+        contender_free(contender);
 }
 
 /* Revoking a lease deletes its key too. */
 static void contender_take_back(struct lock_contender *contender)
 {
-    struct backend *backend = contender->tasks->backend;
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = contender->lease};
+    struct lock_command parts;
 
-    if (contender->granted)
-        contender_offered(contender, kv_offer(backend, &revoke, on_left, contender));
+    if (contender->granted && contender->state == LEAVING)
+        contender_propose(contender, &revoke, on_left);
     else if (is_shared(contender))
         contender_free(contender);
     else
-        contender_offered(
-            contender, lock_release(backend, contender->key, contender->made, on_left, contender));
+        contender_propose(contender, lock_release(&parts, contender->key, contender->made),
+                          on_left);
 }
 
 /* ---- the task ---- */
@@ -393,7 +440,7 @@ static void contender_run(struct lock_task *task)
         contender_enter(contender);
         return;
     case WAITING:
-        if (!contender_finds_other(contender))
+        if (contender_keeps_rights(contender) && !contender_finds_other(contender))
             contender_confirm(contender);
         return;
     case CONFIRMING:
@@ -403,6 +450,7 @@ static void contender_run(struct lock_task *task)
         contender_lose(contender, ETCD_NO_MEMORY);
         return;
     case LEAVING:
+    case EVICTING:
         contender_take_back(contender);
         return;
     }
@@ -410,6 +458,7 @@ static void contender_run(struct lock_task *task)
 
 struct lock_contender *lock_contender_new(struct lock_tasks *tasks,
                                           const struct lock_request *request,
+                                          const struct caller *caller,
                                           const struct lock_contender_events *events, void *context)
 {
     size_t prefix_bytes = 2 * (request->name.size + 1);
@@ -421,6 +470,7 @@ struct lock_contender *lock_contender_new(struct lock_tasks *tasks,
     if (contender == NULL)
         return NULL;
     contender->tasks = tasks;
+    contender->caller = *caller;
     contender->events = events;
     contender->context = context;
     contender->sets_value = request->sets_value;
@@ -431,8 +481,8 @@ struct lock_contender *lock_contender_new(struct lock_tasks *tasks,
     contender->value = (struct kv_bytes){key + key_bytes, request->value.size};
     if (request->value.size > 0)
         memcpy(key + key_bytes, request->value.data, request->value.size);
-    if (request->lease != 0)
-        contender_set_lease(contender, request->lease);
+    contender_set_lease(contender, request->lease != 0 ? request->lease
+                                                       : lease_id_choose(contender_kv(contender)));
     list_init(&contender->link);
     list_append(&tasks->contenders, &contender->link);
     lock_task_init(&contender->task, contender_run, contender_drop);

@@ -12,6 +12,10 @@
  *
  * A contender that gives up deletes what it made: the lease that it was granted, or its key. The
  * key stays if another call of this member waits with the same lease, and so with the same key.
+ *
+ * A contender acts as its user, whose rights are judged again whenever it wakes; the token may expire
+ * meanwhile. If the user may not clean up, the server deletes the key that the contender made, and
+ * nothing else: a lease may hold keys of other users.
  */
 #ifndef DECREE_SERVER_LOCK_CONTENDER_H
 #define DECREE_SERVER_LOCK_CONTENDER_H
@@ -40,8 +44,12 @@ struct lock_request { /* bytes are borrowed for the call */
 /* Returns NULL when out of memory. */
 struct lock_contender *lock_contender_new(struct lock_tasks *tasks,
                                           const struct lock_request *request,
+                                          const struct caller *caller,
                                           const struct lock_contender_events *events,
                                           void *context);
+
+/* Judges the user's rights on the prefix, on its own key and, before it enters, on its lease. */
+enum etcd_error lock_contender_judge(const struct lock_contender *contender);
 
 /* The caller needs the lock no more: won and lost are not called. */
 void lock_contender_leave(struct lock_contender *contender);

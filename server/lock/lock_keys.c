@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kv_propose.h"
+#include "kv_checks.h"
 
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name)
 {
@@ -20,6 +20,15 @@ struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name)
     bytes[name.size] = '/';
     bytes[size + name.size] = '/' + 1;
     return (struct lock_prefix){bytes, bytes + size, size};
+}
+
+enum etcd_error lock_prefix_judge(const struct lock_prefix *prefix, const struct kv *kv,
+                                  const struct caller *caller)
+{
+    const struct kv_bytes begin = {prefix->begin, prefix->size}, end = {prefix->end, prefix->size};
+    struct command_caller named = caller_for_command(caller);
+
+    return etcd_error_of_kv(kv_permits_keys(kv, &named, AUTH_READ, begin, end));
 }
 
 size_t lock_lease_write(char *digits, int64_t lease)
@@ -125,31 +134,41 @@ static struct command put_of(const struct lock_entry *entry)
     };
 }
 
-/* if not there: put; else: get, and unless it has the value, put */
-int lock_enter(struct backend *backend, const struct lock_entry *entry, decree_done *done,
-               void *argument)
+/* Performs parts->change if the key was made at the revision. */
+static struct command *change_if_made(struct lock_command *parts, struct kv_bytes key,
+                                      int64_t revision)
 {
-    struct command_compare missing = made_at(entry->key, 0);
-    struct command_compare same = {
-        .target = COMPARE_VALUE, .result = COMPARE_EQUAL, .key = entry->key, .value = entry->value};
-    struct command put = put_of(entry);
-    struct command otherwise[] = {
-        {.op = COMMAND_RANGE, .u.range = {.key = entry->key, .keys_only = true}},
-        {.op = COMMAND_TXN,
-         .u.txn = {.compares = &same, .compare_count = 1, .failure = &put, .failure_count = 1}},
-    };
-    struct command command = {
+    assert(key.size > 0);
+    parts->made = made_at(key, revision);
+    parts->txn = (struct command){
         .op = COMMAND_TXN,
-        .u.txn = {.compares = &missing,
+        .u.txn = {.compares = &parts->made,
                   .compare_count = 1,
-                  .success = &put,
-                  .success_count = 1,
-                  .failure = otherwise,
-                  .failure_count = entry->sets_value ? 2 : 1},
+                  .success = &parts->change,
+                  .success_count = 1},
     };
+    return &parts->txn;
+}
+
+/* if not there: put; else: get, and unless it has the value, put */
+struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry)
+{
+    struct command *command = change_if_made(parts, entry->key, 0);
 
     assert(entry->lease != 0);
-    return kv_offer(backend, &command, done, argument);
+    parts->change = put_of(entry);
+    parts->same = (struct command_compare){
+        .target = COMPARE_VALUE, .result = COMPARE_EQUAL, .key = entry->key, .value = entry->value};
+    parts->otherwise[0] = (struct command){.op = COMMAND_RANGE,
+                                           .u.range = {.key = entry->key, .keys_only = true}};
+    parts->otherwise[1] = (struct command){.op = COMMAND_TXN,
+                                           .u.txn = {.compares = &parts->same,
+                                                     .compare_count = 1,
+                                                     .failure = &parts->change,
+                                                     .failure_count = 1}};
+    command->u.txn.failure = parts->otherwise;
+    command->u.txn.failure_count = entry->sets_value ? 2 : 1;
+    return command;
 }
 
 int64_t lock_entered(const struct kv_result *outcome, bool *ret_made)
@@ -164,31 +183,15 @@ int64_t lock_entered(const struct kv_result *outcome, bool *ret_made)
     return outcome->pairs[get->first_pair].create_revision;
 }
 
-static int change(struct backend *backend, const struct command *change, struct kv_bytes key,
-                  int64_t revision, decree_done *done, void *argument)
+struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision)
 {
-    struct command_compare made = made_at(key, revision);
-    struct command command = {
-        .op = COMMAND_TXN,
-        .u.txn = {.compares = &made, .compare_count = 1, .success = change, .success_count = 1},
-    };
-
-    assert(key.size > 0);
-    return kv_offer(backend, &command, done, argument);
+    parts->change = (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range = {.key = key}};
+    return change_if_made(parts, key, revision);
 }
 
-int lock_release(struct backend *backend, struct kv_bytes key, int64_t revision, decree_done *done,
-                 void *argument)
+struct command *lock_proclaim(struct lock_command *parts, const struct lock_entry *entry,
+                              int64_t revision)
 {
-    struct command delete = {.op = COMMAND_DELETE_RANGE, .u.delete_range = {.key = key}};
-
-    return change(backend, &delete, key, revision, done, argument);
-}
-
-int lock_proclaim(struct backend *backend, const struct lock_entry *entry, int64_t revision,
-                  decree_done *done, void *argument)
-{
-    struct command put = put_of(entry);
-
-    return change(backend, &put, entry->key, revision, done, argument);
+    parts->change = put_of(entry);
+    return change_if_made(parts, entry->key, revision);
 }

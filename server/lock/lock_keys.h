@@ -11,6 +11,7 @@
 #define DECREE_SERVER_LOCK_KEYS_H
 
 #include "backend.h"
+#include "caller.h"
 
 /* name/ and name0, the first key past all that begin so: size is that of the name, and one. */
 struct lock_prefix {
@@ -22,6 +23,10 @@ struct lock_prefix {
 
 /* Writes the prefix to bytes, which has room for twice the name's size and two. */
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name);
+
+/* Judges whether the caller may read all keys under the prefix. */
+enum etcd_error lock_prefix_judge(const struct lock_prefix *prefix, const struct kv *kv,
+                                  const struct caller *caller);
 
 /* Writes a lease as in a key; returns how many of LOCK_LEASE_DIGITS there are. */
 size_t lock_lease_write(char *digits, int64_t lease);
@@ -40,7 +45,12 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 /* Is the key there, and is it the one that was made at the revision? */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
-/* Commands. done gets a struct kv_result. What is returned is that of kv_offer(). */
+/* Commands. Each function fills the parts, and returns the command in them, without a caller. */
+
+struct lock_command {
+    struct command txn, change, otherwise[2];
+    struct command_compare made, same;
+};
 
 struct lock_entry {
     struct kv_bytes key, value;
@@ -49,19 +59,17 @@ struct lock_entry {
 };
 
 /* Makes the key, unless the lease has it already; see lock_entered(). */
-int lock_enter(struct backend *backend, const struct lock_entry *entry, decree_done *done,
-               void *argument);
+struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry);
 
-/* In its done: the revision at which the key was made, and whether this was now. */
+/* From its outcome: the revision at which the key was made, and whether this was now. */
 int64_t lock_entered(const struct kv_result *outcome, bool *ret_made);
 
 /* Deletes the key if it is the one that was made at the revision. */
-int lock_release(struct backend *backend, struct kv_bytes key, int64_t revision, decree_done *done,
-                 void *argument);
+struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision);
 
 /* Sets the value of the key if it is the one that was made at the revision: outcome->succeeded. Lease 0
  * leaves it the lease that it has. */
-int lock_proclaim(struct backend *backend, const struct lock_entry *entry, int64_t revision,
-                  decree_done *done, void *argument);
+struct command *lock_proclaim(struct lock_command *parts, const struct lock_entry *entry,
+                              int64_t revision);
 
 #endif

@@ -42,8 +42,7 @@ static int lock(struct grpc_call *call, const uint8_t *message, size_t size)
         return 0;
     wanted.name = (struct kv_bytes){request->name.data, request->name.len};
     wanted.lease = request->lease;
-    lock_call_begin(call, size, &wanted, &events);
-    return 0;
+    return lock_call_begin(call, size, &wanted, &events);
 }
 
 static const struct grpc_stream_handler LOCK = {

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "kv_propose.h"
+#include "rights.h"
 
 static uint64_t clock_ms(void)
 {
@@ -51,7 +52,9 @@ static void on_compacted(void *argument, int error, decree_slot slot, void *resu
 
 static void compactor_propose(struct auto_compactor *compactor, int64_t revision)
 {
-    const struct command command = {.op = COMMAND_COMPACT, .u.compact = (uint64_t)revision};
+    const struct kv *kv = compactor->backend->ops->kv(compactor->backend);
+    const struct command command = {
+        .op = COMMAND_COMPACT, .caller = rights_server_caller(kv), .u.compact = (uint64_t)revision};
     int error;
 
     compactor->revision = revision;

@@ -15,6 +15,7 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "learner_gate.h"
+#include "rights.h"
 #include "service_routes.h"
 
 #define LEADER_STEPS_MAX 30u  /* of 10 ms */
@@ -55,7 +56,7 @@ static void member_list_done(void *argument, int error, decree_slot slot, void *
 {
     (void)slot;
     (void)result;
-    if (kept_call_resume(argument, error))
+    if (rights_resume(argument, error))
         reply_members(argument);
 }
 
@@ -171,10 +172,11 @@ static void on_members_changed(void *argument, int error, const struct roster_ou
 
 static uint64_t change_timeout_ns(const struct grpc_call *call)
 {
-    uint64_t ms = call_services(call)->request_timeout_ms;
+    uint64_t ms = call_services(call)->request_timeout_ms, age_ms = grpc_age_ms(call);
 
     if (call->has_timeout && call->timeout_ms < ms)
         ms = call->timeout_ms;
+    ms -= age_ms < ms ? age_ms : ms;
     return (ms / 2 > ANSWER_MARGIN_MS ? ms - ANSWER_MARGIN_MS : ms) * MS_NS;
 }
 

@@ -13,6 +13,7 @@
 #include "kv_checks.h"
 #include "kv_propose.h"
 #include "maintenance_inside.h"
+#include "rights.h"
 #include "service_routes.h"
 
 /* Reported as the version of the stored data. */
@@ -129,13 +130,13 @@ static void reply_alarms(struct grpc_call *call, const struct kv_alarm *alarms, 
 static void list_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
-    uint32_t type = pending_of(call)->type; /* the call may be gone after kept_call_resume() */
+    uint32_t type = pending_of(call)->type; /* the call may be gone after rights_resume() */
     const struct kv_alarm *alarms;
     size_t count;
 
     (void)slot;
     (void)result;
-    if (!kept_call_resume(call, error))
+    if (!rights_resume(call, error))
         return;
     alarms = kv_alarms(call_kv(call), &count);
     reply_alarms(call, alarms, count, type);
@@ -163,6 +164,8 @@ static int change_alarm(struct grpc_call *call, bool activate)
                                           .activate = activate}};
     size_t count;
 
+    if (!rights_pass(call, rights_on_root(call)))
+        return 0;
     if (pending_of(call)->type == 0) {
         reply_alarms(call, NULL, 0, 0);
         return 0;

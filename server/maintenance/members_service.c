@@ -9,6 +9,7 @@
 #include "cluster_spec.h"
 #include "kept_call.h"
 #include "members_report.h"
+#include "rights.h"
 #include "service_routes.h"
 
 #define REPORT_INTERVAL_NS UINT64_C(200000000)
@@ -49,7 +50,7 @@ static void members_on_read(void *argument, int error, decree_slot slot, void *r
 {
     (void)slot;
     (void)result;
-    if (kept_call_resume(argument, error))
+    if (rights_resume(argument, error))
         members_reply(argument, 0);
 }
 
@@ -174,8 +175,12 @@ static void observers_send(const struct services *services, const struct roster 
 {
     Decree__V1__MembersReport *report = members_report_new(services, roster);
 
-    for (size_t i = 0; report != NULL && i < count; i++)
-        (void)grpc_stream_send_message(calls[i], &report->base);
+    for (size_t i = 0; report != NULL && i < count; i++) {
+        if (rights_on_method(calls[i]) == ETCD_OK)
+            (void)grpc_stream_send_message(calls[i], &report->base);
+        else
+            rights_end_stream(calls[i]);
+    }
     free(report);
 }
 

@@ -4,7 +4,7 @@
  *     SnapshotResponse{remaining_bytes, blob of 32 KiB, version} ... the last blob may be shorter
  *     SnapshotResponse{0, SHA-256 of all blobs}
  *
- * As in etcd, no other member is asked, so a snapshot can be taken of the last member that is left.
+ * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
  * Clients check that the total size modulo 512 is 32, the size of the sum.
  */
 #include "services.h"
@@ -12,6 +12,7 @@
 #include <assert.h>
 
 #include "etcd_version.h"
+#include "rights.h"
 #include "rpc.pb-c.h"
 #include "service_routes.h"
 #include "snapshot_pump.h"
@@ -67,6 +68,8 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
     }
     if (grpc_decode(call, &etcdserverpb__snapshot_request__descriptor, message, size) == NULL)
         return 0;
+    if (!rights_admit(call))
+        return DECREE_FULL;
     snapshot_state_of(call)->begun = true;
     snapshot_stream_begin(&snapshot_state_of(call)->stream, call_services(call)->snapshots, &SINK);
     return 0;

@@ -7,6 +7,7 @@
 
 #include <decree/error.h>
 
+#define TIMEOUT_MS_DEFAULT 5000u
 #define LOST_TEXT "no quorum of members answered in time"
 /* Also used, rarely, for a change at a version that was compacted while it was under way. */
 #define LOST_CHANGE_TEXT \
@@ -41,6 +42,15 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
         row++;
     grpc_fail(call, row->status,
               error == DECREE_LOST && may_be_done ? LOST_CHANGE_TEXT : row->text);
+}
+
+uint64_t register_timeout_ms(const struct grpc_call *call)
+{
+    uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : TIMEOUT_MS_DEFAULT;
+    uint64_t age_ms = grpc_age_ms(call);
+
+    timeout_ms -= timeout_ms / 8;
+    return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
 }
 
 int register_offered(struct grpc_call *call, int error)

@@ -14,10 +14,10 @@
 
 #include "register.pb-c.h"
 #include "register_errors.h"
+#include "rights.h"
 #include "service_routes.h"
 
 #define MS_NS UINT64_C(1000000)
-#define TIMEOUT_MS_DEFAULT 5000u
 
 static uint64_t core_version(uint64_t on_wire)
 {
@@ -32,13 +32,23 @@ static uint64_t wire_version(uint64_t in_core)
 
 /* ---- asking ---- */
 
-/* A little earlier than the client's own deadline, so that it gets the registers' error, not a
- * timeout. */
-static uint64_t deadline_of(const struct grpc_call *call)
+/* A comparison, or a conflict at a named version, reveals something about a value. */
+static enum auth_access register_access(const struct decree_register_request *request)
 {
-    uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : TIMEOUT_MS_DEFAULT;
+    if (request->operation == DECREE_REGISTER_GET || request->operation == DECREE_REGISTER_HISTORY)
+        return AUTH_READ;
+    if (request->operation == DECREE_REGISTER_FORGET ||
+        (request->operation == DECREE_REGISTER_SET && request->version == 0))
+        return AUTH_WRITE;
+    return AUTH_READ_WRITE;
+}
 
-    return uv_hrtime() + (timeout_ms - timeout_ms / 8) * MS_NS;
+static enum etcd_error register_judge(const struct grpc_call *call,
+                                      const struct decree_register_request *request)
+{
+    const struct kv_bytes key = {request->key.data, request->key.size};
+
+    return rights_on_keys(call, register_access(request), key, (struct kv_bytes){0});
 }
 
 static struct decree_register_key key_of(ProtobufCBinaryData key)
@@ -58,7 +68,9 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "a register's key must have 1 to 4096 bytes");
         return 0;
     }
-    request->deadline_ns = deadline_of(call);
+    if (!rights_pass(call, register_judge(call, request)))
+        return 0;
+    request->deadline_ns = uv_hrtime() + register_timeout_ms(call) * MS_NS;
     if (value != NULL && error == 0) {
         request->value = decree_value_copy(value->data, (uint32_t)value->len);
         error = request->value == NULL ? DECREE_NOMEM : 0;
@@ -79,6 +91,7 @@ struct read_call {
     grpc_handle *handle;
     const uint8_t *message;
     size_t size;
+    uint64_t rights_version; /* at which the request was judged */
 };
 
 static struct read_call *read_call_of(struct grpc_call *call)
@@ -95,9 +108,15 @@ static void ask_again(struct grpc_call *call)
         register_fail(call, DECREE_FULL, false);
 }
 
-/* For completions of reads. Returns true if the response is to be written now. */
+/* For completions of reads. Returns true if the response is to be written now. If rights have changed
+ * meanwhile, the request is judged and read again. */
 static bool resume_read(struct grpc_call *call, int error)
 {
+    if (read_call_of(call)->rights_version != rights_version(call_kv(call))) {
+        if (grpc_resume(call))
+            grpc_offer_again(call);
+        return false;
+    }
     if (!register_resume(call, error, false))
         return false;
     if (http2_may_answer(&call->stream))
@@ -177,7 +196,7 @@ static int get(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     if (wire->named_case == DECREE__V1__REGISTER_GET_REQUEST__NAMED_VERSION)
         request.version = core_version(wire->version);
-    *read_call_of(call) = (struct read_call){get, message, size};
+    *read_call_of(call) = (struct read_call){get, message, size, rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, get_done);
 }
 
@@ -253,7 +272,7 @@ static int history(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     request.version = core_version(wire->from);
     request.limit = wire->limit;
-    *read_call_of(call) = (struct read_call){history, message, size};
+    *read_call_of(call) = (struct read_call){history, message, size, rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, history_done);
 }
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "rights.h"
 #include "watch_hub_inside.h"
 
 #define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
@@ -135,10 +136,27 @@ static void serve_batch(struct watch_hub *hub, struct watch_group *group)
     group->next = hub->batch.last + 1;
 }
 
+/* Every path that sends events passes here first, with no command applied in between. */
+static void hub_follow_rights(struct watch_hub *hub)
+{
+    uint64_t version = rights_version(hub_kv(hub));
+
+    if (hub->rights_version == version)
+        return;
+    hub->rights_version = version;
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        if (stream->sink->rights_changed != NULL)
+            stream->sink->rights_changed(stream);
+    }
+}
+
 void watch_hub_turn(struct watch_hub *hub)
 {
     int64_t revision = kv_settled(hub_kv(hub));
 
+    hub_follow_rights(hub);
     if (hub->store_changes != hub->backend->store_changes)
         hub_change_store(hub);
     if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision)

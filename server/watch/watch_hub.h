@@ -36,6 +36,9 @@ struct watch_sink {
     /* As send(), for a large response, which may be taken over. It begins after GRPC_ROOM_BYTES bytes.
      * May be NULL. */
     int (*send_whole)(struct watch_stream *stream, struct byte_buffer *buffer);
+    /* Users or roles have changed. Called before any later event is sent; may end the stream as fail()
+     * does. May be NULL. */
+    void (*rights_changed)(struct watch_stream *stream);
 };
 
 struct watch_stream { /* the owner's memory */

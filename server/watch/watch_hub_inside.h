@@ -40,6 +40,7 @@ struct watch_hub {
     struct watch_large large;
     struct list_link streams; /* by hub_link */
     uint64_t store_changes;   /* of the backend, that the hub has seen */
+    uint64_t rights_version;  /* at which the streams were last judged */
     struct watch_batch batch;
     struct byte_buffer out;  /* the response that is being written */
     struct byte_buffer head; /* the header of all responses of the batch, as bytes */

@@ -20,10 +20,17 @@ struct watch_request {
     int64_t start_revision;         /* 0: from now on */
     int64_t id;                     /* create: 0 if the server is to choose; cancel */
     bool progress_notify, prev_kv, fragment, no_put, no_delete;
+    const char *refusal; /* create: set by the service if the caller lacks a right; NULL: none */
 };
 
 /* False: malformed. A request of none of the kinds that are known is NONE. */
 bool watch_request_read(const uint8_t *message, size_t size, struct watch_request *ret_request);
+
+/* A request without a key means the lowest key. */
+static inline struct kv_bytes watch_request_key(const struct watch_request *request)
+{
+    return request->key.size > 0 ? request->key : (struct kv_bytes){(const uint8_t *)"", 1};
+}
 
 struct watch_response { /* without its events */
     struct response_header header;

@@ -2,13 +2,20 @@
 /* watch_service.c -- etcdserverpb.Watch: a gRPC stream as a stream of the hub.
  *
  * A stream goes on when its client has closed its side, because its watches still get events.
+ *
+ * A new watch needs a valid token and READ on its range. An open watch needs only the right: when its
+ * user loses that, the whole stream ends.
  */
 #include "services.h"
 
 #include <assert.h>
+#include <stdio.h>
 
+#include "rights.h"
 #include "service_routes.h"
 #include "watch_hub.h"
+
+#define REFUSAL_BYTES 160u
 
 _Static_assert(sizeof(struct watch_stream) <= GRPC_STATE_BYTES, "a call has room for its stream");
 
@@ -37,7 +44,23 @@ static void watch_call_fail(struct watch_stream *stream, enum etcd_error error)
     etcd_fail(watch_call_of(stream), error);
 }
 
-static const struct watch_sink SINK = {send_response, watch_call_fail, send_whole_response};
+static void watch_call_judge(struct watch_stream *stream)
+{
+    struct grpc_call *call = watch_call_of(stream);
+    enum etcd_error verdict = rights_on_user(call);
+
+    for (struct list_link *at = stream->watchers.next;
+         verdict == ETCD_OK && at != &stream->watchers; at = at->next) {
+        const struct watcher *watcher = list_owner(at, struct watcher, stream_link);
+
+        verdict = rights_on_keys(call, AUTH_READ, watcher_key(watcher), watcher_range_end(watcher));
+    }
+    if (verdict != ETCD_OK)
+        rights_end_stream(call);
+}
+
+static const struct watch_sink SINK = {send_response, watch_call_fail, send_whole_response,
+                                       watch_call_judge};
 
 static void watch_call_open(struct grpc_call *call)
 {
@@ -46,14 +69,39 @@ static void watch_call_open(struct grpc_call *call)
     watch_stream_open(watch_stream_of(call), services->watch_hub, &SINK);
 }
 
+static enum etcd_error watch_call_verdict(struct grpc_call *call,
+                                          const struct watch_request *request)
+{
+    enum etcd_error verdict;
+
+    if (request->kind != WATCH_CREATE)
+        return ETCD_OK;
+    verdict = rights_on_proof(call);
+    if (verdict != ETCD_OK)
+        return verdict;
+    return rights_on_keys(call, AUTH_READ, watch_request_key(request), request->range_end);
+}
+
 static int watch_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct watch_request request;
+    char refusal[REFUSAL_BYTES];
+    enum etcd_error verdict;
 
-    if (watch_request_read(message, size, &request))
-        return watch_stream_request(watch_stream_of(call), &request);
-    grpc_fail_malformed(call);
-    return 0;
+    if (!watch_request_read(message, size, &request)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    verdict = watch_call_verdict(call, &request);
+    if (rights_barrier_has(call) || rights_postpone(call, verdict))
+        return DECREE_FULL;
+    rights_barrier_reset(call);
+    if (verdict != ETCD_OK) { /* clients match the whole text, as Go prints a status */
+        (void)snprintf(refusal, sizeof(refusal), "rpc error: code = %s desc = %s",
+                       grpc_status_name(etcd_error_status(verdict)), etcd_error_text(verdict));
+        request.refusal = refusal;
+    }
+    return watch_stream_request(watch_stream_of(call), &request);
 }
 
 static void watch_call_half_close(struct grpc_call *call)

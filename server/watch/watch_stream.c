@@ -41,15 +41,6 @@ void hub_free_watcher(struct watcher *watcher)
 
 /* ---- requests ---- */
 
-/* Keys in etcd's way of writing them: without a key, all from the lowest on. */
-static void complete_range(struct watch_request *request)
-{
-    static const uint8_t lowest[] = {0};
-
-    if (request->key.size == 0)
-        request->key = (struct kv_bytes){lowest, sizeof(lowest)};
-}
-
 static bool is_empty_range(const struct watch_request *request)
 {
     const struct kv_bytes *end = &request->range_end;
@@ -64,6 +55,8 @@ static const char *refusal(const struct watch_stream *stream, const struct watch
 {
     if (request->start_revision < 0)
         return "etcdserver: mvcc: required revision has been compacted";
+    if (request->refusal != NULL)
+        return request->refusal;
     if (is_empty_range(request))
         return "mvcc: watcher range is empty";
     if (request->id != 0 && watcher_ids_find(&stream->ids, request->id) != NULL)
@@ -112,7 +105,7 @@ static int create(struct watch_stream *stream, const struct watch_request *reque
     struct watch_response response = {.created = true, .id = INVALID_ID};
     int error;
 
-    complete_range(&complete);
+    complete.key = watch_request_key(request);
     response.header = hub_header(stream->hub, request->start_revision != 0
                                                   ? hub_revision(stream->hub)
                                                   : first_revision(stream, request) - 1);

@@ -198,6 +198,23 @@ static void on_done(void *context, enum grpc_status status, const char *text,
 
 /* ---- requests ---- */
 
+static const ProtobufCFieldDescriptor *password_field(const ProtobufCMessageDescriptor *input)
+{
+    return protobuf_c_message_descriptor_get_field_by_name(input, "password");
+}
+
+static void wipe_password(const struct http1_request *request, ProtobufCMessage *message)
+{
+    const ProtobufCFieldDescriptor *field = password_field(message->descriptor);
+    char *password;
+
+    if (field == NULL || field->type != PROTOBUF_C_TYPE_STRING || request->body_size == 0)
+        return;
+    memcpy(&password, (char *)message + field->offset, sizeof(password));
+    explicit_bzero(password, strlen(password));
+    explicit_bzero((void *)(uintptr_t)request->body, request->body_size);
+}
+
 /* The body as a message on the wire, which is the caller's to free. NULL: it was answered. */
 static uint8_t *read_body(struct gateway *gateway, struct http1_call *call,
                           const ProtobufCMessageDescriptor *input, size_t *ret_size)
@@ -218,11 +235,20 @@ static uint8_t *read_body(struct gateway *gateway, struct http1_call *call,
     }
     *ret_size = protobuf_c_message_get_packed_size(message);
     packed = malloc(*ret_size > 0 ? *ret_size : 1);
+    if (packed != NULL)
+        protobuf_c_message_pack(message, packed);
+    wipe_password(request, message);
     if (packed == NULL)
         gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request of this size");
-    else
-        protobuf_c_message_pack(message, packed);
     return packed;
+}
+
+/* etcd's gateway also passes on gRPC metadata. NULL: the request has no token. */
+static const char *gateway_token(const struct http1_call *call)
+{
+    const char *token = http1_header(call, "grpc-metadata-token");
+
+    return token != NULL ? token : http1_header(call, "authorization");
 }
 
 static void ask(struct gateway *gateway, struct http1_call *call, const char *method,
@@ -234,6 +260,8 @@ static void ask(struct gateway *gateway, struct http1_call *call, const char *me
         .path = method,
         .message = message,
         .size = size,
+        .token = gateway_token(call),
+        .peer = http1_call_peer(call),
         .requires_leader = has_leader != NULL && strcmp(has_leader, "true") == 0,
         .done = on_done,
         .context = question,
@@ -296,13 +324,18 @@ void gateway_handle(struct gateway *gateway, struct http1_call *call)
     }
     message = read_body(gateway, call, descriptor->input, &size);
     arena_reset(&gateway->arena);
-    if (message != NULL)
-        ask(gateway, call, route->method, descriptor, message, size);
+    if (message == NULL)
+        return;
+    ask(gateway, call, route->method, descriptor, message, size);
+    if (password_field(descriptor->input) != NULL)
+        explicit_bzero(message, size);
     free(message);
 }
 
-void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc)
+void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,
+                  struct backend *backend)
 {
+    gateway->backend = backend;
     gateway->loop = loop;
     gateway->grpc = grpc;
     arena_init(&gateway->arena, GATEWAY_MESSAGE_BYTES_MAX);

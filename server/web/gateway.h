@@ -10,21 +10,26 @@
  * is the request in its JSON form (protobuf_json.h); an empty one is an empty message. The
  * Content-Type is not looked at. An error carries the text twice, as old and new versions of etcd do,
  * because clients look for the one or for the other.
+ *
+ * The header Authorization carries the caller's token. A client certificate never names the user.
  */
 #ifndef DECREE_SERVER_GATEWAY_H
 #define DECREE_SERVER_GATEWAY_H
 
 #include "arena.h"
+#include "backend.h"
 #include "grpc.h"
 #include "http1.h"
 
 struct gateway {
     uv_loop_t *loop;
     struct grpc_server *grpc; /* borrowed */
+    struct backend *backend;  /* borrowed */
     struct arena arena;       /* of messages that are translated */
 };
 
-void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc);
+void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,
+                  struct backend *backend);
 void gateway_release(struct gateway *gateway);
 
 /* Answers a request for "/v3/..." or "/v3beta/...", now or later. */

@@ -7,6 +7,8 @@
  *
  * Each line is a chunk of its own and sent at once, because clients take a chunk for an object. Who
  * does not read is waited for: the method finds no room, as over HTTP/2.
+ *
+ * While authentication is on, the head waits for the first line, so that a refusal has its HTTP status.
  */
 #include "gateway_inside.h"
 
@@ -17,6 +19,7 @@
 
 #include <decree/error.h>
 
+#include "kv_auth.h"
 #include "protobuf_json.h"
 
 struct gateway_stream {
@@ -24,7 +27,23 @@ struct gateway_stream {
     struct http1_call *call;
     struct grpc_local *local;
     const ProtobufCMessageDescriptor *output;
+    bool has_head;
 };
+
+static void on_writable(struct http1_call *call, void *context);
+static void on_gone(struct http1_call *call, void *context);
+
+static const struct http1_stream_events HTTP1_EVENTS = {on_writable, on_gone};
+
+static void send_head_once(struct gateway_stream *stream, enum grpc_status status)
+{
+    if (stream->has_head)
+        return;
+    stream->has_head = true;
+    http1_add_header(stream->call, GATEWAY_HEADER);
+    http1_stream_begin(stream->call, gateway_http_status(status), "application/json", &HTTP1_EVENTS,
+                       stream);
+}
 
 static void put_text(struct byte_buffer *out, const char *text)
 {
@@ -54,6 +73,7 @@ static int on_message(void *context, const uint8_t *message, size_t size)
     const ProtobufCMessage *decoded = protobuf_c_message_unpack(
         stream->output, &gateway->arena.allocator, size, message);
 
+    send_head_once(stream, GRPC_OK);
     put_text(&line, "{\"result\":");
     if (decoded != NULL)
         protobuf_json_write(&line, decoded);
@@ -85,6 +105,7 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
     struct gateway_stream *stream = context;
     struct byte_buffer line = {0};
 
+    send_head_once(stream, status);
     if (status != GRPC_OK) {
         put_error(&line, status, text);
         (void)send_line(stream, &line); /* a client that does not read is cut off without it */
@@ -111,7 +132,6 @@ static void on_gone(struct http1_call *call, void *context)
 }
 
 static const struct grpc_local_events LOCAL_EVENTS = {on_message, on_ended};
-static const struct http1_stream_events HTTP1_EVENTS = {on_writable, on_gone};
 
 int gateway_stream(struct gateway *gateway, struct http1_call *call,
                    const struct grpc_local_request *request,
@@ -123,14 +143,16 @@ int gateway_stream(struct gateway *gateway, struct http1_call *call,
 
     if (stream == NULL)
         return DECREE_NOMEM;
-    *stream = (struct gateway_stream){gateway, call, NULL, descriptor->output};
+    *stream = (struct gateway_stream){gateway, call, NULL, descriptor->output, false};
     local.context = stream;
     error = grpc_local_stream(&stream->local, gateway->grpc, &local, &LOCAL_EVENTS);
     if (error != 0) {
         free(stream);
         return error;
     }
-    http1_add_header(call, GATEWAY_HEADER);
-    http1_stream_begin(call, 200, "application/json", &HTTP1_EVENTS, stream);
+    if (kv_auth_is_enabled(gateway->backend->ops->kv(gateway->backend)))
+        http1_wait(call, &HTTP1_EVENTS, stream);
+    else
+        send_head_once(stream, GRPC_OK);
     return 0;
 }

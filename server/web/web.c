@@ -3,7 +3,9 @@
 #include "web.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "auth_state.h"
 #include "etcd_version.h"
 #include "health.h"
 #include "metrics.h"
@@ -41,10 +43,26 @@ static const struct http1_route METRICS_ROUTES[] = {
     {NULL, NULL, NULL},
 };
 
+/* As in etcd. A browser shows its certificate for any page's request, so the gateway takes no user
+ * from it. */
+static bool web_refuses_common_name(const struct web *web, struct http1_call *call)
+{
+    const char *path = http1_request_of(call)->path;
+
+    return web->auth->common_names && kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
+           http1_call_peer(call)->common_name[0] != '\0' &&
+           (strncmp(path, "/v3/", 4) == 0 || strncmp(path, "/v3beta/", 8) == 0);
+}
+
 static unsigned web_admit(struct http1_call *call, const char **ret_text)
 {
     const struct web *web = http1_context(call);
 
+    if (web_refuses_common_name(web, call)) {
+        *ret_text =
+            "CommonName of client sending a request against gateway will be ignored and not used as expected";
+        return 400;
+    }
     return web_access_admit(&web->access, call, ret_text);
 }
 
@@ -107,7 +125,7 @@ void web_serve(struct web *web, struct grpc_server *grpc, struct watch_hub *watc
 {
     web->grpc = grpc;
     web->watch_hub = watch_hub;
-    gateway_init(&web->gateway, web->loop, grpc);
+    gateway_init(&web->gateway, web->loop, grpc, web->backend);
 }
 
 void web_release(struct web *web)

@@ -173,7 +173,7 @@ unsigned web_access_admit(const struct web_access *access, struct http1_call *ca
 {
     const char *headers;
 
-    if (!host_allowed(access, http1_header(call, "host"))) {
+    if (!host_allowed(access, http1_header(call, "host")) && !http1_call_peer(call)->has_tls) {
         *ret_text =
             "decree: the name in the Host header is not allowed; add it to the server's --host-whitelist";
         return 421;

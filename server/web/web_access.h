@@ -2,7 +2,8 @@
 /* web_access.h -- who may ask by HTTP/1.1, as far as browsers are concerned.
  *
  *     hosts    A page of a stranger may give our address a name of his own (DNS rebinding). With a list
- *              of names, a request whose Host is none of them is answered with 421.
+ *              of names, a request whose Host is none of them is answered with 421. Over TLS any name
+ *              is allowed, because the browser has checked it against the certificate.
  *     origins  A browser lets a page of another origin read our answers only if these say that it may
  *              (CORS). OPTIONS, with which it asks beforehand, is always 200; what counts is the
  *              headers that are there or not.

@@ -64,12 +64,24 @@ static void finish_first(struct memory_backend *backend, int error)
     decree_value_unref(operation.command);
 }
 
+static bool is_behind(const struct memory_backend *backend)
+{
+    const struct decree_value *next;
+    struct command command;
+
+    if (!backend->lags || backend->count == 0)
+        return false;
+    next = backend->operations[backend->first].command;
+    return next != NULL && command_decode(next->data, next->size, &command) &&
+           command.op == COMMAND_AUTH;
+}
+
 static void on_check(uv_check_t *check)
 {
     struct memory_backend *backend = check->data;
 
     uv_idle_stop(&backend->awake);
-    while (backend->count > 0 && !backend->held)
+    while (backend->count > 0 && !backend->held && !is_behind(backend))
         finish_first(backend, 0);
 }
 
@@ -102,7 +114,7 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
                                               : backend->member_id,
         .expects_leader = !memory->leaderless,
         .term = 7,
-        .decided = memory->applied,
+        .decided = memory->applied + is_behind(memory),
         .applied = memory->applied,
         .storage_bytes = 65536,
         .storage_in_use_bytes = 4096,

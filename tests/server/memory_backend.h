@@ -28,6 +28,7 @@ struct memory_backend {
     uint32_t room;         /* FULL past it */
     unsigned long refused; /* how often it was */
     bool held;             /* nothing is done */
+    bool lags; /* the next change of users is decided but not applied, and all later work waits */
     bool leaderless;
     bool receiving;       /* a checkpoint */
     uint64_t leader_id;   /* 0: this member */

@@ -13,6 +13,8 @@
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
  * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
  * name of a member that does not know users.
+ *
+ * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -66,7 +68,7 @@ static void *resize_of_store(void *context, void *memory, size_t size)
 
 struct program {
     uv_loop_t loop;
-    uv_signal_t terminate, depose;
+    uv_signal_t terminate, lag, depose;
     uv_prepare_t tidying;
     uv_idle_t awake; /* while there is more to tidy */
     struct memory_backend backend;
@@ -105,6 +107,7 @@ static void on_terminate(uv_signal_t *signal, int number)
 
     (void)number;
     uv_close((uv_handle_t *)signal, NULL);
+    uv_close((uv_handle_t *)&program->lag, NULL);
     uv_close((uv_handle_t *)&program->depose, NULL);
     etcd_front_close(program->front, GRACE_MS, on_front_closed, program);
 }
@@ -115,6 +118,24 @@ static void on_depose(uv_signal_t *signal, int number)
 
     (void)number;
     program->backend.leaderless = true;
+}
+
+static void on_lag(uv_signal_t *signal, int number)
+{
+    struct program *program = signal->data;
+
+    (void)number;
+    program->backend.lags = !program->backend.lags;
+    printf("lags %d\n", program->backend.lags);
+    fflush(stdout);
+}
+
+static void handle_signal(struct program *program, uv_signal_t *signal, uv_signal_cb handler,
+                          int number)
+{
+    uv_signal_init(&program->loop, signal);
+    signal->data = program;
+    uv_signal_start(signal, handler, number);
 }
 
 static void write_line(void *context, enum decree_log_level level, const char *event,
@@ -200,12 +221,9 @@ int main(int argc, char **argv)
     uv_prepare_init(&program->loop, &program->tidying);
     program->tidying.data = program;
     uv_prepare_start(&program->tidying, on_tidying);
-    uv_signal_init(&program->loop, &program->terminate);
-    program->terminate.data = program;
-    uv_signal_start(&program->terminate, on_terminate, SIGTERM);
-    uv_signal_init(&program->loop, &program->depose);
-    program->depose.data = program;
-    uv_signal_start(&program->depose, on_depose, SIGUSR1);
+    handle_signal(program, &program->terminate, on_terminate, SIGTERM);
+    handle_signal(program, &program->depose, on_depose, SIGUSR1);
+    handle_signal(program, &program->lag, on_lag, SIGUSR2);
     allocations_until_failure = option(argv, "fail");
     printf("listening on %u\n", port);
     fflush(stdout);

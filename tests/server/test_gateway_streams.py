@@ -136,12 +136,11 @@ lock/unlock election/campaign election/proclaim election/leader election/observe
 
 @pytest.mark.parametrize("version", ["v3", "v3beta"])
 def test_every_path_is_there(server, version):
-    """A body that is none is refused by whoever would read it: so there is somebody, unless the method is not there yet."""
+    """Only a path that has a method reads the body, and refuses a malformed one."""
     web = Web(server)
     for path in PATHS:
         status, answer = web.post(f"/{version}/{path}", b"{")
-        assert (status, answer["code"]) in ((400, 3), (501, 12)), path
-        assert status == 400 or path.startswith("auth/"), path
+        assert (status, answer["code"]) == (400, 3), path
         assert web.ask("GET", f"/{version}/{path}")[0] == 405, path
 
 

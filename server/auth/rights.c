@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+/* rights.c -- see rights.h. */
+#include "rights.h"
+
+#include "kept_call.h"
+#include "kv_checks.h"
+#include "services.h"
+
+static const struct rights_rule *rights_rule_of(const struct grpc_call *call)
+{
+    return rights_table_find(&call_services(call)->rights->table, call);
+}
+
+/* ---- verdicts ---- */
+
+enum etcd_error rights_on_user(const struct grpc_call *call)
+{
+    struct command_caller caller = caller_for_command(call_caller(call));
+
+    return etcd_error_of_kv(kv_permits_user(call_kv(call), &caller));
+}
+
+enum etcd_error rights_on_root(const struct grpc_call *call)
+{
+    struct command_caller caller = caller_for_command(call_caller(call));
+
+    return etcd_error_of_kv(kv_permits_root(call_kv(call), &caller));
+}
+
+enum etcd_error rights_on_keys(const struct grpc_call *call, enum auth_access access,
+                               struct kv_bytes key, struct kv_bytes range_end)
+{
+    const struct kv *kv = call_kv(call);
+    struct command_caller caller;
+
+    if (!kv_auth_is_enabled(kv) || call->is_own) /* which may have begun while it was off */
+        return ETCD_OK;
+    caller = caller_for_command(call_caller(call));
+    return etcd_error_of_kv(kv_permits_keys(kv, &caller, access, key, range_end));
+}
+
+enum etcd_error rights_on_lease(const struct grpc_call *call, enum auth_access access,
+                                int64_t lease)
+{
+    struct command_caller caller = caller_for_command(call_caller(call));
+
+    return etcd_error_of_kv(kv_permits_lease(call_kv(call), &caller, access, lease));
+}
+
+enum etcd_error rights_on_method(const struct grpc_call *call)
+{
+    switch (rights_rule_of(call)->need) {
+    case RIGHTS_NOBODY:
+    case RIGHTS_BY_HANDLER:
+        return ETCD_OK;
+    case RIGHTS_USER:
+    case RIGHTS_KEYS:
+        return rights_on_user(call);
+    case RIGHTS_ROOT:
+        break;
+    }
+    return rights_on_root(call);
+}
+
+enum etcd_error rights_on_proof(struct grpc_call *call)
+{
+    enum etcd_error error;
+
+    if (!kv_auth_is_enabled(call_kv(call)))
+        return ETCD_OK;
+    error = call_check_proof(call);
+    return error == ETCD_OK && call_caller(call)->is_outdated ? ETCD_OLD_AUTH_REVISION : error;
+}
+
+static enum etcd_error rights_on_arrival(const struct grpc_call *call, enum rights_need need)
+{
+    if (need == RIGHTS_NOBODY || need == RIGHTS_BY_HANDLER)
+        return ETCD_OK;
+    if (call_proof_error(call) != ETCD_OK)
+        return call_proof_error(call);
+    if (need == RIGHTS_KEYS && call_caller(call)->is_outdated)
+        return ETCD_OLD_AUTH_REVISION;
+    return rights_on_method(call);
+}
+
+/* ---- acting on a verdict ---- */
+
+static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
+{
+    return rights_barrier_holds(&call_services(call)->rights->barrier, call, wait);
+}
+
+/* A call without a user waits too, if briefly: authentication may have been switched off. */
+bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
+{
+    if (verdict == ETCD_USER_EMPTY)
+        return rights_wait(call, RIGHTS_WAIT_BRIEFLY);
+    if (verdict == ETCD_PERMISSION_DENIED || verdict == ETCD_USER_NOT_FOUND)
+        return rights_wait(call, RIGHTS_WAIT_READ);
+    return false;
+}
+
+bool rights_enforce(struct grpc_call *call, enum etcd_error verdict)
+{
+    enum rights_wording wording;
+
+    if (verdict == ETCD_OK)
+        return true;
+    wording = rights_rule_of(call)->wording;
+    if (wording == RIGHTS_BARE)
+        etcd_fail_bare(call, verdict);
+    else if (wording == RIGHTS_RAW && verdict == ETCD_PERMISSION_DENIED)
+        grpc_fail(call, GRPC_UNKNOWN, "auth: permission denied");
+    else
+        etcd_fail(call, verdict);
+    return false;
+}
+
+bool rights_pass(struct grpc_call *call, enum etcd_error verdict)
+{
+    return !rights_postpone(call, verdict) && rights_enforce(call, verdict);
+}
+
+bool rights_admit(struct grpc_call *call)
+{
+    const struct rights_rule *rule = rights_rule_of(call);
+
+    if (kv_auth_is_enabled(call_kv(call)) &&
+        !rights_pass(call, rights_on_arrival(call, rule->need)))
+        return false;
+    if (grpc_is_unopened_stream(call)) { /* each of its requests waits for itself */
+        rights_barrier_reset(call);
+        return true;
+    }
+    return rule->wait == RIGHTS_WAIT_NEVER || !rights_wait(call, rule->wait);
+}
+
+bool rights_resume(struct grpc_call *call, int error)
+{
+    return kept_call_resume(call, error) && rights_enforce(call, rights_on_method(call));
+}
+
+void rights_end_stream(struct grpc_call *call)
+{
+    grpc_stream_end(call, GRPC_UNAVAILABLE,
+                    "decree: the rights of this stream have changed; open it again");
+}
+
+/* ---- work without a call ---- */
+
+struct command_caller rights_server_caller(const struct kv *kv)
+{
+    return (struct command_caller){.kind = kv_auth_is_enabled(kv) ? CALLER_SERVER : CALLER_NOBODY};
+}
+
+uint64_t rights_version(const struct kv *kv)
+{
+    return kv_auth_is_enabled(kv) ? kv_auth_revision(kv) : 0;
+}

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: MIT */
+/* rights_barrier.c -- see rights_barrier.h. */
+#include "rights_barrier.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "kv_auth.h"
+#include "register_errors.h"
+#include "services.h"
+
+#define CHECK_MS 10u
+#define BRIEF_MS 1000u
+
+/* grpc_call.waits has a bit for each kind of wait that the request has passed, and this one. */
+#define IS_WAITING 1u
+#define PASSED_ALL 0xfeu
+
+struct rights_waiter {
+    struct list_link link;
+    struct grpc_call *call; /* kept */
+    enum rights_wait wait;
+    uint64_t read; /* the number of the first read that begins after the request came */
+    uint64_t since_ms;
+};
+
+/* ---- this member among the others, by their heartbeats ---- */
+
+struct barrier_view {
+    bool hears_quorum;
+    bool is_level; /* a quorum of voters is heard, and none of these has reported more slots */
+    bool may_lag;
+};
+
+/* A member that has joined has seen the log up to its first start once it has applied its own entry. */
+static bool barrier_has_arrived(const struct kv *kv, const struct roster_member *self)
+{
+    size_t count;
+    const struct kv_member *members = kv_members(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (members[i].id == self->public_id)
+            return true;
+    return roster_added_in(self->id) == 0;
+}
+
+/* A prepare quorum has a member of every quorum that has decided a slot. */
+static struct barrier_view barrier_survey(struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    const struct roster_member *self = backend_find_member(backend, backend->member_id);
+    uint32_t voters = 0, heard = 0, level = 0, quorum;
+    struct engine_progress own;
+    bool may_lag;
+
+    if (self == NULL)
+        return (struct barrier_view){.may_lag = true};
+    own = backend->ops->progress(backend, self->id);
+    may_lag = own.in_doubt || !barrier_has_arrived(backend->ops->kv(backend), self);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct engine_progress other = backend->ops->progress(backend, roster->members[i].id);
+        bool is_voter = (roster->members[i].flags & ROSTER_VOTER) != 0;
+
+        may_lag = may_lag || (other.heard && other.applied > own.applied);
+        voters += is_voter;
+        heard += is_voter && other.heard;
+        level += is_voter && other.heard && !other.in_doubt && other.applied <= own.applied;
+    }
+    quorum = roster_quorum_sizes(roster->quorums, voters).prepare;
+    return (struct barrier_view){heard >= quorum, level >= quorum, may_lag};
+}
+
+/* Each call of a register asks, so a good result is kept for the present millisecond. */
+static bool barrier_is_level(struct rights_barrier *barrier)
+{
+    uint64_t now_ms = uv_now(barrier->loop);
+
+    if (barrier->level_ms != now_ms && barrier_survey(barrier->backend).is_level)
+        barrier->level_ms = now_ms;
+    return barrier->level_ms == now_ms;
+}
+
+static bool barrier_knows_leader(const struct rights_barrier *barrier)
+{
+    struct backend_status status;
+
+    barrier->backend->ops->status(barrier->backend, &status);
+    return status.leader_id != 0;
+}
+
+/* ---- the end of a wait ---- */
+
+/* Frees the waiter, and offers its request again unless the call has ended. */
+static void waiter_release(struct rights_waiter *waiter, unsigned passed)
+{
+    struct grpc_call *call = waiter->call;
+
+    list_remove(&waiter->link);
+    free(waiter);
+    call->waits = (uint8_t)((call->waits | passed) & ~IS_WAITING);
+    if (!grpc_resume(call))
+        return;
+    if (call->opened)
+        grpc_stream_resume(call);
+    else
+        grpc_offer_again(call);
+}
+
+/* A member that knows that authentication is on has seen root's proof, so it may serve an old state. */
+static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
+                             uint64_t waited_ms)
+{
+    if (waiter->wait == RIGHTS_WAIT_QUORUM)
+        return view->is_level;
+    if (waited_ms < BRIEF_MS)
+        return false;
+    if (waiter->wait == RIGHTS_WAIT_OR_ALONE)
+        return !view->may_lag || kv_auth_is_enabled(call_kv(waiter->call));
+    return waiter->wait == RIGHTS_WAIT_BRIEFLY;
+}
+
+static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct barrier_view *view,
+                                uint64_t waited_ms)
+{
+    struct grpc_call *call = waiter->call;
+
+    if (waiter->wait == RIGHTS_WAIT_QUORUM && register_timeout_ms(call) == 0)
+        register_fail(call, DECREE_LOST, false);
+    else if (waiter->wait == RIGHTS_WAIT_HEALTHY && waited_ms >= BRIEF_MS && !view->hears_quorum)
+        etcd_fail(call, ETCD_UNHEALTHY);
+    else if (waiter->wait == RIGHTS_WAIT_OR_ALONE && waited_ms >= 3 * BRIEF_MS)
+        grpc_fail(call, GRPC_UNAVAILABLE,
+                  "decree: this member has not caught up with the cluster; ask another member");
+    else if (waited_ms >= call_services(call)->request_timeout_ms)
+        etcd_fail(call, ETCD_TIMEOUT);
+}
+
+static void waiter_check(struct rights_waiter *waiter, const struct barrier_view *view,
+                         uint64_t waited_ms)
+{
+    bool goes_on = waiter_may_go_on(waiter, view, waited_ms);
+
+    if (!goes_on && grpc_is_awaited(waiter->call))
+        waiter_fail_if_late(waiter, view, waited_ms);
+    if (goes_on || !grpc_is_awaited(waiter->call))
+        waiter_release(waiter, 1u << waiter->wait);
+}
+
+static void barrier_check_waiters(void *context)
+{
+    struct rights_barrier *barrier = context;
+    struct barrier_view view = barrier_survey(barrier->backend);
+
+    for (struct list_link *at = barrier->waiters.next, *next; at != &barrier->waiters; at = next) {
+        struct rights_waiter *waiter = list_owner(at, struct rights_waiter, link);
+
+        next = at->next;
+        if (waiter->read > barrier->read_done)
+            waiter_check(waiter, &view, uv_now(barrier->loop) - waiter->since_ms);
+    }
+    if (list_alone(&barrier->waiters))
+        loop_part_stop_timer(&barrier->part);
+}
+
+/* ---- reads ---- */
+
+static struct rights_waiter *barrier_oldest(const struct rights_barrier *barrier)
+{
+    return list_owner(barrier->waiters.next, struct rights_waiter, link);
+}
+
+static void barrier_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct rights_barrier *barrier = argument;
+
+    (void)slot;
+    (void)result;
+    assert(barrier->is_reading);
+    barrier->is_reading = false;
+    if (error != 0 || list_alone(&barrier->waiters))
+        return;
+    barrier->read_done = barrier->reads_begun;
+    loop_part_stay_awake(&barrier->part, true);
+}
+
+/* If the backend takes no read now, the timer brings another turn. */
+static void barrier_turn(void *context)
+{
+    struct rights_barrier *barrier = context;
+    struct backend *backend = barrier->backend;
+
+    loop_part_stay_awake(&barrier->part, false);
+    while (!list_alone(&barrier->waiters) && barrier_oldest(barrier)->read <= barrier->read_done)
+        waiter_release(barrier_oldest(barrier), PASSED_ALL);
+    if (list_alone(&barrier->waiters) || barrier->is_reading)
+        return;
+    barrier->reads_begun++;
+    barrier->is_reading = backend->ops->read(backend, barrier_on_read, barrier) == 0;
+}
+
+/* ---- the barrier ---- */
+
+static void barrier_add(struct rights_barrier *barrier, struct grpc_call *call,
+                        enum rights_wait wait)
+{
+    struct rights_waiter *waiter = malloc(sizeof(*waiter));
+
+    if (waiter == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    *waiter = (struct rights_waiter){.call = call,
+                                     .wait = wait,
+                                     .read = barrier->reads_begun + 1,
+                                     .since_ms = uv_now(barrier->loop)};
+    list_init(&waiter->link);
+    list_append(&barrier->waiters, &waiter->link);
+    grpc_keep(call);
+    call->waits |= IS_WAITING;
+    loop_part_stay_awake(&barrier->part, true);
+    if (!loop_part_has_timer(&barrier->part))
+        loop_part_set_timer(&barrier->part, CHECK_MS, CHECK_MS);
+}
+
+bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
+                          enum rights_wait wait)
+{
+    assert(wait != RIGHTS_WAIT_NEVER);
+    if ((call->waits & 1u << wait) != 0 ||
+        (wait == RIGHTS_WAIT_QUORUM && barrier_is_level(barrier)) ||
+        (wait == RIGHTS_WAIT_BRIEFLY && !barrier_knows_leader(barrier)))
+        return false;
+    if (!rights_barrier_has(call))
+        barrier_add(barrier, call, wait);
+    return true;
+}
+
+bool rights_barrier_has(const struct grpc_call *call)
+{
+    return (call->waits & IS_WAITING) != 0;
+}
+
+void rights_barrier_reset(struct grpc_call *call)
+{
+    call->waits &= IS_WAITING;
+}
+
+void rights_barrier_start(struct rights_barrier *barrier, uv_loop_t *loop, struct backend *backend)
+{
+    static const struct loop_part_calls part_calls = {.turn = barrier_turn,
+                                                      .timer = barrier_check_waiters};
+
+    *barrier = (struct rights_barrier){.loop = loop, .backend = backend};
+    list_init(&barrier->waiters);
+    loop_part_start(&barrier->part, loop, &part_calls, barrier);
+}
+
+void rights_barrier_close(struct rights_barrier *barrier, void (*closed)(void *context),
+                          void *context)
+{
+    while (!list_alone(&barrier->waiters))
+        waiter_release(barrier_oldest(barrier), 0);
+    loop_part_close(&barrier->part, closed, context);
+}

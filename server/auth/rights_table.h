@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* rights_table.h -- the right that each method needs while authentication is on. */
+#ifndef DECREE_SERVER_RIGHTS_TABLE_H
+#define DECREE_SERVER_RIGHTS_TABLE_H
+
+#include "rights_barrier.h"
+
+#define RIGHTS_METHODS_MAX 128u
+
+enum rights_need {
+    RIGHTS_NOBODY = 1,
+    RIGHTS_USER,
+    RIGHTS_KEYS, /* a user; the handler judges the keys and leases that the request names */
+    RIGHTS_ROOT,
+    RIGHTS_BY_HANDLER, /* the handler judges the proof too, because it refuses in its own way */
+};
+
+enum rights_wording { /* of a refusal, as in etcd */
+                      RIGHTS_CODED = 1,
+                      RIGHTS_BARE, /* see etcd_fail_bare() */
+                      RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
+};
+
+struct rights_rule {
+    const char *path;
+    enum rights_need need;
+    enum rights_wait wait; /* before the handler runs, also while authentication seems off */
+    enum rights_wording wording;
+};
+
+struct rights_table { /* all zero at first; the first call of a method fills its place */
+    const struct rights_rule *rules[RIGHTS_METHODS_MAX];
+};
+
+/* A method without a row needs root. */
+const struct rights_rule *rights_table_find(struct rights_table *table,
+                                            const struct grpc_call *call);
+
+#endif
