@@ -2,7 +2,7 @@
 # The codec, and the transports over it.
 net_rooms = include_directories('.', 'call', 'memory', 'tcp', 'user')
 net_lib = static_library('net',
-  'chunk.c', 'codec.c', 'decode.c', 'encode.c', 'encoded_queue.c', 'fields.c', 'peer_link.c', 'peer_links.c',
+  'chunk.c', 'codec.c', 'decode.c', 'encode.c', 'encoded_queue.c', 'fields.c', 'peer_link.c', 'peer_link_tls.c', 'peer_links.c',
   'peer_network.c', 'peer_proto.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
   'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c', 'call/grpc_inbound.c', 'call/grpc_transport.c',
   'call/http_inbound.c', 'call/http_transport.c',

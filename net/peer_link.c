@@ -79,7 +79,7 @@ static void connect_link(struct peer_link *link)
     link->is_unwelcome = false;
     link->acked_bytes = 0;
     link->progress_ms = uv_now(links->loop);
-    link->has_connection = links->wire->connect(link);
+    link->has_connection = peer_link_choose_tls(link) && links->wire->connect(link);
     if (link->has_connection)
         set_link_timer(link, next_check_ms(links->config.connect_timeout_ms));
     else
@@ -171,7 +171,9 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
         link->silences = 0; /* the peer is gone, or was not there yet */
     if (link->is_unwelcome)
         set_link_host(link, link->host);
-    if (!was_up) {
+    if (link->falls_back) {
+        connect_link(link);
+    } else if (!was_up) {
         give_up_connecting(link, is_refused);
     } else if (uv_now(link->links->loop) - link->up_since_ms >= STABLE_MS) {
         link->backoff_ms = BACKOFF_FIRST_MS;
@@ -288,6 +290,8 @@ bool peer_link_note_answer(struct peer_link *link)
 {
     bool is_first = !link->has_answered;
 
+    if (is_first)
+        peer_link_note_tls_outcome(link);
     link->has_answered = true;
     link->silences = 0;
     return is_first && link->is_urgent;
@@ -313,27 +317,30 @@ void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, ui
 {
     bool is_v6 = strchr(host, ':') != NULL;
 
+    *ret_endpoint = (struct endpoint){.tls = NULL};
     (void)snprintf(ret_endpoint->host, sizeof(ret_endpoint->host), "%s", host);
     (void)snprintf(ret_endpoint->port, sizeof(ret_endpoint->port), "%u", (unsigned)port);
     (void)snprintf(ret_endpoint->name, sizeof(ret_endpoint->name), is_v6 ? "[%s]:%s" : "%s:%s",
                    host, ret_endpoint->port);
 }
 
-struct peer_link *peer_link_new(struct peer_links *links, decree_node_id peer, bool is_urgent,
-                                const char *host, uint16_t port)
+struct peer_link *peer_link_new(struct peer_links *links, const struct peer_address *address,
+                                bool is_urgent)
 {
     struct peer_link *link = calloc(1, links->wire->link_bytes);
 
-    assert(strlen(host) < sizeof(link->host));
+    assert(strlen(address->host) < sizeof(link->host));
     if (link == NULL)
         return NULL;
     link->links = links;
-    link->peer = peer;
+    link->peer = address->peer;
     link->is_urgent = is_urgent;
-    link->port = port;
+    link->port = address->port;
+    link->is_https = address->is_https;
     link->backoff_ms = BACKOFF_FIRST_MS;
-    (void)snprintf(link->host, sizeof(link->host), "%s", host);
-    peer_link_fill_endpoint(&link->endpoint, host, port);
+    (void)snprintf(link->host, sizeof(link->host), "%s", address->host);
+    peer_link_fill_endpoint(&link->endpoint, address->host, address->port);
+    link->endpoint.tls_host = link->host;
     return link;
 }
 

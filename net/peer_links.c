@@ -13,6 +13,7 @@
 #define CONNECT_TIMEOUT_DEFAULT_MS 1500u
 #define DELIVERY_TIMEOUT_DEFAULT_MS 3000u
 #define STRANGERS_DEFAULT 64u
+#define STRANGERS_WITH_TLS_DEFAULT 512u /* a member is a stranger during its handshake */
 #define HELLO_TIMEOUT_DEFAULT_MS 3000u
 
 static struct peer_links *links_of(struct transport *transport)
@@ -138,19 +139,18 @@ static void flush_links(struct transport *transport)
 
 /* ---- peers ---- */
 
-int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
-                       uint16_t port)
+static int peer_links_add(struct peer_links *links, const struct peer_address *address)
 {
-    struct peer_links *links = links_of(transport);
+    decree_node_id peer = address->peer;
     struct peer_pair pair = {.peer = peer};
 
     assert(!links->part.is_closing);
     assert(peer_links_find(links, peer) == NULL);
     if (links->pair_count == PEER_LINKS_MAX || peer == links->config.self || peer == 0 ||
-        strlen(host) >= ENDPOINT_HOST_BYTES)
+        strlen(address->host) >= ENDPOINT_HOST_BYTES)
         return DECREE_INVALID;
-    pair.ordinary = peer_link_new(links, peer, false, host, port);
-    pair.urgent = peer_link_new(links, peer, true, host, port);
+    pair.ordinary = peer_link_new(links, address, false);
+    pair.urgent = peer_link_new(links, address, true);
     if (pair.ordinary == NULL || pair.urgent == NULL) {
         free(pair.ordinary);
         free(pair.urgent);
@@ -160,6 +160,12 @@ int peer_links_connect(struct transport *transport, decree_node_id peer, const c
     peer_link_start(pair.urgent);
     links->pairs[links->pair_count++] = pair;
     return 0;
+}
+
+int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
+                       uint16_t port)
+{
+    return peer_links_add(links_of(transport), &(struct peer_address){peer, host, port, false});
 }
 
 void peer_links_disconnect(struct transport *transport, decree_node_id peer)
@@ -178,7 +184,8 @@ static bool link_is_among(const struct peer_link *link, const struct peer_addres
 {
     for (uint32_t i = 0; i < count; i++)
         if (peers[i].peer == link->peer)
-            return peers[i].port == link->port && strcmp(peers[i].host, link->host) == 0;
+            return peers[i].port == link->port && strcmp(peers[i].host, link->host) == 0 &&
+                   peers[i].is_https == link->is_https;
     return false;
 }
 
@@ -192,13 +199,18 @@ int peer_links_set(struct transport *transport, const struct peer_address *peers
             peer_links_disconnect(transport, links->pairs[i].peer);
     for (uint32_t i = 0; i < count && error == 0; i++)
         if (peer_links_find(links, peers[i].peer) == NULL)
-            error = peer_links_connect(transport, peers[i].peer, peers[i].host, peers[i].port);
+            error = peer_links_add(links, &peers[i]);
     return error;
 }
 
 uint16_t peer_links_port(const struct transport *transport)
 {
     return ((const struct peer_links *)transport)->port;
+}
+
+static bool link_is_plain(const struct peer_link *link)
+{
+    return link->state == PEER_LINK_UP && link->endpoint.tls == NULL;
 }
 
 void peer_links_traffic(const struct transport *transport, decree_node_id peer,
@@ -213,11 +225,12 @@ void peer_links_traffic(const struct transport *transport, decree_node_id peer,
                                   *ordinary = &pair->ordinary->traffic;
 
         if (pair->peer == peer)
-            *ret_traffic = (struct peer_traffic){.bytes_sent = urgent->bytes_sent +
-                                                               ordinary->bytes_sent,
-                                                 .bytes_received = pair->bytes_received,
-                                                 .connected = pair->urgent->state == PEER_LINK_UP,
-                                                 .dropped = urgent->dropped + ordinary->dropped};
+            *ret_traffic = (struct peer_traffic){
+                .bytes_sent = urgent->bytes_sent + ordinary->bytes_sent,
+                .bytes_received = pair->bytes_received,
+                .connected = pair->urgent->state == PEER_LINK_UP,
+                .is_plain = link_is_plain(pair->urgent) || link_is_plain(pair->ordinary),
+                .dropped = urgent->dropped + ordinary->dropped};
     }
 }
 
@@ -280,7 +293,8 @@ static void set_defaults(struct peer_links_config *config, const struct peer_wir
     set_default(&config->message_bytes_max, wire->message_bytes_max);
     set_default(&config->connect_timeout_ms, CONNECT_TIMEOUT_DEFAULT_MS);
     set_default(&config->delivery_timeout_ms, DELIVERY_TIMEOUT_DEFAULT_MS);
-    set_default(&config->strangers_max, STRANGERS_DEFAULT);
+    set_default(&config->strangers_max,
+                config->tls.context == NULL ? STRANGERS_DEFAULT : STRANGERS_WITH_TLS_DEFAULT);
     set_default(&config->hello_timeout_ms, HELLO_TIMEOUT_DEFAULT_MS);
     if (config->queue_bytes_max == 0)
         config->queue_bytes_max = QUEUE_BYTES_DEFAULT;

@@ -25,6 +25,9 @@
  * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
  * connection stays.
  *
+ * With a TLS context, all connections have TLS, and the peer's certificate must be for its host. With allows_plain,
+ * a failed handshake is followed at once by one connection without TLS, unless the peer's address is https.
+ *
  * All calls and callbacks are on the loop's thread. send() and flush() never call the sink. SIGPIPE must be ignored
  * or blocked on that thread, which is the owner's task.
  */
@@ -34,6 +37,7 @@
 #include <uv.h>
 
 #include "logger.h"
+#include "tls_context.h"
 #include "transport.h"
 #include "value_source.h"
 
@@ -43,6 +47,7 @@ struct peer_address {
     decree_node_id peer;
     const char *host; /* as listen_host below */
     uint16_t port;
+    bool is_https; /* it is never called without TLS */
 };
 
 struct peer_links_config { /* 0 takes the default; strings are copied */
@@ -53,9 +58,10 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     uint32_t
         message_bytes_max;    /* as encoded, both ways; default 64 MiB, 96 MiB over http and grpc */
     uint64_t queue_bytes_max; /* of a link; default 64 MiB */
-    uint32_t connect_timeout_ms;      /* without the lookup of a name; default 1500 */
-    uint32_t delivery_timeout_ms;     /* default 3000 */
-    uint32_t strangers_max;           /* tcp: accepted connections without a hello; default 64 */
+    uint32_t connect_timeout_ms;  /* without the lookup of a name; default 1500 */
+    uint32_t delivery_timeout_ms; /* default 3000 */
+    uint32_t
+        strangers_max; /* tcp: accepted connections without a hello; default 64, with TLS 512 */
     uint32_t hello_timeout_ms;        /* tcp: then such a connection is closed; default 3000 */
     uint64_t seed;                    /* for the random part of the back-off */
     const struct logger *logger;      /* may be NULL; borrowed */
@@ -63,6 +69,7 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     /* Likewise. With a roster the members can change, so the sink also gets the greetings of guests: nodes of this
      * cluster that are not connected peers. */
     const struct value_source *roster;
+    struct tls_policy tls;
 };
 
 struct peer_links_counters {

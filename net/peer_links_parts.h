@@ -3,6 +3,7 @@
  *
  *     peer_links.c    the peers, the choice between two links, opening and closing
  *     peer_link.c     one link: its state, its timer, its back-off
+ *     peer_link_tls.c whether a link's next connection has TLS
  *     a wire          a struct peer_wire: encodes messages, makes connections, writes to them
  *
  * A link:
@@ -33,6 +34,8 @@
 #include "prng.h"
 #include "send_queue.h"
 
+#define PEER_LINK_TLS_REASONS_MAX 4u
+
 struct peer_link;
 struct peer_links;
 
@@ -52,7 +55,7 @@ struct peer_wire {
     bool (*connect)(struct peer_link *link);
     /* Whether connecting has got no further than to look up the name; may be NULL. */
     bool (*is_looking_up)(const struct peer_link *link);
-    /* Closes the connection, or gives up connecting; peer_link_closed() follows. reason is static. */
+    /* Closes the connection, or gives up connecting; peer_link_closed() follows. reason is copied. */
     void (*disconnect)(struct peer_link *link, const char *reason);
     /* Takes messages from link->queue, which is not empty, and sends as many as may go now. */
     void (*send)(struct peer_link *link);
@@ -81,6 +84,11 @@ struct peer_link {
     bool is_urgent;
     char host[ENDPOINT_HOST_BYTES];
     uint16_t port;
+    bool is_https;
+    bool falls_back; /* the handshake has failed, so the next connection has no TLS */
+    uint32_t tls_reason_count;
+    uint64_t tls_reasons
+        [PEER_LINK_TLS_REASONS_MAX]; /* checksums of those logged since the last answer */
     struct endpoint endpoint; /* with the last connection's address as host, if there was one */
     enum peer_link_state state;
     uv_timer_t timer;    /* the next time to connect, or to check the connection */
@@ -156,8 +164,8 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port);
 
 /* NULL when out of memory. Then peer_link_start(), or free(). */
-struct peer_link *peer_link_new(struct peer_links *links, decree_node_id peer, bool is_urgent,
-                                const char *host, uint16_t port);
+struct peer_link *peer_link_new(struct peer_links *links, const struct peer_address *address,
+                                bool is_urgent);
 void peer_link_start(struct peer_link *link); /* begins to connect */
 void peer_link_hurry(struct peer_link *link); /* ends a back-off */
 void peer_link_close(struct peer_link *link); /* the link frees itself later */
@@ -177,7 +185,7 @@ uint64_t peer_link_waiting_bytes(const struct peer_link *link);
 /* The connection is made: the link is UP, and sends. */
 void peer_link_ready(struct peer_link *link);
 
-/* Ends the connection, or the attempt at one. reason is static. */
+/* Ends the connection, or the attempt at one. reason is copied. */
 void peer_link_fail(struct peer_link *link, const char *reason);
 
 /* The connection is closed, and nothing of it is left. is_refused: the peer's port refused it. Calls the sink last,
@@ -202,5 +210,16 @@ bool peer_link_note_silence(struct peer_link *link);
 
 /* The other link to the same peer; NULL if this one is closed. */
 struct peer_link *peer_link_other(const struct peer_link *link);
+
+/* ---- peer_link_tls.c ---- */
+
+/* Sets endpoint.tls for the next connection. Returns false if the peer needs TLS and this node has none. */
+bool peer_link_choose_tls(struct peer_link *link);
+
+/* A wire calls this before peer_link_closed() if the handshake has failed. */
+void peer_link_note_tls_failure(struct peer_link *link, const char *reason);
+
+/* The first answer has come on this connection. */
+void peer_link_note_tls_outcome(struct peer_link *link);
 
 #endif

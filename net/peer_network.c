@@ -32,7 +32,8 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                                       .seed = uv_hrtime() ^ config->self,
                                       .logger = config->logger,
                                       .value = config->value,
-                                      .roster = config->roster};
+                                      .roster = config->roster,
+                                      .tls = config->tls};
 
     _Static_assert(PEER_NETWORK_SENTENCE_BYTES >= PEER_LINKS_ERROR_BYTES, "room for any error");
     switch (config->network) {

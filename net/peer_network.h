@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "logger.h"
+#include "tls_context.h"
 #include "transport.h"
 #include "value_source.h"
 
@@ -24,6 +25,7 @@ struct peer_network_config { /* as in peer_links.h; the rest is default */
     uint16_t listen_port;
     const struct logger *logger;
     const struct value_source *value, *roster;
+    struct tls_policy tls;
 };
 
 #define PEER_NETWORK_SENTENCE_BYTES 512u

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "http1_client.h"
@@ -11,35 +12,54 @@
 
 struct fetch_call {
     struct fetch *fetch;
-    struct http1_client *client; /* NULL: closed */
+    const struct peer_address *peer;
+    struct http1_client *client;             /* NULL: closed */
+    char tls_reason[PEER_LINKS_ERROR_BYTES]; /* of the first failure; empty: none */
 };
 
 struct fetch {
     uv_loop_t loop;
     uv_timer_t timer;
-    roster_fetched *fetched;
-    void *context;
+    struct roster_fetch_options options;
+    bool is_late;
     uint32_t open; /* clients */
     struct fetch_call calls[DECREE_MEMBERS_MAX];
 };
+
+static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls);
 
 static void fetch_on_answer(void *context, unsigned status, const uint8_t *body, size_t size)
 {
     struct fetch_call *call = context;
 
     if (status == 200)
-        call->fetch->fetched(call->fetch->context, body, size);
+        call->fetch->options.fetched(call->fetch->options.context, body, size);
     if (status != 0)
         http1_client_close(call->client, "answered");
+}
+
+static void fetch_on_tls_failure(struct fetch_call *call, const char *reason)
+{
+    const struct roster_fetch_options *options = &call->fetch->options;
+    bool is_first = call->tls_reason[0] == '\0';
+
+    if (is_first)
+        (void)snprintf(call->tls_reason, sizeof(call->tls_reason), "%s", reason);
+    if (!is_first || !options->tls.allows_plain || call->peer->is_https)
+        options->tls_failed(options->context, call->peer->peer, call->tls_reason);
+    else if (!call->fetch->is_late)
+        fetch_begin_call(call, NULL);
 }
 
 static void fetch_on_closed(void *context, const char *reason)
 {
     struct fetch_call *call = context;
+    bool tls_failed = http1_client_handshake_failed(call->client);
 
-    (void)reason;
     assert(call->fetch->open > 0);
     call->client = NULL;
+    if (tls_failed)
+        fetch_on_tls_failure(call, reason);
     if (--call->fetch->open == 0)
         uv_stop(&call->fetch->loop);
 }
@@ -48,23 +68,25 @@ static void fetch_on_timeout(uv_timer_t *timer)
 {
     struct fetch *fetch = timer->data;
 
+    fetch->is_late = true;
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
         if (fetch->calls[i].client != NULL)
             http1_client_close(fetch->calls[i].client, "no answer in time");
 }
 
 /* Without memory, the peer counts as one that does not answer. */
-static void fetch_begin_call(struct fetch *fetch, struct fetch_call *call,
-                             const struct peer_address *peer)
+static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
 {
+    struct fetch *fetch = call->fetch;
     struct http1_client_options options = {.answer_bytes_max = DECREE_NOTES_MAX};
     struct http1_client_sink sink = {.context = call, .closed = fetch_on_closed};
     struct http1_client_request request = {
         .method = "GET", .path = "/roster", .done = fetch_on_answer, .context = call};
     struct endpoint endpoint;
 
-    peer_link_fill_endpoint(&endpoint, peer->host, peer->port);
-    call->fetch = fetch;
+    assert(tls != NULL || !call->peer->is_https);
+    peer_link_fill_endpoint(&endpoint, call->peer->host, call->peer->port);
+    endpoint.tls = tls;
     call->client = http1_client_open(&fetch->loop, &endpoint, &options, &sink);
     if (call->client == NULL)
         return;
@@ -96,8 +118,8 @@ static void fetch_close(struct fetch *fetch)
         (void)fetch_drain_and_free(fetch);
 }
 
-int roster_fetch(const struct peer_address *peers, uint32_t count, uint32_t timeout_ms,
-                 roster_fetched *fetched, void *context)
+int roster_fetch(const struct peer_address *peers, uint32_t count,
+                 const struct roster_fetch_options *options)
 {
     struct fetch *fetch = calloc(1, sizeof(*fetch));
 
@@ -108,13 +130,15 @@ int roster_fetch(const struct peer_address *peers, uint32_t count, uint32_t time
         free(fetch);
         return DECREE_IO;
     }
-    fetch->fetched = fetched;
-    fetch->context = context;
+    fetch->options = *options;
     (void)uv_timer_init(&fetch->loop, &fetch->timer);
     fetch->timer.data = fetch;
-    (void)uv_timer_start(&fetch->timer, fetch_on_timeout, timeout_ms, 0);
-    for (uint32_t i = 0; i < count; i++)
-        fetch_begin_call(fetch, &fetch->calls[i], &peers[i]);
+    (void)uv_timer_start(&fetch->timer, fetch_on_timeout, options->timeout_ms, 0);
+    for (uint32_t i = 0; i < count; i++) {
+        fetch->calls[i].fetch = fetch;
+        fetch->calls[i].peer = &peers[i];
+        fetch_begin_call(&fetch->calls[i], options->tls.context);
+    }
     if (fetch->open > 0)
         (void)uv_run(&fetch->loop, UV_RUN_DEFAULT);
     assert(fetch->open == 0);

@@ -5,12 +5,19 @@
 
 #include "peer_links.h"
 
-/* The bytes are untrusted, and borrowed for the call. */
-typedef void roster_fetched(void *context, const uint8_t *data, size_t size);
+struct roster_fetch_options { /* arguments of the callbacks are borrowed for the call */
+    uint32_t timeout_ms;
+    struct tls_policy tls; /* as for links; the context must have no open connection */
+    /* For each answer with status 200. The bytes are untrusted. */
+    void (*fetched)(void *context, const uint8_t *data, size_t size);
+    /* The peer runs, but cannot be asked because of TLS. */
+    void (*tls_failed)(void *context, decree_node_id peer, const char *reason);
+    void *context;
+};
 
-/* Blocks until each of at most DECREE_MEMBERS_MAX nodes has answered or failed, or the time is up. Calls fetched for
- * each answer with status 200. Uses a loop of its own. SIGPIPE must be ignored or blocked. Errors: IO, NOMEM. */
-int roster_fetch(const struct peer_address *peers, uint32_t count, uint32_t timeout_ms,
-                 roster_fetched *fetched, void *context);
+/* Blocks until each of at most DECREE_MEMBERS_MAX nodes has answered or failed, or the time is up. A peer with https
+ * needs a context. Uses a loop of its own. SIGPIPE must be ignored or blocked. Errors: IO, NOMEM. */
+int roster_fetch(const struct peer_address *peers, uint32_t count,
+                 const struct roster_fetch_options *options);
 
 #endif

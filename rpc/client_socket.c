@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* ---- the end ---- */
@@ -81,12 +82,26 @@ static void client_socket_on_allocate(uv_handle_t *tcp, size_t size, uv_buf_t *r
     *ret_buffer = uv_buf_init(socket->input, sizeof(socket->input));
 }
 
+static void client_socket_receive(struct client_socket *socket, const uint8_t *bytes, size_t size)
+{
+    size_t line_size = strlen(CHANNEL_TLS_REQUIRED);
+
+    if (!socket->has_received && socket->endpoint.tls == NULL && size >= line_size &&
+        memcmp(bytes, CHANNEL_TLS_REQUIRED, line_size) == 0) {
+        socket->handshake_failed = true;
+        client_socket_end(socket, "the server expects TLS; use https://");
+        return;
+    }
+    socket->has_received = true;
+    socket->calls->received(socket->context, bytes, size);
+}
+
 static void client_socket_on_read(uv_stream_t *tcp, ssize_t size, const uv_buf_t *buffer)
 {
     struct client_socket *socket = tcp->data;
 
     if (size > 0) {
-        socket->calls->received(socket->context, (const uint8_t *)buffer->base, (size_t)size);
+        client_socket_receive(socket, (const uint8_t *)buffer->base, (size_t)size);
     } else if (size == UV_EOF) {
         if (socket->calls->received_all != NULL && !channel_may_be_truncated(&socket->channel))
             socket->calls->received_all(socket->context);
@@ -110,6 +125,7 @@ static void client_socket_on_connected(struct channel *channel, int error)
 
 static int client_socket_adopt(struct client_socket *socket, uv_os_sock_t descriptor)
 {
+    const struct endpoint *endpoint = &socket->endpoint;
     int error = uv_tcp_open(&socket->channel.tcp, descriptor);
 
     if (error != 0) {
@@ -117,8 +133,9 @@ static int client_socket_adopt(struct client_socket *socket, uv_os_sock_t descri
         return error;
     }
     (void)uv_tcp_nodelay(&socket->channel.tcp, 1);
-    if (socket->endpoint.tls != NULL)
-        return channel_connect(&socket->channel, socket->endpoint.tls, socket->endpoint.host,
+    if (endpoint->tls != NULL)
+        return channel_connect(&socket->channel, endpoint->tls,
+                               endpoint->tls_host != NULL ? endpoint->tls_host : endpoint->host,
                                socket->calls->wants_http2, client_socket_on_connected);
     client_socket_on_connected(&socket->channel, 0);
     return 0;

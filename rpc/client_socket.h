@@ -48,8 +48,8 @@ struct client_socket { /* the owner's memory, until closed was called */
     struct channel channel;
     uv_write_t write;
     struct byte_buffer out; /* filled by the owner; not to be touched from write to written */
-    bool has_ended;
-    bool handshake_failed; /* the cause of the end; see channel_handshake_failed() */
+    bool has_received, has_ended;
+    bool handshake_failed; /* the cause of the end; also if only the server wants TLS */
     char reason[CLIENT_SOCKET_REASON_BYTES]; /* of the end */
     char input[CLIENT_SOCKET_READ_BYTES];
 };

@@ -13,6 +13,7 @@
 #include "commands.h"
 #include "exit_status.h"
 #include "output_finish.h"
+#include "peer_certificates.h"
 #include "synod_get.h"
 #include "synod_lines.h"
 #include "synod_warnings.h"
@@ -23,6 +24,7 @@ struct run {
     struct synod_arguments arguments;
     struct synod_lines lines;
     struct synod_warnings warnings;
+    struct peer_certificates certificates;
     struct synod_host *host;
     uv_loop_t loop;
     uv_signal_t signals[2];
@@ -36,6 +38,7 @@ static void synod_on_host_closed(void *context)
     struct run *run = context;
 
     run->host = NULL;
+    peer_certificates_stop(&run->certificates);
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&run->signals[i], NULL);
     uv_close((uv_handle_t *)&run->linger, NULL);
@@ -98,6 +101,7 @@ static int open_host(struct run *run, char *sentence)
     struct synod_host_options options = {
         .spec = arguments->spec,
         .kind = arguments->kind,
+        .tls = run->certificates.policy,
         .data_dir = arguments->path,
         .propose_after_ns = arguments->timeout_ns,
         .logger = &run->warnings.logger,
@@ -123,18 +127,30 @@ static int synod_complain(int error, const char *sentence)
     return exit_status(error);
 }
 
+static void synod_run_to_end(struct run *run)
+{
+    uv_run(&run->loop, UV_RUN_DEFAULT);
+    peer_certificates_release(&run->certificates);
+    uv_loop_close(&run->loop);
+}
+
 static int run_loop(struct run *run)
 {
     const struct synod_spec *spec = &run->arguments.spec;
     const struct synod_member *self = &spec->members[spec->self - 1];
+    struct decree_tls_options tls = {.certs_dir = run->arguments.certs};
     char sentence[SENTENCE_BYTES] = "";
     int error, status;
 
     synod_lines_init(&run->lines, &run->arguments);
     synod_warnings_init(&run->warnings, &run->arguments, run->lines.began_ns);
-    error = open_host(run, sentence);
+    error = peer_certificates_open(&run->certificates, &run->loop, &tls, &run->warnings.logger,
+                                   sentence);
+    if (error == 0)
+        error = open_host(run, sentence);
     if (error != 0) {
-        uv_loop_close(&run->loop);
+        peer_certificates_stop(&run->certificates);
+        synod_run_to_end(run);
         status = synod_complain(error, sentence);
         if (error == DECREE_IO)
             (void)busy_port_explain(self->host, self->port, "-self");
@@ -144,8 +160,7 @@ static int run_loop(struct run *run)
     init_handles(run);
     uv_signal_start(&run->signals[0], synod_on_signal, SIGTERM);
     uv_signal_start(&run->signals[1], synod_on_signal, SIGINT);
-    uv_run(&run->loop, UV_RUN_DEFAULT);
-    uv_loop_close(&run->loop);
+    synod_run_to_end(run);
     if (run->arguments.leave && run->signalled)
         return EXIT_FAILED;
     return output_finish();

@@ -32,6 +32,7 @@ enum option_key {
     KEY_SELF,
     KEY_OTHERS,
     KEY_PATH,
+    KEY_CERTS,
     KEY_PREPARE,
     KEY_VOTE,
     KEY_FIRST,
@@ -53,6 +54,8 @@ static const struct argp_option options[] = {
     {"path", KEY_PATH, "DIR", 0,
      "Folder for this node's promise, vote and value, created if it is missing (default storage/PORT)",
      1},
+    {"certs", KEY_CERTS, "DIR", 0,
+     "Use only TLS, with this folder of `decree cert member` (default: no TLS)", 1},
     {NULL, 0, NULL, 0, "Quorums, which must be the same on every node:", 2},
     {"prepareNum", KEY_PREPARE, "N", 0,
      "Promises that a node needs before it asks for votes (default: a majority)", 2},
@@ -173,6 +176,9 @@ static error_t synod_parse_option(int key, char *text, struct argp_state *state)
         arguments->path = text;
         if (text[0] == '\0')
             complain(given, "-path is empty; name a folder for this node's state");
+        return 0;
+    case KEY_CERTS:
+        arguments->certs = text;
         return 0;
     case KEY_PREPARE:
         given->prepare_quorum = parse_quorum(given, "prepareNum", text);

@@ -12,6 +12,7 @@ struct synod_arguments {
     enum peer_network kind;
     const char *path;  /* of argv, or default_path */
     const char *first; /* of argv; NULL: none */
+    const char *certs; /* likewise */
     uint64_t timeout_ns;
     bool quiet, json;
     bool leave; /* --exit */

@@ -16,8 +16,10 @@
 
 #include "command_line.h"
 #include "commands.h"
+#include "exit_status.h"
 #include "output.h"
 #include "output_finish.h"
+#include "peer_certificates.h"
 #include "synod_arguments.h"
 #include "synod_ask.h"
 #include "synod_json.h"
@@ -31,13 +33,15 @@ struct get {
     const char *address;
     enum peer_network kind; /* 0: to be found out */
     uint64_t timeout_ms;    /* 0: not said */
+    struct decree_tls_options tls;
     bool wait, json;
 };
 
-enum option_key { KEY_KIND = 0x100, KEY_WAIT, KEY_TIMEOUT, KEY_JSON };
+enum option_key { KEY_KIND = 0x100, KEY_CERTS, KEY_WAIT, KEY_TIMEOUT, KEY_JSON };
 
 static const struct argp_option options[] = {
     {"kind", KEY_KIND, "http|grpc|tcp", 0, "Protocol of the node (default: detected)", 1},
+    {"certs", KEY_CERTS, "DIR", 0, "Use TLS, with this folder of `decree cert member`", 1},
     {"wait", KEY_WAIT, NULL, 0, "Wait until the node runs and a value is chosen", 1},
     {"timeout", KEY_TIMEOUT, "TIME", 0,
      "Time limit, such as 5s, 500ms or 1m (default 5s; with --wait, none)", 1},
@@ -65,6 +69,9 @@ static error_t synod_get_parse_option(int key, char *text, struct argp_state *st
         get->kind = peer_network_find(text);
         if (get->kind == 0)
             argp_error(state, "--kind must be http, grpc or tcp, not '%s'", text);
+        return 0;
+    case KEY_CERTS:
+        get->tls.certs_dir = text;
         return 0;
     case KEY_WAIT:
         get->wait = true;
@@ -148,15 +155,32 @@ static int report(const struct get *get, const struct synod_answer *answer)
     return EXIT_FAILED;
 }
 
+static int synod_get_run(const struct get *get, struct endpoint *endpoint)
+{
+    struct synod_answer answer = {.outcome = 0};
+    struct peer_certificates certificates;
+    char sentence[SENTENCE_BYTES] = "";
+    int status, error = peer_certificates_open(&certificates, NULL, &get->tls, NULL, sentence);
+
+    if (error != 0) {
+        fprintf(stderr, "decree synod get: %s\n", sentence);
+        return exit_status(error);
+    }
+    endpoint->tls = certificates.policy.context;
+    synod_get_ask(get, endpoint, &answer);
+    status = report(get, &answer);
+    synod_answer_release(&answer);
+    peer_certificates_release(&certificates);
+    return status;
+}
+
 int synod_get(int argc, char **argv)
 {
     struct get get = {.address = NULL};
     struct synod_member node;
     struct endpoints endpoints;
-    struct synod_answer answer = {.outcome = 0};
     const char *reason;
     char sentence[SENTENCE_BYTES], text[SYNOD_NAME_BYTES + 16];
-    int status;
 
     command_line_parse_as(&argp, ARGP_LONG_ONLY, "decree synod get", argc, argv, &get);
     assert(get.address != NULL);
@@ -171,8 +195,5 @@ int synod_get(int argc, char **argv)
         return EXIT_USAGE;
     }
     signal(SIGPIPE, SIG_IGN);
-    synod_get_ask(&get, &endpoints.items[0], &answer);
-    status = report(&get, &answer);
-    synod_answer_release(&answer);
-    return status;
+    return synod_get_run(&get, &endpoints.items[0]);
 }

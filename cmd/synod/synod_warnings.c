@@ -55,7 +55,7 @@ static void explain(const struct synod_warnings *warnings)
     int size = snprintf(
         text, sizeof(text),
         "a node may have other settings; all nodes need the same addresses in -self and -others "
-        "together, the same -kind (here %s), -prepareNum (%u) and -voteNum (%u)",
+        "together, the same -kind (here %s), -prepareNum (%u) and -voteNum (%u); all or none need -certs",
         synod_kind_name(arguments->kind), arguments->spec.prepare_quorum,
         arguments->spec.vote_quorum);
 

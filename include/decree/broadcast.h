@@ -72,7 +72,7 @@ struct decree_broadcast_options {
  * ret_error_text are those of decree_node_open(). */
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text)
-    DECREE_SYMBOL("decree_broadcast_open_v3");
+    DECREE_SYMBOL("decree_broadcast_open_v4");
 
 /* Broadcasts a message, which it copies. delivered may be NULL. Any thread may call this; messages
  * of one thread keep their order. After an error, delivered is not called:

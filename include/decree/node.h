@@ -141,6 +141,21 @@ struct decree_member_options {
     void *context;
 };
 
+/* TLS between the members; all zero: none. Both sides of each connection show a certificate of the CA, and
+ * that of the called member must be for its host in cluster. Any such certificate can vote, so the CA
+ * should sign nothing else, or the allowed names must be set. Files are in PEM. The node takes changed
+ * files by itself, and keeps the old ones if the new ones are unusable. Not for a hub or your own transport. */
+struct decree_tls_options {
+    const char *certs_dir; /* made by `decree cert member`; the default of the next four */
+    const char *cert_file, *key_file, *ca_file; /* required without certs_dir */
+    const char *crl_file;                       /* revoked certificates */
+    /* Lists with commas; at most one of the two. The certificate of a caller must match one entry. */
+    const char *allowed_common_names, *allowed_hostnames;
+    /* Also works with members that have no TLS, and so lets anybody in. This is for switching a running
+     * cluster: restart each member with it, then each without it. */
+    bool allow_plaintext;
+};
+
 struct decree_node_options {   /* strings and structs are copied; 0 and NULL mean the default */
     const char *name;          /* this node's name in cluster; default: the first */
     const char *cluster;       /* "name=host:port,...", the same on all; ids are 1, 2, ... */
@@ -162,6 +177,7 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     void *log_context;
     uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 192 MiB */
     struct decree_member_options members;
+    struct decree_tls_options tls;
 };
 
 struct decree_node;
@@ -172,7 +188,7 @@ struct decree_node;
  * On failure ret_error_text, unless it is NULL, receives a sentence that the caller
  * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v3");
+                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v4");
 
 /* Called once, on the loop thread. error is 0, or LOST if the node was closed before the outcome
  * was known. result is the pointer that apply returned; for a read it is NULL. */

@@ -56,7 +56,7 @@ static void note_silence(struct call_link *link, const char *reason)
     if (peer_link_note_silence(&link->base))
         log_warn(base->links->config.logger, "peer_does_not_answer",
                  "peer=%u transport=%s address=%s reason=\"%s\" hint=\"all members need the same "
-                 "--transport\"",
+                 "--transport, and all or none need peer certificates\"",
                  base->peer, base->links->wire->name, base->endpoint.name, reason);
 }
 
@@ -97,7 +97,7 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
 }
 
 /* A connection that was made and ends without a call is no sign of a stranger: servers end idle connections. */
-void call_note_closed(struct call_link *link, const char *reason)
+void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason)
 {
     bool is_refused = strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;
     enum peer_link_state state = link->base.state;
@@ -105,8 +105,10 @@ void call_note_closed(struct call_link *link, const char *reason)
     assert(link->pending_calls == 0);
     assert(link->connection != NULL);
     link->connection = NULL;
-    if (!is_refused &&
-        (state == PEER_LINK_CONNECTING || (state == PEER_LINK_CLOSING && !link->base.was_up)))
+    if (handshake_failed)
+        peer_link_note_tls_failure(&link->base, reason);
+    else if (!is_refused &&
+             (state == PEER_LINK_CONNECTING || (state == PEER_LINK_CLOSING && !link->base.was_up)))
         note_silence(link, reason);
     peer_link_closed(&link->base, is_refused, reason);
 }

@@ -97,7 +97,7 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
                      bool is_answer);
 
 /* The connection has ended. */
-void call_note_closed(struct call_link *link, const char *reason);
+void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason);
 
 uint64_t call_pending_bytes(const struct peer_link *link); /* for the wire */
 

@@ -11,6 +11,7 @@
 #define REQUESTS_BYTES_MAX ((size_t)256 << 20) /* bodies kept, of all connections */
 #define CONNECTIONS_MAX 512u /* two for each member, and some for people who look */
 #define IDLE_MS 30000u       /* then a connection over HTTP/1.1 ends; a member connects again */
+#define REQUEST_MS 600000u   /* a large message on a slow link takes minutes */
 #define HOST_TEXT_BYTES 64u
 
 static bool admit_all(struct grpc_call *call)
@@ -37,6 +38,7 @@ static int open_grpc(struct call_transport *transport)
 {
     struct http2_limits limits = {.connections_max = CONNECTIONS_MAX,
                                   .request_bytes_max = REQUESTS_BYTES_MAX,
+                                  .request_ms = REQUEST_MS,
                                   .connection_request_bytes_max = REQUESTS_BYTES_MAX};
     struct grpc_options options = {.context = transport,
                                    .services = grpc_inbound_services,
@@ -74,7 +76,8 @@ int call_server_open(struct call_transport *transport, char *error_text)
         return error;
     error = find_listen_host(links, host);
     if (error == 0)
-        error = grpc_listen(transport->grpc, host, links->config.listen_port, NULL, &links->port);
+        error = grpc_listen(transport->grpc, host, links->config.listen_port, &links->config.tls,
+                            &links->port);
     return error == 0 ? 0 : peer_links_listen_failed(links, error, error_text);
 }
 

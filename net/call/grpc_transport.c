@@ -59,7 +59,9 @@ static void on_grpc_ready(void *context)
 
 static void on_grpc_closed(void *context, const char *reason)
 {
-    call_note_closed(context, reason);
+    struct call_link *link = context;
+
+    call_note_closed(link, grpc_client_handshake_failed(link->connection), reason);
 }
 
 static bool grpc_wire_connect(struct peer_link *base)

@@ -74,7 +74,9 @@ static void on_http_ready(void *context)
 
 static void on_http_closed(void *context, const char *reason)
 {
-    call_note_closed(context, reason);
+    struct call_link *link = context;
+
+    call_note_closed(link, http1_client_handshake_failed(link->connection), reason);
 }
 
 static bool http_wire_connect(struct peer_link *base)

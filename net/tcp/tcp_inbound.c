@@ -2,7 +2,7 @@
 /* tcp_inbound.c -- an accepted connection: a stranger until its hello is right, then messages from one peer.
  *
  * Each frame is checked in this order: a size that is allowed, all bytes there, the right checksum. Only then is it
- * decoded. The first fault ends the connection.
+ * decoded. The first fault ends the connection. With TLS, no byte gets here before the handshake has passed.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -11,6 +11,7 @@
 #include "tcp_parts.h"
 
 #define KEEPALIVE_S 10u /* so that the connection of a peer without power is closed at some time */
+#define TLS_LINE_INTERVAL_MS 60000u
 #define GUEST_FRAME_BYTES_MAX (DECREE_NOTES_MAX + 4096u) /* a greeting with a roster */
 
 static void on_inbound_closed(uv_handle_t *handle)
@@ -29,7 +30,7 @@ void inbound_close(struct inbound *inbound)
         return;
     inbound->is_closing = true;
     tcp_listener_forget(inbound);
-    uv_close((uv_handle_t *)&inbound->socket, on_inbound_closed);
+    channel_close(&inbound->channel, on_inbound_closed);
 }
 
 void inbound_reject(struct inbound *inbound, const char *reason)
@@ -40,12 +41,27 @@ void inbound_reject(struct inbound *inbound, const char *reason)
     assert(!inbound->is_closing);
     inbound->tcp->links.counters.rejected++;
     if (peer_links_may_log(&inbound->tcp->links, &suppressed)) {
-        address_of_peer(&inbound->socket, remote);
+        address_of_peer(&inbound->channel.tcp, remote);
         log_warn(inbound->tcp->links.config.logger, "connection_refused",
                  "remote=%s peer=%u reason=\"%s\" suppressed=%u", remote, inbound->peer, reason,
                  suppressed);
     }
     inbound_close(inbound);
+}
+
+/* A member with certificates keeps trying, so its attempts are rarely logged. */
+static void inbound_reject_tls(struct inbound *inbound)
+{
+    struct tcp *tcp = inbound->tcp;
+    uint64_t now_ms = uv_now(tcp->links.loop);
+
+    if (now_ms < tcp->tls_line_due_ms) {
+        tcp->links.counters.rejected++;
+        inbound_close(inbound);
+        return;
+    }
+    tcp->tls_line_due_ms = now_ms + TLS_LINE_INTERVAL_MS;
+    inbound_reject(inbound, "the sender speaks TLS, but this member has no peer certificate");
 }
 
 static const char *header_error_text(int error)
@@ -90,7 +106,7 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     hello = (struct hello){hello.cluster_id, hello.to, hello.from, hello.urgent};
     hello_write(&hello, data);
     /* A new connection has room for so few bytes. */
-    if (uv_try_write((uv_stream_t *)&inbound->socket, &buffer, 1) != (int)sizeof(data))
+    if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))
         inbound_close(inbound);
     return NULL;
 }
@@ -147,6 +163,10 @@ static bool take_frame(struct inbound *inbound)
     }
     if (size < FRAME_HEADER_BYTES)
         return false;
+    if (is_stranger && config->tls.context == NULL && channel_begins_tls(data[0])) {
+        inbound_reject_tls(inbound);
+        return false;
+    }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
     if (error != 0) {
         inbound_reject(inbound, header_error_text(error));
@@ -213,20 +233,24 @@ int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp)
         return DECREE_NOMEM;
     *inbound = (struct inbound){.tcp = tcp, .since_ms = uv_now(tcp->links.loop)};
     inbox_init(&inbound->inbox);
-    error = uv_tcp_init(tcp->links.loop, &inbound->socket);
+    error = channel_init(&inbound->channel, tcp->links.loop);
     assert(error == 0);
     loop_part_hold(&tcp->links.part);
-    inbound->socket.data = inbound;
-    error = uv_accept((uv_stream_t *)&tcp->listener, (uv_stream_t *)&inbound->socket);
+    inbound->channel.tcp.data = inbound;
+    error = uv_accept((uv_stream_t *)&tcp->listener, (uv_stream_t *)&inbound->channel.tcp);
     if (error == 0)
-        error = uv_tcp_keepalive(&inbound->socket, 1, KEEPALIVE_S);
+        error = uv_tcp_keepalive(&inbound->channel.tcp, 1, KEEPALIVE_S);
     if (error == 0)
-        error = uv_read_start((uv_stream_t *)&inbound->socket, on_inbound_alloc, on_inbound_read);
+        error = uv_tcp_nodelay(&inbound->channel.tcp, 1);
+    if (error == 0)
+        error = channel_accept(&inbound->channel, &tcp->links.config.tls, false);
+    if (error == 0)
+        error = channel_read_start(&inbound->channel, on_inbound_alloc, on_inbound_read);
     if (error == 0) {
         *ret_inbound = inbound;
         return 0;
     }
     inbound->is_closing = true;
-    uv_close((uv_handle_t *)&inbound->socket, on_inbound_closed);
+    channel_close(&inbound->channel, on_inbound_closed);
     return DECREE_IO;
 }

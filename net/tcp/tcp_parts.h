@@ -10,6 +10,7 @@
 #ifndef DECREE_NET_TCP_PARTS_H
 #define DECREE_NET_TCP_PARTS_H
 
+#include "channel.h"
 #include "codec.h"
 #include "peer_links_parts.h"
 #include "tcp.h"
@@ -21,7 +22,7 @@ struct inbound { /* an accepted connection */
     bool is_urgent;
     uint64_t since_ms;
     bool is_closing;
-    uv_tcp_t socket;
+    struct channel channel;
     struct inbox inbox;
 };
 
@@ -38,6 +39,7 @@ struct tcp {
     bool
         is_accept_due; /* there was no memory for a connection, and libuv brings no other before that one */
     struct inbounds strangers, members;
+    uint64_t tls_line_due_ms; /* until then, an unwanted handshake is not logged again */
 };
 
 /* ---- tcp_wire.c ---- */

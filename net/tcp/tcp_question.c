@@ -80,9 +80,9 @@ static void answer_question(struct inbound *inbound, const struct value_source *
     pieces[0] = uv_buf_init(answer->head, (unsigned)strlen(answer->head));
     if (answer->value != NULL)
         pieces[1] = uv_buf_init((char *)(uintptr_t)answer->value->data, answer->value->size);
-    (void)uv_read_stop((uv_stream_t *)&inbound->socket);
-    if (uv_write(&answer->write, (uv_stream_t *)&inbound->socket, pieces,
-                 answer->value == NULL ? 1 : 2, on_question_answered) != 0)
+    channel_read_stop(&inbound->channel);
+    if (channel_write(&answer->write, &inbound->channel, pieces, answer->value == NULL ? 1 : 2,
+                      on_question_answered) != 0)
         on_question_answered(&answer->write, 0);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tcp_wire.c -- the connections of the tcp transport to its peers; a struct peer_wire.
  *
- *     dial --> hello --> the peer's answer --> ready: frames
+ *     dial --> handshake, with TLS --> hello --> the peer's answer --> ready: frames
  *
  * If another program takes the connection, or nothing answers, the next attempt leaves out the first address of the
  * name. When no address is left, the name is looked up again.
@@ -10,6 +10,7 @@
  * neither dropped nor freed before.
  */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,11 +27,11 @@ struct tcp_link {
     struct peer_link base;         /* first: the two addresses are one */
     struct address_list addresses; /* to try; count 0: not looked up yet */
     struct dial *dial;             /* NULL: there is a socket, or nothing */
-    uv_tcp_t socket;
+    struct channel channel;
     uv_write_t write;
     size_t writing_bytes;     /* of the frames in flight, that write is in use for; 0: it is not */
     struct send_queue flight; /* frames that libuv writes */
-    const char *end_reason;
+    char end_reason[PEER_LINKS_ERROR_BYTES];
     size_t answer_size;
     uint8_t answer[HELLO_FRAME_BYTES];
 };
@@ -62,7 +63,8 @@ static void on_tcp_link_closed(uv_handle_t *handle)
 
     assert(link->writing_bytes == 0);
     peer_link_note_dropped(&link->base, send_queue_clear(&link->flight));
-    leave_first_address_out(&link->addresses);
+    if (!link->base.falls_back)
+        leave_first_address_out(&link->addresses);
     peer_link_closed(&link->base, false, link->end_reason);
 }
 
@@ -70,11 +72,20 @@ static void tcp_wire_disconnect(struct peer_link *base, const char *reason)
 {
     struct tcp_link *link = tcp_link_of(base);
 
-    link->end_reason = reason;
+    (void)snprintf(link->end_reason, sizeof(link->end_reason), "%s", reason);
     if (link->dial != NULL)
         dial_cancel(link->dial);
     else
-        uv_close((uv_handle_t *)&link->socket, on_tcp_link_closed);
+        channel_close(&link->channel, on_tcp_link_closed);
+}
+
+static void tcp_link_fail(struct tcp_link *link, int error)
+{
+    const char *reason = channel_error_text(&link->channel, error);
+
+    if (channel_handshake_failed(&link->channel))
+        peer_link_note_tls_failure(&link->base, reason);
+    peer_link_fail(&link->base, reason);
 }
 
 /* ---- the hello ---- */
@@ -87,8 +98,9 @@ static void note_hang_up(struct tcp_link *link)
     if (peer_link_note_silence(&link->base))
         log_warn(base->links->config.logger, "hello_refused",
                  "peer=%u host=%s port=%u reason=\"it has closed the connection: it sees another "
-                 "cluster, or the same with other settings\"",
-                 base->peer, base->host, base->port);
+                 "cluster, or the same with other settings%s\"",
+                 base->peer, base->host, base->port,
+                 base->endpoint.tls == NULL ? ", or takes only TLS" : "");
 }
 
 static void log_wrong_answer(const struct peer_link *link)
@@ -151,10 +163,11 @@ static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *b
     (void)buffer;
     if (count == 0)
         return;
-    if (count == UV_EOF && !is_up)
+    if ((count == UV_EOF || count == UV_ECONNRESET) && !is_up &&
+        !channel_handshake_failed(&link->channel))
         note_hang_up(link);
     if (count < 0 || is_up) {
-        peer_link_fail(&link->base, uv_strerror(count < 0 ? (int)count : UV_EPROTO));
+        tcp_link_fail(link, count < 0 ? (int)count : UV_EPROTO);
         return;
     }
     link->answer_size += (size_t)count;
@@ -172,7 +185,7 @@ static int say_hello(struct tcp_link *link)
     hello_write(
         &(struct hello){config->cluster_id, config->self, link->base.peer, link->base.is_urgent},
         data);
-    written = uv_try_write((uv_stream_t *)&link->socket, &buffer, 1);
+    written = channel_try_write(&link->channel, &buffer, 1);
     if (written < 0)
         return written;
     return written == (int)sizeof(data) ? 0 : UV_EPIPE; /* a new connection has room for it */
@@ -182,24 +195,37 @@ static int say_hello(struct tcp_link *link)
 
 static int open_socket(struct tcp_link *link, uv_os_sock_t descriptor)
 {
-    int error = uv_tcp_init(link->base.links->loop, &link->socket);
+    int error = channel_init(&link->channel, link->base.links->loop);
 
     assert(error == 0);
-    link->socket.data = link;
-    error = uv_tcp_open(&link->socket, descriptor);
+    link->channel.tcp.data = link;
+    error = uv_tcp_open(&link->channel.tcp, descriptor);
     if (error != 0) {
         (void)close(descriptor);
         return error;
     }
-    error = uv_tcp_nodelay(&link->socket, 1);
+    error = uv_tcp_nodelay(&link->channel.tcp, 1);
     if (error == 0)
-        error = uv_tcp_keepalive(&link->socket, 1, KEEPALIVE_S);
+        error = uv_tcp_keepalive(&link->channel.tcp, 1, KEEPALIVE_S);
     return error;
+}
+
+static void tcp_link_on_open(struct channel *channel, int error)
+{
+    struct tcp_link *link = channel->tcp.data;
+
+    if (error == 0)
+        error = say_hello(link);
+    if (error == 0)
+        error = channel_read_start(channel, on_answer_alloc, on_answer_read);
+    if (error != 0)
+        tcp_link_fail(link, error);
 }
 
 static void on_dialled(void *context, int error, uv_os_sock_t descriptor)
 {
     struct tcp_link *link = context;
+    struct tls_context *tls = link->base.endpoint.tls;
 
     link->dial = NULL;
     if (error != 0) {
@@ -213,12 +239,10 @@ static void on_dialled(void *context, int error, uv_os_sock_t descriptor)
     }
     link->answer_size = 0;
     error = open_socket(link, descriptor);
-    if (error == 0)
-        error = say_hello(link);
-    if (error == 0)
-        error = uv_read_start((uv_stream_t *)&link->socket, on_answer_alloc, on_answer_read);
-    if (error != 0)
-        peer_link_fail(&link->base, uv_strerror(error));
+    if (error == 0 && tls != NULL)
+        error = channel_connect(&link->channel, tls, link->base.host, false, tcp_link_on_open);
+    if (error != 0 || tls == NULL)
+        tcp_link_on_open(&link->channel, error);
 }
 
 static bool tcp_wire_connect(struct peer_link *base)
@@ -243,7 +267,7 @@ static bool tcp_wire_is_looking_up(const struct peer_link *base)
 
 static const uv_tcp_t *tcp_wire_socket(const struct peer_link *link)
 {
-    return &tcp_link_of(link)->socket;
+    return &tcp_link_of(link)->channel.tcp;
 }
 
 /* ---- writing ---- */
@@ -264,7 +288,7 @@ static void write_flight(struct tcp_link *link)
     for (uint32_t i = 0; i < count; i++)
         buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
     link->write.data = link;
-    error = uv_write(&link->write, (uv_stream_t *)&link->socket, buffers, count, on_flight_written);
+    error = channel_write(&link->write, &link->channel, buffers, count, on_flight_written);
     if (error == 0)
         return;
     link->writing_bytes = 0;
@@ -310,7 +334,7 @@ static ssize_t write_some(struct tcp_link *link, size_t *ret_offered)
     assert(count > 0);
     for (uint32_t i = 0; i < count; i++)
         buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
-    return uv_try_write((uv_stream_t *)&link->socket, buffers, count);
+    return channel_try_write(&link->channel, buffers, count);
 }
 
 /* Writes until all is written, or the kernel takes no more; then the oldest frames are in flight. */
@@ -342,7 +366,7 @@ static uint64_t tcp_wire_pending_bytes(const struct peer_link *base)
 {
     const struct tcp_link *link = tcp_link_of(base);
 
-    return link->flight.bytes + socket_waiting(&link->socket);
+    return link->flight.bytes + socket_waiting(&link->channel.tcp);
 }
 
 /* ---- the table ---- */

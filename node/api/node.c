@@ -17,6 +17,7 @@
 #include "host.h"
 #include "logger_stderr.h"
 #include "node_members.h"
+#include "peer_certificates.h"
 #include "user_transport.h"
 
 #define CLUSTER_OF_ONE "n1"
@@ -30,7 +31,9 @@ struct decree_node {
     struct host *host;
     decree_node_id self;
     struct node_members members;
-    struct host_options options; /* pointers in it: while opening */
+    struct host_options options;   /* pointers in it: while opening */
+    struct decree_tls_options tls; /* likewise */
+    struct peer_certificates certificates;
     int error;
     char sentence[SENTENCE_BYTES];
     struct logger_stderr stderr_logger;
@@ -73,6 +76,7 @@ static void host_closed(void *context)
     struct decree_node *node = context;
 
     node->host = NULL;
+    peer_certificates_stop(&node->certificates);
     uv_close((uv_handle_t *)&node->stop, NULL);
 }
 
@@ -97,17 +101,20 @@ static void run(void *argument)
     struct decree_node *node = argument;
 
     block_signals();
-    node->error = host_open(&node->host, &node->loop, &node->options, node->sentence);
-    if (node->error != 0) {
-        uv_close((uv_handle_t *)&node->stop, NULL);
-        uv_run(&node->loop, UV_RUN_DEFAULT);
-        uv_sem_post(&node->opened);
-        return;
+    node->error = peer_certificates_open(&node->certificates, &node->loop, &node->tls,
+                                         node->options.logger, node->sentence);
+    node->options.tls = node->certificates.policy;
+    if (node->error == 0)
+        node->error = host_open(&node->host, &node->loop, &node->options, node->sentence);
+    if (node->error == 0) {
+        node->self = host_self(node->host);
+        node_members_start(&node->members, &node->loop, node->host);
+    } else {
+        host_closed(node);
     }
-    node->self = host_self(node->host);
-    node_members_start(&node->members, &node->loop, node->host);
     uv_sem_post(&node->opened);
     uv_run(&node->loop, UV_RUN_DEFAULT);
+    peer_certificates_release(&node->certificates);
 }
 
 /* ---- open and close ---- */
@@ -166,6 +173,12 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
                  JOURNAL_BYTES_MIN);
         return DECREE_INVALID;
     }
+    if (peer_certificates_are_wanted(&options->tls) &&
+        (options->hub != NULL || options->transport != NULL))
+        return sentence_fail(
+            node->sentence, DECREE_INVALID,
+            "TLS cannot protect a hub or your own transport; leave the option tls empty");
+    node->tls = options->tls;
     host->cluster_token = options->cluster_token;
     host->data_dir = options->data_dir;
     host->network = options->network == NULL ? PEER_NETWORK_TCP

@@ -3,8 +3,9 @@
  *
  *     compiled with the headers of      calls the symbol       which takes
  *     release 0.1.0                     decree_node_open       the structs of this file
- *     versions with fixed members       decree_node_open_v2    those of open_v2.c
- *     this version                      decree_node_open_v3    those of node.h, by DECREE_SYMBOL
+ *     versions with fixed members       decree_node_open_v2    see open_shorter.c
+ *     versions without TLS              decree_node_open_v3    see open_shorter.c
+ *     this version                      decree_node_open_v4    those of node.h, by DECREE_SYMBOL
  *
  * The same holds for decree_log_open and decree_broadcast_open, whose options contain those of a
  * node. Versions of one symbol (.symver) would serve only finished programs: the linker gives the

@@ -3,6 +3,9 @@
  *
  * The node asks its peers before it listens, so founders that start together refuse each other's connections at
  * once. Safety does not depend on an answer: greetings expose an emptied folder too (engine_greet.c).
+ *
+ * No greeting passes between nodes that disagree on TLS. So a node that meets such a peer and gets no roster does
+ * not start: several of them could found a second cluster beside the running one.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,6 +17,7 @@
 #include "roster_fetch.h"
 
 #define FOUNDER_TIMEOUT_MS 500u
+#define FOUNDER_TLS_TIMEOUT_MS 1500u /* for the round trips of a handshake */
 #define JOIN_TIMEOUT_MS 1000u /* of the first attempt; later ones have more, for a slow resolver */
 #define JOIN_AGAIN_MS 200u
 #define JOIN_NS UINT64_C(4000000000)
@@ -22,6 +26,9 @@ struct inquiry {
     struct applicant applicant;
     struct roster latest; /* count 0: no peer has answered */
     struct roster answer;
+    struct tls_policy tls;
+    decree_node_id tls_peer; /* the last attempt could not ask it because of TLS; 0: none */
+    char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
 static void describe_founders(const struct host_options *options, struct roster *roster)
@@ -85,25 +92,51 @@ static void inquiry_on_answer(void *context, const uint8_t *data, size_t size)
         roster_copy(&inquiry->latest, &inquiry->answer);
 }
 
+static void inquiry_on_tls_failure(void *context, decree_node_id peer, const char *reason)
+{
+    struct inquiry *inquiry = context;
+
+    inquiry->tls_peer = peer;
+    (void)snprintf(inquiry->tls_reason, sizeof(inquiry->tls_reason), "%s", reason);
+}
+
+static int inquiry_refuse_for_tls(const struct inquiry *inquiry, char *error_text)
+{
+    return sentence_fail(
+        error_text, DECREE_IO,
+        "cannot fetch cluster info from peer urls: a member without data must ask whether its cluster "
+        "exists, but TLS with %s fails: %s. Correct the peer certificates of one of the two",
+        cluster_spec_name(inquiry->applicant.cluster, inquiry->tls_peer),
+        inquiry->tls.context != NULL
+            ? inquiry->tls_reason
+            : "it takes only TLS, and this member has no peer certificate");
+}
+
 /* As admission_decide(). */
 static int inquiry_ask(struct inquiry *inquiry, uint32_t timeout_ms, decree_node_id *ret_id,
                        char *error_text)
 {
     const struct cluster_spec *cluster = inquiry->applicant.cluster;
     struct peer_address peers[DECREE_MEMBERS_MAX];
+    struct roster_fetch_options options = {timeout_ms, inquiry->tls, inquiry_on_answer,
+                                           inquiry_on_tls_failure, inquiry};
     uint32_t count = 0;
     int error;
 
     for (uint32_t i = 0; i < cluster->count; i++)
         if (i + 1 != inquiry->applicant.self)
             peers[count++] = (struct peer_address){i + 1, cluster->members[i].host,
-                                                   cluster->members[i].port};
-    error = count == 0 ? 0 : roster_fetch(peers, count, timeout_ms, inquiry_on_answer, inquiry);
+                                                   cluster->members[i].port,
+                                                   cluster->members[i].is_https};
+    inquiry->tls_peer = 0;
+    error = count == 0 ? 0 : roster_fetch(peers, count, &options);
     if (error != 0)
         return sentence_fail(error_text, error, "cannot ask the other members: %s",
                              decree_error_text(error));
     if (inquiry->latest.count != 0)
         return admission_decide(&inquiry->applicant, &inquiry->latest, ret_id, error_text);
+    if (inquiry->tls_peer != 0)
+        return inquiry_refuse_for_tls(inquiry, error_text);
     if (inquiry->applicant.join)
         return sentence_fail(
             error_text, DECREE_IO,
@@ -118,9 +151,14 @@ static int inquiry_run(struct inquiry *inquiry, decree_node_id *ret_id, char *er
 {
     bool joins = inquiry->applicant.join;
     uint64_t end_ns = uv_hrtime() + JOIN_NS;
-    int error = inquiry_ask(inquiry, joins ? JOIN_TIMEOUT_MS : FOUNDER_TIMEOUT_MS, ret_id,
-                            error_text);
+    uint32_t founder_ms = inquiry->tls.context == NULL ? FOUNDER_TIMEOUT_MS
+                                                       : FOUNDER_TLS_TIMEOUT_MS;
+    int error = inquiry_ask(inquiry, joins ? JOIN_TIMEOUT_MS : founder_ms, ret_id, error_text);
 
+    if (error != 0 && inquiry->tls_peer != 0) { /* the peer may have ended during the handshake */
+        error_text[0] = '\0';
+        error = inquiry_ask(inquiry, FOUNDER_TLS_TIMEOUT_MS, ret_id, error_text);
+    }
     while (error != 0 && joins && inquiry->applicant.cluster->count > 1 && uv_hrtime() < end_ns) {
         uv_sleep(JOIN_AGAIN_MS);
         error_text[0] = '\0';
@@ -161,6 +199,7 @@ int host_standing_of_newcomer(const struct host *host, struct host_start *start,
         .join = options->members.join,
         .join_exactly = options->members.join_exactly,
     };
+    inquiry->tls = options->tls;
     error = inquiry_run(inquiry, &id, error_text);
     if (error == 0 && id != 0)
         take_place(host, start, &inquiry->latest, id);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* host_transport.c -- opens the transport of a host, and keeps its links in step with the engine's peers. */
 #include <assert.h>
+#include <string.h>
 
 #include "host_inside.h"
 #include "memory_hub.h"
@@ -26,6 +27,19 @@ static decree_node_id peer_at(const struct host *host, uint32_t index,
     return id;
 }
 
+/* The settings can demand TLS also for a member whose address a change has set. */
+static bool peer_is_https(const struct host *host, const struct roster_contact *contact)
+{
+    for (uint32_t i = 0; i < host->cluster.count; i++) {
+        const struct cluster_member *entry = &host->cluster.members[i];
+
+        if (entry->is_https && entry->port == contact->port &&
+            strcmp(entry->host, contact->host) == 0)
+            return true;
+    }
+    return host->is_tls_only || roster_contact_is_https(contact);
+}
+
 void host_update_links(struct host *host)
 {
     struct peer_address peers[PEER_LINKS_MAX];
@@ -38,7 +52,8 @@ void host_update_links(struct host *host)
     for (uint32_t i = 0; host->fate[0] == '\0' && (id = peer_at(host, i, &contact)) != 0; i++) {
         assert(contact != NULL && count < PEER_LINKS_MAX);
         if (id != host->self && contact->port != 0)
-            peers[count++] = (struct peer_address){id, contact->host, contact->port};
+            peers[count++] = (struct peer_address){id, contact->host, contact->port,
+                                                   peer_is_https(host, contact)};
     }
     host->links_due = peer_links_set(host->peers, peers, count) != 0;
 }
@@ -92,6 +107,7 @@ static int open_network(struct host *host, const struct host_start *start,
         .listen_port = options->listen_host != NULL ? options->listen_port : start->contact.port,
         .logger = options->logger,
         .roster = host->members.can_change ? &host->roster_source : NULL,
+        .tls = options->tls,
     };
     int error;
 

@@ -61,6 +61,7 @@ struct synod_host;
 struct synod_host_options { /* copied, but fs and logger */
     struct synod_spec spec;
     enum peer_network kind;
+    struct tls_policy tls;      /* the owner keeps the context current */
     const char *data_dir;       /* made if missing, with its parents */
     struct decree_value *first; /* to be proposed; NULL: only helps. A reference is taken */
     uint64_t propose_after_ns;  /* unless the value is known by then */

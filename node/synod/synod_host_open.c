@@ -148,12 +148,14 @@ static struct decree_value *value_for_all(void *context)
     return synod_host_value(context);
 }
 
-static int open_transport(struct synod_host *host, enum peer_network kind, char *sentence)
+static int open_transport(struct synod_host *host, const struct synod_host_options *options,
+                          char *sentence)
 {
     const struct synod_member *self = &host->spec.members[host->spec.self - 1];
     struct transport_sink sink = {host, synod_host_on_message, ignore_unreachable};
     struct peer_network_config config = {
-        .network = kind,
+        .network = options->kind,
+        .tls = options->tls,
         .self = host->spec.self,
         .cluster_id = synod_spec_id(&host->spec),
         .listen_host = self->host,
@@ -169,7 +171,7 @@ static int open_transport(struct synod_host *host, enum peer_network kind, char 
         return error;
     for (decree_node_id id = 1; error == 0 && id <= host->spec.count; id++)
         if (id != host->spec.self)
-            error = peer_network_connect(host->common.transport, kind, id,
+            error = peer_network_connect(host->common.transport, options->kind, id,
                                          host->spec.members[id - 1].host,
                                          host->spec.members[id - 1].port);
     return sentence_explain(sentence, error);
@@ -209,7 +211,7 @@ static int open_parts(struct synod_host *host, uv_loop_t *loop,
     if (error == 0)
         error = open_disk(host, options, sentence);
     if (error == 0)
-        error = open_transport(host, options->kind, sentence);
+        error = open_transport(host, options, sentence);
     if (error == 0)
         error = recover(host, sentence);
     return error;

@@ -117,16 +117,6 @@ static void grpc_client_on_connected(void *context)
         grpc_client_write_frames(client);
 }
 
-/* Returns the reason if the server's first bytes are not HTTP/2. */
-static const char *grpc_client_explain_greeting(const uint8_t *bytes, size_t size)
-{
-    size_t line_size = strlen(CHANNEL_TLS_REQUIRED);
-
-    if (size >= line_size && memcmp(bytes, CHANNEL_TLS_REQUIRED, line_size) == 0)
-        return "the server expects TLS; use https://";
-    return "the server does not speak HTTP/2";
-}
-
 static void grpc_client_on_received(void *context, const uint8_t *bytes, size_t size)
 {
     struct grpc_client *client = context;
@@ -136,9 +126,8 @@ static void grpc_client_on_received(void *context, const uint8_t *bytes, size_t 
     if (taken >= 0 && !is_http1)
         grpc_client_note_unsent(client);
     else
-        client_socket_end(&client->socket, client->is_ready
-                                               ? nghttp2_strerror((int)taken)
-                                               : grpc_client_explain_greeting(bytes, size));
+        client_socket_end(&client->socket, client->is_ready ? nghttp2_strerror((int)taken)
+                                                            : "the server does not speak HTTP/2");
 }
 
 static void grpc_client_on_closed(void *context)

@@ -24,6 +24,7 @@ struct bed_node {
     uv_loop_t loop;
     struct transport *transport;   /* NULL: not open */
     struct decree_transport *user; /* of the user's kinds only */
+    struct tls_context *tls;       /* NULL: plain */
     bool loop_open, closed, paused;
     uint16_t port;
     struct peer_letter *received; /* copies, with references on the values */
@@ -53,6 +54,7 @@ struct bed {
 };
 
 extern const struct bed_kind bed_memory, bed_tcp, bed_http, bed_grpc, bed_user, bed_user_pieces;
+extern const struct bed_kind bed_tcp_tls, bed_http_tls, bed_grpc_tls;
 
 /* For a kind: what its transport is to call. */
 struct transport_sink bed_sink(struct bed_node *node);

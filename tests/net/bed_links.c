@@ -10,7 +10,9 @@
 #include "bed.h"
 #include "grpc_transport.h"
 #include "http_transport.h"
+#include "sentence.h"
 #include "tcp.h"
+#include "tls_fixture.h"
 
 static void set_up(struct bed *bed)
 {
@@ -22,6 +24,26 @@ static void tear_down(struct bed *bed)
     assert_null(bed->hub);
 }
 
+static void set_up_tls(struct bed *bed)
+{
+    struct tls_fixture *fixture = tls_fixture_new();
+    const struct tls_identity *ca = tls_fixture_ca(fixture, "ca");
+    struct tls_settings settings = tls_fixture_settings(tls_fixture_leaf(fixture, ca, "n"), ca);
+    char error_text[SENTENCE_BYTES];
+
+    for (uint32_t id = 1; id <= bed->count; id++)
+        assert_int_equal(tls_context_open(&bed->nodes[id].tls, &settings, error_text), 0);
+    tls_fixture_free(fixture);
+}
+
+static void tear_down_tls(struct bed *bed)
+{
+    for (uint32_t id = 1; id <= bed->count; id++) {
+        assert_non_null(bed->nodes[id].tls);
+        tls_context_free(bed->nodes[id].tls);
+    }
+}
+
 static void open_node(struct bed_node *node, peer_links_open *open)
 {
     struct peer_links_config config = {.self = node->id,
@@ -30,6 +52,7 @@ static void open_node(struct bed_node *node, peer_links_open *open)
                                        .listen_port = node->port,
                                        .queue_bytes_max = node->bed->queue_bytes_max,
                                        .delivery_timeout_ms = 60000,
+                                       .tls.context = node->tls,
                                        .seed = node->id};
     struct transport_sink sink = bed_sink(node);
     char error_text[PEER_LINKS_ERROR_BYTES];
@@ -90,3 +113,10 @@ const struct bed_kind bed_http = {"http", set_up,       tear_down, open_http,
 /* Each message is a call, so there is nothing to count. */
 const struct bed_kind bed_grpc = {"grpc", set_up,       tear_down, open_grpc,
                                   meet,   poll_nothing, dropped,   NULL};
+
+const struct bed_kind bed_tcp_tls = {"tcp, TLS", set_up_tls,   tear_down_tls, open_tcp,
+                                     meet,       poll_nothing, dropped,       writes};
+const struct bed_kind bed_http_tls = {"http, TLS", set_up_tls,   tear_down_tls, open_http,
+                                      meet,        poll_nothing, dropped,       writes};
+const struct bed_kind bed_grpc_tls = {"grpc, TLS", set_up_tls,   tear_down_tls, open_grpc,
+                                      meet,        poll_nothing, dropped,       NULL};

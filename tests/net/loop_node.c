@@ -4,6 +4,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -15,6 +16,10 @@ static void on_log(void *context, enum decree_log_level level, const char *event
 
     assert_non_null(details);
     node->warnings += level == DECREE_LOG_WARN;
+    if (level == DECREE_LOG_WARN)
+        (void)snprintf(node->warning, sizeof(node->warning), "%s", details);
+    node->plain_links += strcmp(event, "link_plain") == 0;
+    node->ups += strcmp(event, "link_up") == 0;
     node->refusals += strcmp(event, "peer_refuses") == 0;
     node->strangers += strcmp(event, "peer_does_not_answer") == 0 ||
                        strcmp(event, "hello_refused") == 0;

@@ -17,7 +17,9 @@ struct loop_node {
     uint32_t messages, unreachable; /* calls of the sink */
     /* Log lines: warnings; peer_refuses; peer_does_not_answer or, over tcp, hello_refused. */
     uint32_t warnings, refusals, strangers;
-    bool close_when_called; /* the sink's next call closes the transport */
+    uint32_t plain_links, ups; /* link_plain; link_up */
+    char warning[1024];        /* the details of the last one */
+    bool close_when_called;    /* the sink's next call closes the transport */
     bool is_closed;
     struct logger logger;
 };

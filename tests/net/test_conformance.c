@@ -340,10 +340,14 @@ static void a_closed_transport_is_not_heard_of_again(void **state)
     {                                                               \
         name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&kind \
     }
-#define OF_EACH(test)                                                     \
-    OF_KIND("memory", bed_memory, test), OF_KIND("tcp", bed_tcp, test),   \
-        OF_KIND("http", bed_http, test), OF_KIND("grpc", bed_grpc, test), \
-        OF_KIND("user", bed_user, test), OF_KIND("user, in pieces", bed_user_pieces, test)
+#define OF_EACH(test)                                                            \
+    OF_KIND("memory", bed_memory, test), OF_KIND("tcp", bed_tcp, test),          \
+        OF_KIND("http", bed_http, test), OF_KIND("grpc", bed_grpc, test),        \
+        OF_KIND("TLS: tcp", bed_tcp_tls, test), OF_KIND("user", bed_user, test), \
+        OF_KIND("user, in pieces", bed_user_pieces, test)
+/* These two share their connections with all of rpc/, so a few tests are enough. */
+#define OF_CALLS_OVER_TLS(test) \
+    OF_KIND("TLS: http", bed_http_tls, test), OF_KIND("TLS: grpc", bed_grpc_tls, test)
 
 /* test_conformance [KIND] */
 int main(int argc, char **argv)
@@ -364,6 +368,11 @@ int main(int argc, char **argv)
         OF_EACH(closing_in_the_middle_of_sending_leaves_nothing),
         OF_EACH(values_outlive_the_transport_that_received_them),
         OF_EACH(a_closed_transport_is_not_heard_of_again),
+        OF_CALLS_OVER_TLS(every_message_arrives_as_it_was_sent),
+        OF_CALLS_OVER_TLS(a_run_of_five_thousand_arrives),
+        OF_CALLS_OVER_TLS(a_peer_that_comes_back_is_talked_to_again),
+        OF_CALLS_OVER_TLS(a_peer_that_is_gone_is_reported),
+        OF_CALLS_OVER_TLS(a_closed_transport_is_not_heard_of_again),
     };
 
     if (argc > 1) {

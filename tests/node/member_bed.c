@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "free_port.h"
+#include "tls_fixture.h"
 
 #define HEARTBEAT_MS 20u
 
@@ -144,6 +145,7 @@ struct decree_node_options bed_options(int at)
         .cluster = bed.founders,
         .data_dir = place->data_dir,
         .hub = bed.hub,
+        .tls = bed.tls,
         .transport = place->transport,
         .machine = {.context = place, .apply = sum_apply},
         .heartbeat_ms = HEARTBEAT_MS,
@@ -190,7 +192,7 @@ void bed_join(int at, decree_node_id id)
     struct decree_node_options options = bed_options(at);
     char cluster[128];
 
-    if (bed.kind.network == BED_TCP) {
+    if (bed.kind.network >= BED_TCP) {
         (void)snprintf(cluster, sizeof(cluster), "%s,%s", bed.places[0].entry,
                        bed.places[at].entry);
         options.cluster = cluster;
@@ -326,12 +328,21 @@ static void bed_init_place(struct place *place, char digit)
     (void)snprintf(place->name, sizeof(place->name), "n%c", digit);
     (void)snprintf(place->entry, sizeof(place->entry), "n%c", digit);
     (void)snprintf(place->data_dir, sizeof(place->data_dir), "%s/n%c", bed.directory, digit);
-    if (bed.kind.network == BED_TCP)
+    if (bed.kind.network >= BED_TCP)
         (void)snprintf(place->entry, sizeof(place->entry), "n%c=127.0.0.1:%u", digit, free_port());
     if (bed.kind.network == BED_OWN) {
         assert_int_equal(decree_transport_new(&place->transport, &transport), 0);
         decree_transport_allow_any_id(place->transport);
     }
+}
+
+void bed_certify(void)
+{
+    const struct tls_identity *ca = tls_fixture_ca(bed.certificates, "ca");
+    const struct tls_identity *member = tls_fixture_leaf(bed.certificates, ca, "member");
+
+    bed.tls = (struct decree_tls_options){
+        .cert_file = member->cert_file, .key_file = member->key_file, .ca_file = ca->cert_file};
 }
 
 int bed_setup(void **state)
@@ -343,6 +354,10 @@ int bed_setup(void **state)
     assert_non_null(mkdtemp(bed.directory));
     if (bed.kind.network == BED_HUB)
         assert_int_equal(decree_hub_new(&bed.hub), 0);
+    if (bed.kind.network == BED_TLS) {
+        bed.certificates = tls_fixture_new();
+        bed_certify();
+    }
     for (int at = 0; at < PLACES; at++)
         bed_init_place(&bed.places[at], (char)('1' + at));
     (void)snprintf(bed.founders, sizeof(bed.founders), "%s,%s,%s", bed.places[0].entry,
@@ -362,6 +377,8 @@ int bed_teardown(void **state)
     for (int at = 0; at < PLACES; at++)
         decree_transport_free(bed.places[at].transport);
     decree_hub_free(bed.hub);
+    if (bed.certificates != NULL)
+        tls_fixture_free(bed.certificates);
     uv_cond_destroy(&news);
     uv_mutex_destroy(&news_lock);
     return rmdir(bed.directory);

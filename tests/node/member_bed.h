@@ -27,7 +27,7 @@
 void bed_wait(uint64_t began_ns);
 void bed_notify(void);
 
-enum bed_network { BED_HUB = 1, BED_OWN, BED_TCP };
+enum bed_network { BED_HUB = 1, BED_OWN, BED_TCP, BED_TLS };
 enum bed_program { BED_PLAIN = 1, BED_SAVING, BED_LOG, BED_BROADCAST };
 
 struct bed_kind {
@@ -52,6 +52,8 @@ struct bed {
     struct bed_kind kind;
     char directory[40], founders[128];
     struct decree_hub *hub;
+    struct tls_fixture *certificates; /* of BED_TLS */
+    struct decree_tls_options tls;
     struct place places[PLACES];
     _Atomic uint64_t proposed; /* the numbers from 1 to this one */
     _Atomic uint64_t completed;
@@ -63,6 +65,9 @@ extern struct bed bed;
 /* For cmocka; the state is a struct bed_kind. The founders run and know each other's folders. */
 int bed_setup(void **state);
 int bed_teardown(void **state);
+
+/* Replaces the files of bed.tls by those of a new CA. */
+void bed_certify(void);
 
 /* The options of a founder. */
 struct decree_node_options bed_options(int at);

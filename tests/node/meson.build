@@ -13,7 +13,7 @@ endforeach
 test('engine_registers', executable('test_node_engine_registers', 'test_engine_registers.c', 'register_world.c',
   dependencies: [node_dep, cmocka_dep]), suite: 'node', timeout: 60, priority: 1)
 test('node_members', executable('test_node_node_members', 'test_node_members.c', 'member_bed.c', include_directories: '..',
-  dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)
+  dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)
 # The real log and broadcast, but a node of the test's own.
 test('machine_states', executable('test_node_machine_states', 'test_machine_states.c', '../../node/api/broadcast.c',
     '../../node/api/log.c', '../../node/api/log_board.c', '../../node/api/log_board_state.c', '../../node/api/log_subscription.c',
@@ -23,3 +23,5 @@ test('machine_states', executable('test_node_machine_states', 'test_machine_stat
 test('admission', executable('test_node_admission', 'test_admission.c', dependencies: [node_dep, cmocka_dep]), suite: 'node')
 test('host_members', executable('test_node_host_members', 'test_host_members.c', include_directories: '..',
   dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)
+test('node_tls', executable('test_node_node_tls', 'test_node_tls.c', 'member_bed.c', include_directories: '..',
+  dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180)

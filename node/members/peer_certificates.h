@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* peer_certificates.h -- the TLS context of a node of the library or of a synod, and the watch on its files.
+ *
+ *     open -> the host opens, runs and closes -> stop -> the loop ends -> release
+ */
+#ifndef DECREE_NODE_PEER_CERTIFICATES_H
+#define DECREE_NODE_PEER_CERTIFICATES_H
+
+#include <decree/node.h>
+
+#include "tls_watch.h"
+
+struct peer_certificates { /* all zero: without TLS */
+    struct tls_policy policy;
+    struct tls_watch *watch;
+};
+
+/* Returns true if any option is set. */
+bool peer_certificates_are_wanted(const struct decree_tls_options *options);
+
+/* Does nothing unless they are wanted. Without a loop, the files are not watched. logger is borrowed, and may be
+ * NULL. Errors: as tls_context_open(). The next two functions are for after an error too. */
+int peer_certificates_open(struct peer_certificates *certificates, uv_loop_t *loop,
+                           const struct decree_tls_options *options, const struct logger *logger,
+                           char *error_text);
+
+void peer_certificates_stop(struct peer_certificates *certificates);
+void peer_certificates_release(struct peer_certificates *certificates);
+
+#endif
