@@ -16,7 +16,7 @@ foreach name : ['abuse', 'checkpoint', 'command_line', 'compacted', 'damage', 'e
 endforeach
 
 # These need ports and mounts of their own.
-foreach name : ['as_etcd', 'demo', 'full_disk', 'partition', 'readme', 'synod_partition']
+foreach name : ['as_etcd', 'cert', 'demo', 'full_disk', 'partition', 'readme', 'synod_partition']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, decree_archive], env: e2e_environment,
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach

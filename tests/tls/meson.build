@@ -9,3 +9,8 @@ foreach name : ['channel', 'channel_handshake']
   test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', dependencies: channel_bed_dep),
     suite: ['tls', 'threads'], timeout: 60)
 endforeach
+
+foreach name : ['files', 'reload', 'session']
+  test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', 'tls_trial.c',
+    dependencies: [tls_fixture_dep, cmocka_dep]), suite: name == 'reload' ? ['tls', 'threads'] : 'tls', timeout: 60)
+endforeach
