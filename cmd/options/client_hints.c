@@ -14,6 +14,7 @@ struct hint {
 };
 
 static const struct hint plain_hints[] = {
+    {"expects TLS", "Add --certs DIR or --cacert FILE, and write no http:// before the address."},
     {"does not speak HTTP/2", TRY_TLS},
     {"has closed the connection", TRY_TLS},
     {"connection reset", TRY_TLS},
