@@ -14,7 +14,7 @@ cmd_sources = files(
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_kept.c', 'demo/demo_load.c', 'demo/demo_next.c', 'demo/demo_screen.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/txn_lines.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lease_print.c', 'lease/lock_session.c',
-  'log/cmd_log.c', 'log/log_config.c',
+  'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',

@@ -4,6 +4,7 @@
 
 #define OP_ENTER 1u
 #define OP_LIMIT 2u
+#define OP_USER 3u
 
 static size_t varint_size(uint64_t number)
 {
@@ -111,4 +112,34 @@ bool log_limits_decode(const uint8_t *data, size_t size, struct log_limits *ret_
     ret_limits->items = read_varint(&reader);
     ret_limits->bytes = read_varint(&reader);
     return reader_done(&reader) && machine == LOG_MACHINE && op == OP_LIMIT;
+}
+
+void log_user_encode(const struct log_user *user, uint8_t *data)
+{
+    struct writer writer;
+
+    writer_init(&writer, data, LOG_USER_HEAD_BYTES + (size_t)user->name_size);
+    write_u8(&writer, LOG_MACHINE);
+    write_u8(&writer, OP_USER);
+    write_u64(&writer, user->revision);
+    write_u16(&writer, user->name_size);
+    write_bytes(&writer, user->name, user->name_size);
+    assert(!writer.failed);
+}
+
+size_t log_user_decode(const uint8_t *data, size_t size, struct log_user *ret_user)
+{
+    struct reader reader;
+    struct log_user user;
+
+    if (size < LOG_USER_HEAD_BYTES || data[0] != LOG_MACHINE || data[1] != OP_USER)
+        return 0;
+    reader_init(&reader, data + 2, size - 2);
+    user.revision = read_u64(&reader);
+    user.name_size = read_u16(&reader);
+    user.name = read_bytes(&reader, user.name_size);
+    if (reader.failed)
+        return 0;
+    *ret_user = user;
+    return size - reader_left(&reader);
 }

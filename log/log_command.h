@@ -18,6 +18,15 @@
  *    1       2: limit the log
  *    varint  number of items; 0: as before, UINT64_MAX: no limit
  *    varint  bytes of their commands; likewise
+ *
+ * A member with users puts this before a command that enters an item, while authentication is on. It
+ * judges the user when it applies the command, and gives only the rest to the log:
+ *
+ *    1       LOG_MACHINE
+ *    1       3: on behalf of a user
+ *    8       the auth revision of the user's proof, little-endian
+ *    2       size of the name, little-endian
+ *    ...     the name
  */
 #ifndef DECREE_LOG_LOG_COMMAND_H
 #define DECREE_LOG_LOG_COMMAND_H
@@ -65,5 +74,21 @@ uint32_t log_limits_encode(const struct log_limits *limits, uint8_t data[LOG_LIM
 
 /* Returns false if the bytes are no such command. */
 bool log_limits_decode(const uint8_t *data, size_t size, struct log_limits *ret_limits);
+
+/* ---- users ---- */
+
+#define LOG_USER_HEAD_BYTES 12u
+
+struct log_user {
+    uint64_t revision;
+    const uint8_t *name;
+    uint16_t name_size;
+};
+
+/* Writes LOG_USER_HEAD_BYTES and the name. */
+void log_user_encode(const struct log_user *user, uint8_t *data);
+
+/* Returns the number of bytes before the command itself; 0 if the bytes name no user. Borrows data. */
+size_t log_user_decode(const uint8_t *data, size_t size, struct log_user *ret_user);
 
 #endif

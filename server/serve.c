@@ -408,7 +408,7 @@ static int open_log(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     int error = log_service_open(&member->log_service, &member->loop, &member->log_backend,
-                                 options->logger);
+                                 etcd_front_auth(member->front), options->logger);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -559,6 +559,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     machines_add(&member->machines, COMMAND_MACHINE_KV, &store);
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,
                              &member->machines);
+    member->log_backend.store = &member->backend.base;
     return sentence_explain(error_text, error);
 }
 

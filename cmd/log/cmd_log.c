@@ -24,6 +24,7 @@ struct log_arguments {
     enum log_format format;
     uint64_t keep_items, keep_bytes;
     bool join;
+    struct log_tls tls;
 };
 
 enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES, KEY_JOIN };
@@ -93,6 +94,9 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
     struct log_arguments *arguments = state->input;
 
     switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &arguments->tls;
+        return 0;
     case KEY_JOIN:
         arguments->join = true;
         return 0;
@@ -132,8 +136,16 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-static const struct argp argp = {options, log_parse_option, "CONFIG.json IP:PORT", doc, NULL, NULL,
-                                 NULL};
+static const struct argp_child children[] = {
+    {&log_tls_argp, 0,
+     "TLS. The configuration takes these names too: \"tls\": {\"certs\": \"certs/n1\"}. The member reads the files "
+     "again when they change, and on SIGHUP:",
+     1},
+    {0},
+};
+
+static const struct argp argp = {
+    options, log_parse_option, "CONFIG.json IP:PORT", doc, children, NULL, NULL};
 
 static int log_complain(int error, const char *sentence)
 {
@@ -155,7 +167,9 @@ int cmd_log(int argc, char **argv)
     command_line_parse(&argp, "decree log", argc, argv, &arguments);
     error = cluster_address_parse(host, &member.listen_port, arguments.listen, true, sentence);
     if (error == 0)
-        error = log_config_read(&config, arguments.config, sentence);
+        error = log_config_read(&config, arguments.config, &arguments.tls, sentence);
+    if (error == 0)
+        error = log_tls_read(&arguments.tls, &member.tls, sentence);
     if (error != 0)
         return log_complain(error, sentence);
     logger_stderr_init(&logger, arguments.level, arguments.format);

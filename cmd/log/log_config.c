@@ -20,6 +20,7 @@
 
 struct reading {
     const char *file;
+    struct log_tls *tls;
     char *sentence;
     int64_t ids[DECREE_MEMBERS_MAX]; /* of the groups, in order */
 };
@@ -248,11 +249,35 @@ static int log_config_read_times(struct reading *reading, const json_t *root,
     return error;
 }
 
+/* ---- TLS ---- */
+
+static int log_config_read_tls(struct reading *reading, json_t *object)
+{
+    char text[PLACE_BYTES];
+    const char *key;
+    json_t *value;
+
+    if (object == NULL)
+        return 0;
+    if (!json_is_object(object))
+        return wrong(reading, "tls must be an object, not %s", describe(object, text));
+    json_object_foreach(object, key, value)
+    {
+        const char *given = json_is_boolean(value) ? describe(value, text)
+                                                   : json_string_value(value);
+        const char *mistake = log_tls_set(reading->tls, key, given != NULL ? given : "");
+
+        if (mistake != NULL)
+            return wrong(reading, "tls.%.40s %s", key, mistake);
+    }
+    return 0;
+}
+
 /* ---- all of it ---- */
 
 static int read_root(struct reading *reading, json_t *root, struct log_config *config)
 {
-    static const char *const names[] = {"selfid", "groups", "path", "stimeout", NULL};
+    static const char *const names[] = {"selfid", "groups", "path", "stimeout", "tls", NULL};
     char text[PLACE_BYTES];
     int error;
 
@@ -268,14 +293,16 @@ static int read_root(struct reading *reading, json_t *root, struct log_config *c
         error = read_string(reading, root, "", "path", sizeof(config->path), config->path);
     if (error == 0)
         error = log_config_read_times(reading, root, config);
+    if (error == 0)
+        error = log_config_read_tls(reading, json_object_get(root, "tls"));
     return error;
 }
 
 /* file is for the sentence. */
 static int log_config_parse(struct log_config *ret_config, const char *text, size_t size,
-                            const char *file, char *sentence)
+                            const char *file, struct log_tls *tls, char *sentence)
 {
-    struct reading reading = {.file = file, .sentence = sentence};
+    struct reading reading = {.file = file, .tls = tls, .sentence = sentence};
     struct log_config config = {0};
     json_error_t where;
     json_t *root = json_loadb(text, size, JSON_REJECT_DUPLICATES, &where);
@@ -290,7 +317,8 @@ static int log_config_parse(struct log_config *ret_config, const char *text, siz
     return error;
 }
 
-int log_config_read(struct log_config *ret_config, const char *file, char *sentence)
+int log_config_read(struct log_config *ret_config, const char *file, struct log_tls *tls,
+                    char *sentence)
 {
     FILE *stream = fopen(file, "rb");
     char *text = malloc(FILE_BYTES_MAX);
@@ -305,7 +333,7 @@ int log_config_read(struct log_config *ret_config, const char *file, char *sente
         snprintf(sentence, SENTENCE_BYTES,
                  "%.512s is too long: a configuration has at most %u bytes", file, FILE_BYTES_MAX);
     else
-        error = log_config_parse(ret_config, text, size, file, sentence);
+        error = log_config_parse(ret_config, text, size, file, tls, sentence);
     if (stream != NULL)
         (void)fclose(stream);
     free(text);

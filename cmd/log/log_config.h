@@ -4,6 +4,7 @@
  *     {"selfid": 1,
  *      "groups": [{"id": 1, "ip": "127.0.0.1", "port": 10001}, ...],
  *      "path": "./data",
+ *      "tls": {"certs": "certs/n1"},
  *      "stimeout": {"heartbeat": 100, "instimeoutbase": 200, "instimeoutrange": 30}}
  *
  * The members are called n<id>, in the order of their ids, so that the order in the file does not
@@ -15,6 +16,7 @@
 #define DECREE_CMD_LOG_CONFIG_H
 
 #include "cluster_spec.h"
+#include "log_tls.h"
 #include "sentence.h"
 
 #define LOG_CONFIG_PATH_BYTES 4096u
@@ -26,8 +28,9 @@ struct log_config {
     uint32_t heartbeat_ms, election_ms;
 };
 
-/* Reads the file. INVALID or IO: sentence, of SENTENCE_BYTES, says what is wrong and
- * where. */
-int log_config_read(struct log_config *ret_config, const char *file, char *sentence);
+/* Reads the file, and adds its TLS settings to tls. INVALID or IO: sentence, of SENTENCE_BYTES, says
+ * what is wrong and where. */
+int log_config_read(struct log_config *ret_config, const char *file, struct log_tls *tls,
+                    char *sentence);
 
 #endif

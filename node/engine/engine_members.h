@@ -104,8 +104,8 @@ struct engine_progress { /* of a member, as this node sees it */
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
 /* Returns false if a member may run a release that skips the commands of users, and so would diverge.
- * *ret_name is then that member's name, or NULL if none is known yet. A silent member counts only until
- * the cluster has an identity, which locks out releases without greetings. */
+ * *ret_name is then that member's name, or NULL if the cluster only lacks its identity, which locks out
+ * releases without greetings. A member that is merely down does not count. */
 bool engine_all_know_users(const struct engine *engine, const char **ret_name);
 
 struct engine_recovery {

@@ -209,7 +209,6 @@ struct roster_health peers_health(const struct engine *engine)
 bool engine_all_know_users(const struct engine *engine, const char **ret_name)
 {
     const struct roster *roster = engine_roster(engine);
-    bool all = true;
 
     *ret_name = NULL;
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -225,7 +224,6 @@ bool engine_all_know_users(const struct engine *engine, const char **ret_name)
             *ret_name = member->contact.name;
             return false;
         }
-        all = all && (has_greeted || roster->identity != 0);
     }
-    return all;
+    return roster->identity != 0;
 }

@@ -46,6 +46,7 @@ void line_drop(struct line_connection *connection)
     if (connection->closing)
         return;
     connection->closing = true;
+    list_remove(&connection->silent_link);
     list_remove(&connection->dirty_link);
     channel_close(&connection->channel, on_connection_closed);
 }
@@ -226,6 +227,7 @@ static void on_bytes_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf
     if (size == 0 || connection->closing)
         return;
     if (size > 0) {
+        list_remove(&connection->silent_link);
         take_in(connection, (const uint8_t *)buffer->base, (size_t)size);
     } else if (size == UV_EOF) {
         connection->ended = true;
@@ -371,6 +373,17 @@ void line_resume(struct line_connection *connection)
 
 /* ---- the beginning ---- */
 
+/* Strangers that never finish a handshake must not keep clients out. */
+static bool line_server_make_room(struct line_server *server)
+{
+    if (server->connection_count < server->limits.connections_max)
+        return true;
+    if (list_alone(&server->silent))
+        return false;
+    line_drop(list_owner(server->silent.next, struct line_connection, silent_link));
+    return true;
+}
+
 int line_connection_accept(struct line_server *server)
 {
     struct line_connection *connection = calloc(1, sizeof(*connection));
@@ -380,11 +393,12 @@ int line_connection_accept(struct line_server *server)
         return DECREE_NOMEM;
     connection->server = server;
     list_init(&connection->link);
+    list_init(&connection->silent_link);
     list_init(&connection->dirty_link);
     (void)channel_init(&connection->channel, server->loop);
     connection->channel.tcp.data = connection;
     error = uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->channel.tcp);
-    if (error == 0 && server->connection_count >= server->limits.connections_max)
+    if (error == 0 && !line_server_make_room(server))
         error = UV_EMFILE;
     if (error == 0)
         error = channel_accept(&connection->channel, &server->tls, false);
@@ -395,6 +409,8 @@ int line_connection_accept(struct line_server *server)
     uv_tcp_nodelay(&connection->channel.tcp, 1);
     uv_tcp_keepalive(&connection->channel.tcp, 1, KEEP_ALIVE_S);
     list_append(&server->connections, &connection->link);
+    if (server->tls.context != NULL)
+        list_append(&server->silent, &connection->silent_link);
     server->connection_count++;
     loop_part_hold(&server->part);
     if (server->handler.opened != NULL)

@@ -24,7 +24,8 @@ struct line_server {
     uint32_t connection_count;
     uint64_t refused_count;
     struct list_link connections;
-    struct list_link dirty; /* connections with something to do at the end of the turn */
+    struct list_link silent; /* with TLS: connections that have sent no request yet, oldest first */
+    struct list_link dirty;  /* connections with something to do at the end of the turn */
     bool is_listening;
     void (*closed)(void *context);
     void *closed_context;
@@ -34,8 +35,9 @@ struct line_server {
 struct line_connection {
     struct channel channel;
     struct line_server *server;
-    struct list_link link;       /* server->connections */
-    struct list_link dirty_link; /* server->dirty, or alone */
+    struct list_link link;        /* server->connections */
+    struct list_link dirty_link;  /* server->dirty, or alone */
+    struct list_link silent_link; /* server->silent, or alone */
     void *data;
 
     struct byte_buffer in; /* input that could not be handed over at once */

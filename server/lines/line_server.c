@@ -166,6 +166,7 @@ int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
         server->limits = *limits;
     fill_limits(&server->limits);
     list_init(&server->connections);
+    list_init(&server->silent);
     list_init(&server->dirty);
     loop_part_start(&server->part, loop, &part_calls, server);
     uv_tcp_init(loop, &server->listener);

@@ -14,12 +14,38 @@ struct owned_value { /* a command and its bytes, one allocation */
     uint8_t bytes[];
 };
 
+const struct kv *log_backend_users(const struct log_backend *backend)
+{
+    return backend->store == NULL ? NULL : backend->store->ops->kv(backend->store);
+}
+
+enum kv_error log_backend_permits(const struct log_backend *backend,
+                                  const struct command_caller *caller, enum auth_access access)
+{
+    static const struct kv_bytes key = {(const uint8_t *)LOG_RIGHTS_KEY,
+                                        sizeof(LOG_RIGHTS_KEY) - 1};
+    const struct kv *kv = log_backend_users(backend);
+
+    return kv == NULL ? KV_OK
+                      : kv_permits_keys(kv, caller, access, key, (struct kv_bytes){NULL, 0});
+}
+
+/* The store and the log are applied in one order, so all members come to the same judgement. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct log_backend *backend = context;
+    struct log_user user = {0};
+    size_t head = log_user_decode(data, size, &user);
+    struct command_caller caller = {.kind = head > 0 ? CALLER_USER : CALLER_NOBODY,
+                                    .user = {user.name, user.name_size},
+                                    .revision = user.revision};
 
     assert(slot > 0);
-    backend->result = ordered_log_apply(backend->items, data, size);
+    if (log_backend_permits(backend, &caller, AUTH_WRITE) != KV_OK) {
+        backend->result = (struct ordered_log_result){.error = DECREE_REFUSED};
+        return &backend->result;
+    }
+    backend->result = ordered_log_apply(backend->items, data + head, size - head);
     ordered_log_sweep(backend->items,
                       backend->save != NULL ? log_save_lowest(backend->save) : UINT64_MAX);
     return &backend->result;
@@ -167,13 +193,15 @@ static void release_value(struct decree_value *value)
     free((char *)value - offsetof(struct owned_value, value));
 }
 
-int log_backend_make(const struct log_backend *backend, uint64_t request_id,
-                     const struct decree_log_value *values, uint32_t value_count,
-                     struct decree_value **ret_command)
+int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
+                     uint64_t request_id, const struct decree_log_value *values,
+                     uint32_t value_count, struct decree_value **ret_command)
 {
     struct log_command command = {
         .origin = backend->self, .request_id = request_id, .value_count = value_count};
-    size_t size = log_command_size(&command, values);
+    struct log_user user = {caller->revision, caller->user.data, (uint16_t)caller->user.size};
+    size_t head = caller->kind == CALLER_USER ? LOG_USER_HEAD_BYTES + caller->user.size : 0;
+    size_t size = head + log_command_size(&command, values);
     struct owned_value *owned;
 
     if (size > backend->item_bytes_max)
@@ -183,7 +211,9 @@ int log_backend_make(const struct log_backend *backend, uint64_t request_id,
         return DECREE_NOMEM;
     owned->value = (struct decree_value){
         .refs = 1, .size = (uint32_t)size, .data = owned->bytes, .release = release_value};
-    log_command_encode(&command, values, owned->bytes, size);
+    if (head > 0)
+        log_user_encode(&user, owned->bytes);
+    log_command_encode(&command, values, owned->bytes + head, size - head);
     *ret_command = &owned->value;
     return 0;
 }

@@ -3,14 +3,18 @@
 #ifndef DECREE_SERVER_LOG_BACKEND_H
 #define DECREE_SERVER_LOG_BACKEND_H
 
+#include "backend.h"
 #include "host.h"
+#include "kv_auth.h"
 #include "log_state.h"
 #include "machines.h"
 
 #define LOG_NAME_BYTES CLUSTER_NAME_BYTES
+#define LOG_RIGHTS_KEY "/decree/log" /* rights for this key are rights for the log */
 
 struct log_backend {
-    struct host *host; /* NULL: not yet, no more, or just being opened again */
+    struct host *host;     /* NULL: not yet, no more, or just being opened again */
+    struct backend *store; /* that holds the users; NULL: this member has no store */
     struct ordered_log *items;
     struct log_save *save;            /* the state that is being saved, if any */
     struct log_limits limits;         /* that this member wants; 0: those of the others */
@@ -45,13 +49,19 @@ int log_backend_restart(struct log_backend *backend);
  * that was just opened has no room for a proposal yet. */
 void log_backend_limit(struct log_backend *backend);
 
-/* A command of these values, to be proposed; one reference. Errors: TOO_LARGE, NOMEM. */
-int log_backend_make(const struct log_backend *backend, uint64_t request_id,
-                     const struct decree_log_value *values, uint32_t value_count,
-                     struct decree_value **ret_command);
+/* The store with the users, as of now, or NULL. */
+const struct kv *log_backend_users(const struct log_backend *backend);
 
-/* done gets a const struct ordered_log_result, borrowed for the call. Errors: FULL, also while there
- * is no node. */
+enum kv_error log_backend_permits(const struct log_backend *backend,
+                                  const struct command_caller *caller, enum auth_access access);
+
+/* A command of these values, to be proposed; one reference. Errors: TOO_LARGE, NOMEM. */
+int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
+                     uint64_t request_id, const struct decree_log_value *values,
+                     uint32_t value_count, struct decree_value **ret_command);
+
+/* done gets a const struct ordered_log_result, borrowed for the call; its error is REFUSED if the caller
+ * lacks the right when the command is applied. Errors: FULL, also while there is no node. */
 int log_backend_propose(struct log_backend *backend, struct decree_value *command,
                         decree_done *done, void *argument);
 int log_backend_read(struct log_backend *backend, decree_done *done, void *argument);

@@ -105,6 +105,8 @@ static void expect_bytes(struct log_session *session, size_t size)
     struct log_service *service = session->service;
     uint32_t most = service->backend->item_bytes_max;
 
+    if (gather->complaint.code != LOG_ERROR_NONE)
+        return; /* the bytes are skipped */
     if (size > most || gather->bytes.size > most - size) {
         log_complain(&gather->complaint, LOG_ERROR_TOO_LARGE,
                      "an item may have at most %" PRIu32 " bytes in total", most);
@@ -159,6 +161,8 @@ static void begin(struct log_session *session, const struct log_line *line, uint
 {
     struct log_gather *gather = &session->gather;
 
+    /* A client without the right must not fill the memory with values. */
+    log_rights_complain(&gather->complaint, LOG_PROP, log_rights_judge(session, LOG_PROP));
     gather->request_id = line->request_id;
     gather->wanted = wanted;
     gather->state = GATHER_VALUE;

@@ -23,6 +23,7 @@
 
 #define GRACE_MS 2000u
 #define REOPEN_MS 1000u
+#define SIGNAL_COUNT 3u
 
 static const struct host_wording WORDING[] = {
     {"decree member replace", "CHANGE REPLACE"},
@@ -34,7 +35,8 @@ static const struct host_wording WORDING[] = {
 struct log_member {
     uv_loop_t loop;
     struct loop_part part; /* its timer closes the node, or opens it again */
-    uv_signal_t signals[2];
+    uv_signal_t signals[SIGNAL_COUNT];
+    struct serve_tls tls;
     uv_async_t failed; /* sent by the journal's thread when a sync failed */
     struct log_backend backend;
     struct machines machines;
@@ -94,6 +96,7 @@ static int log_member_open_node(struct log_member *member, char *error_text)
                     .on_fate = log_member_on_fate,
                     .context = member},
         .cluster_token = options->cluster_token,
+        .tls = member->tls.peers,
         .data_dir = options->data_dir,
         .machine = machines_all(&member->machines),
         .heartbeat_ms = options->heartbeat_ms,
@@ -143,8 +146,9 @@ static void on_log_member_closed(void *context)
 
 static void log_member_close_handles(struct log_member *member)
 {
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i < SIGNAL_COUNT; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
+    serve_tls_unwatch(&member->tls);
     uv_close((uv_handle_t *)&member->failed, NULL);
     loop_part_close(&member->part, on_log_member_closed, member);
 }
@@ -242,6 +246,26 @@ static void on_log_member_signal(uv_signal_t *handle, int number)
 
 /* ---- starting ---- */
 
+static void on_log_member_hangup(uv_signal_t *handle, int number)
+{
+    struct log_member *member = handle->data;
+
+    assert(number == SIGHUP);
+    serve_tls_reload(&member->tls);
+}
+
+static int log_member_open_tls(struct log_member *member, char *error_text)
+{
+    const struct log_member_options *options = member->options;
+    int error = serve_tls_open(&member->tls, &options->tls, options->logger, error_text);
+
+    if (error != 0)
+        return error;
+    if (member->tls.clients.context != NULL || member->tls.peers.context != NULL)
+        uv_signal_start(&member->signals[2], on_log_member_hangup, SIGHUP);
+    return sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
+}
+
 static int log_member_init_handles(struct log_member *member, char *error_text)
 {
     static const struct loop_part_calls part_calls = {.timer = on_log_member_timer};
@@ -252,7 +276,7 @@ static int log_member_init_handles(struct log_member *member, char *error_text)
         uv_loop_close(&member->loop);
         return sentence_fail(error_text, DECREE_IO, "cannot set up a way to wake the event loop");
     }
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < SIGNAL_COUNT; i++) {
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
     }
@@ -264,13 +288,13 @@ static int log_member_init_handles(struct log_member *member, char *error_text)
 static int open_service(struct log_member *member, char *error_text)
 {
     const struct log_member_options *options = member->options;
-    int error = log_service_open(&member->service, &member->loop, &member->backend,
+    int error = log_service_open(&member->service, &member->loop, &member->backend, NULL,
                                  options->logger);
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = log_service_listen(member->service, options->listen_host, options->listen_port, NULL,
-                               &member->port);
+    error = log_service_listen(member->service, options->listen_host, options->listen_port,
+                               &member->tls.clients, &member->port);
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot listen for clients on %s:%u: %s",
                              options->listen_host, (unsigned)options->listen_port,
@@ -293,8 +317,10 @@ static void log_member_print_ready(const struct log_member *member)
 
 static int log_member_serve(struct log_member *member, char *error_text)
 {
-    int error = open_service(member, error_text); /* first: a busy port is to be known early */
+    int error = log_member_open_tls(member, error_text);
 
+    if (error == 0) /* before the node: a busy port is to be known early */
+        error = open_service(member, error_text);
     if (error == 0)
         error = log_member_open_node(member, error_text);
     if (error != 0) {
@@ -337,6 +363,7 @@ int log_member_run(const struct log_member_options *options, char *error_text)
         error = log_member_serve(member, error_text);
         uv_loop_close(&member->loop);
     }
+    serve_tls_release(&member->tls);
     log_backend_release(&member->backend);
     free(member);
     return error;

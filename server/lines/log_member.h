@@ -6,6 +6,7 @@
 #include "cluster_spec.h"
 #include "logger.h"
 #include "sentence.h"
+#include "serve_tls.h"
 
 struct fs;
 
@@ -17,6 +18,7 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
     const char *data_dir;
     const char *listen_host; /* a name or an address */
     uint16_t listen_port;    /* 0: any, see the line 'ready' */
+    struct serve_tls_options tls;
     uint32_t heartbeat_ms, election_ms;
     uint64_t keep_items, keep_bytes; /* see struct decree_log_options */
     struct fs *fs;                   /* of the journal; NULL: the system's */
@@ -26,6 +28,7 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
 /* Opens everything, prints one line that begins with 'ready' on standard output, and serves until
  * SIGTERM or SIGINT. Then it answers the requests under way, syncs the journal and returns 0. A
  * second signal ends the process at once. A member that is removed from its cluster returns 0 too.
+ * With TLS, SIGHUP makes it read its certificates again.
  *
  * While the journal cannot be written, requests wait. When a sync fails, nothing that was written
  * since the last one can be trusted: the node is closed, requests under way are answered with

@@ -225,6 +225,16 @@ static void parse_change(struct words *line, struct log_line *ret_line,
     expect_end(line, complaint);
 }
 
+/* The error quotes no word, since any may be a secret. */
+static void parse_token(struct words *line, struct log_line *ret_line,
+                        struct log_complaint *complaint)
+{
+    if (!take_argument(line, &ret_line->value) || ret_line->value.size > LOG_TOKEN_BYTES_MAX ||
+        word_size(next_word(line)) > 0)
+        log_complain(complaint, LOG_ERROR_SYNTAX,
+                     "write AUTH <token>, with a token from the client port's Authenticate");
+}
+
 void log_line_parse(const uint8_t *bytes, size_t size, struct log_line *ret_line,
                     struct log_complaint *ret_complaint)
 {
@@ -254,6 +264,9 @@ void log_line_parse(const uint8_t *bytes, size_t size, struct log_line *ret_line
         break;
     case LOG_CHANGE:
         parse_change(&line, ret_line, ret_complaint);
+        break;
+    case LOG_AUTH:
+        parse_token(&line, ret_line, ret_complaint);
         break;
     case LOG_MEMBERS:
     case LOG_SYNC:

@@ -13,6 +13,7 @@
 #include "ordered_log.h"
 
 #define LOG_SENTENCE_BYTES 256u
+#define LOG_TOKEN_BYTES_MAX 8192u
 #define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30) /* more is no size, but a mistake */
 
 /* X(name, word, arguments, help) in the order of HELP */
@@ -29,6 +30,7 @@
       "list the members; answer: MEMBERS <count> <state>, then MEMBER lines")                    \
     X(CHANGE, "CHANGE", "<kind> ...",                                                            \
       "ADD, LEARNER, PROMOTE, REMOVE, UPDATE, REPLACE, SET or SETTLE; answer: CHANGED")          \
+    X(AUTH, "AUTH", "<token>", "act as the user of the token; answer: AUTHENTICATED")            \
     X(HELP, "HELP", "", "print this text")                                                       \
     X(QUIT, "QUIT", "", "answer all open requests, then BYE, and close the connection")
 
@@ -49,7 +51,8 @@ enum log_verb {
     X(LOST, "lost")           \
     X(MEMORY, "memory")       \
     X(COMPACTED, "compacted") \
-    X(REFUSED, "refused")
+    X(REFUSED, "refused")     \
+    X(DENIED, "denied")
 
 enum log_error_code {
     LOG_ERROR_NONE = 0,
@@ -72,7 +75,7 @@ struct log_form {        /* of a value */
 struct log_line {
     enum log_verb verb;
     uint64_t request_id;            /* PROP, MPROP */
-    struct log_form value;          /* PROP */
+    struct log_form value;          /* PROP; AUTH: the token */
     uint64_t count;                 /* MPROP: of values; GET: of items */
     uint64_t index;                 /* GET, WAIT */
     enum decree_change_kind change; /* CHANGE */

@@ -124,7 +124,7 @@ void log_service_flush(struct log_service *service)
     if (service->room && !service->draining)
         retry_stalled(service);
     advance_all(&service->touched, false);
-    if (last != service->last_seen)
+    if (log_rights_have_changed(service) || last != service->last_seen)
         advance_all(&service->parked, true);
     service->last_seen = last;
     line_server_flush(service->server);
@@ -134,7 +134,7 @@ void log_service_flush(struct log_service *service)
 /* ---- opening and closing ---- */
 
 int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
-                     const struct logger *logger)
+                     struct auth_state *auth, const struct logger *logger)
 {
     static const struct loop_part_calls part_calls = {.timer = on_retry_timer};
     struct log_service *service = calloc(1, sizeof(*service));
@@ -147,6 +147,8 @@ int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct l
     if (service == NULL)
         return DECREE_NOMEM;
     service->backend = backend;
+    assert((auth == NULL) == (backend->store == NULL));
+    service->auth = auth;
     service->logger = logger;
     list_init(&service->sessions);
     list_init(&service->touched);

@@ -17,11 +17,12 @@
 #include "logger.h"
 #include "tls_context.h"
 
+struct auth_state;
 struct log_service;
 
-/* backend and logger are borrowed; logger may be NULL. Errors: NOMEM. */
+/* All is borrowed. auth is NULL if the backend has no store; logger may be NULL. Errors: NOMEM. */
 int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
-                     const struct logger *logger);
+                     struct auth_state *auth, const struct logger *logger);
 
 /* See line_server_listen(). */
 int log_service_listen(struct log_service *service, const char *host, uint16_t port,

@@ -4,6 +4,7 @@
 #define DECREE_SERVER_LOG_SERVICE_INSIDE_H
 
 #include "byte_buffer.h"
+#include "caller.h"
 #include "linked_list.h"
 #include "log_protocol.h"
 #include "log_service.h"
@@ -17,6 +18,8 @@
 struct log_service {
     struct loop_part part; /* its timer runs while a session is stalled */
     struct log_backend *backend;
+    struct auth_state *auth;
+    uint64_t auth_revision_seen; /* 0: authentication was off */
     struct line_server *server;
     const struct logger *logger;
     struct list_link sessions;
@@ -39,16 +42,17 @@ struct log_request {
     struct log_service *service;
     struct log_session *session; /* NULL: it has ended; the completion frees this request */
     enum log_verb verb;          /* NONE: an invalid request, with its error text */
-    bool ready;                  /* the engine has answered */
-    bool begun;                  /* GET: the first line of the answer is written */
-    int error;                   /* of the engine or the log */
-    enum log_error_code code;    /* of an invalid request */
+    bool asks_engine;
+    bool ready;               /* the engine has answered */
+    bool begun;               /* GET: the first line of the answer is written */
+    int error;                /* of the engine or the log */
+    enum log_error_code code; /* of an invalid request */
     uint64_t request_id;
     uint64_t index;               /* of the item; GET: the next to be written */
     uint64_t count;               /* GET: still to be written */
-    bool broken;                  /* GET: an item was dropped before it was written */
+    bool broken;                  /* GET: the answer has ended early */
     struct decree_value *command; /* PROP, MPROP: its values are a part of the answer */
-    char sentence[];
+    char sentence[];              /* AUTH: the token */
 };
 
 enum gather_state {
@@ -86,6 +90,8 @@ struct log_session {
     bool crowded; /* LOG_REQUESTS_MAX: the connection is paused */
     bool ended;   /* the client sends no more */
     struct log_gather gather;
+    struct caller caller;
+    bool sent_token; /* then the certificate names no user, even if the token was bad */
 };
 
 /* ---- log_session.c ---- */
@@ -117,6 +123,24 @@ bool log_session_retry(struct log_session *session);
 
 /* Tries stalled sessions again, when the engine has completed an operation, or after RETRY_MS. */
 void log_service_note_stalled(struct log_service *service);
+
+/* ---- log_rights.c ---- */
+
+/* The session's user, which is borrowed from it; nobody while authentication is off. */
+struct command_caller log_rights_caller(struct log_session *session);
+
+/* Judges a request by this member's store as it is now. */
+enum kv_error log_rights_judge(struct log_session *session, enum log_verb verb);
+void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, enum kv_error error);
+
+/* Whether a GET must wait for a linearizable read before it is judged. */
+bool log_rights_need_read(const struct log_service *service);
+
+/* Returns true once after each change that may take a right away. */
+bool log_rights_have_changed(struct log_service *service);
+
+/* Gives the session the user of the token, or none, and writes the answer to AUTH. */
+void log_rights_log_in(struct log_session *session, const char *token);
 
 /* ---- log_roster.c ---- */
 

@@ -20,6 +20,8 @@
 
 static void free_request(struct log_request *request)
 {
+    if (request->verb == LOG_AUTH)
+        explicit_bzero(request->sentence, strlen(request->sentence));
     decree_value_unref(request->command);
     free(request);
 }
@@ -100,7 +102,7 @@ static void on_done(void *argument, int error, decree_slot slot, void *result)
 static bool hand_to_engine(struct log_request *request)
 {
     struct log_backend *backend = request->service->backend;
-    int error = request->verb == LOG_SYNC
+    int error = request->command == NULL
                     ? log_backend_read(backend, on_done, request)
                     : log_backend_propose(backend, request->command, on_done, request);
 
@@ -114,6 +116,7 @@ static void begin(struct log_session *session, struct log_request *request)
 {
     struct log_service *service = session->service;
 
+    request->asks_engine = true;
     append(session, request);
     if (list_alone(&service->stalled) && hand_to_engine(request))
         return;
@@ -161,6 +164,7 @@ static void begin_change(struct log_request *request, const struct log_line *lin
     char text[SENTENCE_BYTES] = "";
     int error = log_roster_change(request->service->backend, line, on_changed, request, text);
 
+    request->asks_engine = true;
     if (error == 0)
         request->service->under_way++;
     else
@@ -179,6 +183,8 @@ static void write_engine_error(struct line_connection *connection,
                      "request %" PRIu64 " of this member is item %" PRIu64
                      " already, with another value",
                      request->request_id, request->index);
+    else if (request->error == DECREE_REFUSED)
+        log_rights_complain(&complaint, request->verb, KV_PERMISSION_DENIED);
     else
         log_complain(
             &complaint, LOG_ERROR_LOST,
@@ -196,12 +202,15 @@ static bool park(struct log_session *session)
 /* Returns true if it has answered. The item has the bytes of the command, and may be dropped. */
 static bool answer_chosen(struct log_session *session, const struct log_request *request)
 {
+    struct log_user user;
+    size_t head = log_user_decode(request->command->data, request->command->size, &user);
     struct log_command item;
     bool readable;
 
     if (request->index > ordered_log_last(session->service->backend->items))
         return park(session); /* the node was opened again, and does not know it yet */
-    readable = log_command_decode(request->command->data, request->command->size, &item);
+    readable = log_command_decode(request->command->data + head, request->command->size - head,
+                                  &item);
     assert(readable);
     (void)readable;
     line_printf(session->connection, "CHOSEN %" PRIu64 " %" PRIu64 " ", request->index,
@@ -212,8 +221,6 @@ static bool answer_chosen(struct log_session *session, const struct log_request 
 
 static bool answer_engine(struct log_session *session, const struct log_request *request)
 {
-    if (!request->ready)
-        return false;
     if (request->error != 0)
         write_engine_error(session->connection, request);
     else if (request->verb == LOG_SYNC)
@@ -250,8 +257,8 @@ static bool answer_get(struct log_session *session, struct log_request *request)
 {
     const struct ordered_log *items = session->service->backend->items;
 
-    if (request->broken)
-        return false;
+    if (request->error != 0)
+        return answer_engine(session, request);
     if (!request->begun && request->index < ordered_log_first(items)) {
         write_dropped(session, request->index);
         return true;
@@ -343,15 +350,48 @@ static bool answer_change(struct log_session *session, const struct log_request 
 {
     if (request->code != LOG_ERROR_NONE)
         return answer_mistake(session, request);
-    if (request->ready)
-        line_printf(session->connection, "CHANGED\n");
-    return request->ready;
+    line_printf(session->connection, "CHANGED\n");
+    return true;
+}
+
+static bool answer_auth(struct log_session *session, const struct log_request *request)
+{
+    session->caller = (struct caller){0};
+    session->sent_token = true;
+    if (request->error != 0)
+        write_engine_error(session->connection, request);
+    else
+        log_rights_log_in(session, request->sentence);
+    line_resume(session->connection);
+    return true;
+}
+
+static bool answer_denied(struct log_session *session, struct log_request *request,
+                          enum kv_error error)
+{
+    struct log_complaint complaint = {0};
+
+    log_rights_complain(&complaint, request->verb, error);
+    log_write_complaint(session->connection, &complaint);
+    request->broken = request->begun; /* fewer items follow than announced */
+    if (request->broken)
+        line_finish(session->connection);
+    return !request->broken;
 }
 
 /* False: its time has not come. */
 static bool answer(struct log_session *session, struct log_request *request)
 {
+    enum kv_error error;
+
+    if (request->broken || (request->asks_engine && !request->ready))
+        return false;
+    error = request->verb == LOG_PROP ? KV_OK : log_rights_judge(session, request->verb);
+    if (error != KV_OK)
+        return answer_denied(session, request, error);
     switch (request->verb) {
+    case LOG_AUTH:
+        return answer_auth(session, request);
     case LOG_PROP:
     case LOG_MPROP:
     case LOG_SYNC:
@@ -394,8 +434,8 @@ void log_session_advance(struct log_session *session)
 
 void log_session_ask(struct log_session *session, const struct log_line *line)
 {
-    struct log_request *request = new_request(session, line->verb,
-                                              line->verb == LOG_CHANGE ? LOG_SENTENCE_BYTES : 0);
+    size_t text_bytes = line->verb == LOG_CHANGE ? LOG_SENTENCE_BYTES : line->value.size + 1;
+    struct log_request *request = new_request(session, line->verb, text_bytes);
 
     if (request == NULL)
         return;
@@ -405,7 +445,12 @@ void log_session_ask(struct log_session *session, const struct log_line *line)
         session->gather.state = GATHER_OVER;
     if (line->verb == LOG_CHANGE)
         begin_change(request, line);
-    if (line->verb == LOG_SYNC)
+    if (line->verb == LOG_AUTH) { /* later requests wait, since they are those of the new user */
+        memcpy(request->sentence, line->value.data, line->value.size);
+        line_pause(session->connection);
+    }
+    if (line->verb == LOG_SYNC || line->verb == LOG_AUTH ||
+        (line->verb == LOG_GET && log_rights_need_read(session->service)))
         begin(session, request);
     else
         append(session, request);
@@ -443,9 +488,15 @@ void log_session_enter(struct log_session *session, uint64_t request_id,
     struct log_complaint complaint = {0};
     struct decree_value *command = NULL;
     struct log_request *request;
-    int error = log_backend_make(backend, request_id, values, value_count, &command);
+    struct command_caller caller = log_rights_caller(session);
+    enum kv_error verdict = log_backend_permits(backend, &caller, AUTH_WRITE);
+    int error = verdict != KV_OK
+                    ? DECREE_REFUSED
+                    : log_backend_make(backend, &caller, request_id, values, value_count, &command);
 
-    if (error == DECREE_TOO_LARGE)
+    if (error == DECREE_REFUSED)
+        log_rights_complain(&complaint, LOG_PROP, verdict);
+    else if (error == DECREE_TOO_LARGE)
         log_complain(&complaint, LOG_ERROR_TOO_LARGE,
                      "an item may have at most %" PRIu32 " bytes in total",
                      backend->item_bytes_max);
@@ -487,11 +538,8 @@ struct log_session *log_session_new(struct log_service *service, struct line_con
 
 static bool is_under_way(const struct log_session *session, const struct log_request *request)
 {
-    bool for_engine = request->verb == LOG_PROP || request->verb == LOG_SYNC ||
-                      request->verb == LOG_CHANGE;
-
     assert(request->verb != LOG_MPROP);
-    return for_engine && !request->ready && request != session->newest;
+    return request->asks_engine && !request->ready && request != session->newest;
 }
 
 void log_session_free(struct log_session *session)

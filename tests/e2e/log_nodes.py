@@ -15,8 +15,10 @@ TIMEOUT = 60
 class LineClient:
     """A telnet for tests: whole lines, and answers read as far as they are understood."""
 
-    def __init__(self, port, timeout=TIMEOUT):
+    def __init__(self, port, timeout=TIMEOUT, tls=None):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
 
     def send(self, text):
@@ -101,20 +103,21 @@ class LogNode:
                        "path": os.path.join(folder, f"data{index}"),
                        "stimeout": {"heartbeat": 100, "instimeoutbase": 200, "instimeoutrange": 30}}, file)
 
-    def start(self, environment=None, arguments=()):
+    def start(self, environment=None, arguments=(), prefix=()):
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [*WITH_PARENT, DECREE, "log", "--log-level", "info", *arguments, self.config, f"127.0.0.1:{self.port}"],
+                [*WITH_PARENT, *prefix, DECREE, "log", "--log-level", "info", *arguments, self.config,
+                 f"127.0.0.1:{self.port}"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={**os.environ, **(environment or {})})
 
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
-    def connect(self):
+    def connect(self, tls=None):
         def try_it():
             assert self.is_running(), self.text_of_log()
             try:
-                return LineClient(self.port)
+                return LineClient(self.port, tls=tls)
             except OSError:
                 return None
         return wait_until(try_it, TIMEOUT, f"n{self.index} accepts connections")

@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "disk_journal.h"
+#include "engine_inside.h"
 #include "format.h"
 #include "free_port.h"
 #include "fs_util.h"
@@ -689,6 +690,27 @@ static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
     UNTIL(n3->commands == 1 && is_settled(n3, 3));
 }
 
+static void users_wait_for_the_identity_and_for_old_members(void **state)
+{
+    const char *name;
+
+    (void)state;
+    n1->options.cluster.count = 2;
+    start(n1);
+    assert_false(engine_all_know_users(host_engine(n1->host), &name));
+    assert_null(name);
+    stop(n1);
+    found(2);
+    assert_true(engine_all_know_users(host_engine(n1->host), &name));
+    peers_find(host_engine(n1->host)->members, 2)->greeting.flags &= ~(uint64_t)GREETING_USERS;
+    assert_false(engine_all_know_users(host_engine(n1->host), &name));
+    assert_string_equal(name, "n2");
+    stop(n2);
+    stop(n1);
+    start(n1);
+    assert_true(engine_all_know_users(host_engine(n1->host), &name));
+}
+
 static void an_incomplete_first_start_is_harmless(void **state)
 {
     struct disk_journal_options options = {
@@ -736,6 +758,7 @@ int main(void)
         OVER("tcp", folders_without_a_standing_get_one),
         OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
+        OVER("tcp", users_wait_for_the_identity_and_for_old_members),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };
 

@@ -30,3 +30,5 @@ foreach name : ['calls', 'cluster', 'election', 'every_field', 'gateway', 'gatew
     args: ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider',
       files('test_' + name + '.py')])
 endforeach
+test('log_backend', executable('test_log_backend', 'test_log_backend.c', dependencies: [server_dep, kv_help_dep, cmocka_dep]),
+  suite: 'server', timeout: 60)

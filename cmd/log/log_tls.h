@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* log_tls.h -- the TLS settings of `decree log`. They have the names and meanings of the flags of `decree
+ * serve`, both as options and in the object "tls" of the configuration. An option wins. */
+#ifndef DECREE_CMD_LOG_TLS_H
+#define DECREE_CMD_LOG_TLS_H
+
+#include <argp.h>
+
+#include "serve_tls.h"
+#include "tls_flags.h"
+
+#define LOG_TLS_SETTINGS 19u
+
+struct log_tls {
+    char values[LOG_TLS_SETTINGS][PATH_MAX]; /* empty: not given */
+    struct tls_paths client_paths, peer_paths;
+};
+
+/* Its input is a zeroed struct log_tls. */
+extern const struct argp log_tls_argp;
+
+/* Copies the value, unless the setting has one. Returns NULL, or words for the mistake that follow the name. */
+const char *log_tls_set(struct log_tls *tls, const char *name, const char *value);
+
+/* The options borrow from tls. Errors: INVALID. */
+int log_tls_read(struct log_tls *tls, struct serve_tls_options *options, char *error_text);
+
+#endif
