@@ -122,6 +122,7 @@ static const struct auth_part auth_token_part = {
         "Logs in as --user and prints the token, for curl and for the port of the ordered log. Keep it as "
         "secret as the password. By default, a token expires after 5 minutes without use.\v"
         "Examples:\n"
+        "  decree auth token --user alice\n"
         "  token=$(decree auth token --user alice)\n"
         "  curl -H \"Authorization: $token\" -d '{\"key\":\"YQ==\"}' $url/v3/kv/range",
 };
