@@ -78,6 +78,7 @@ static void newcomer_refuse_tls(struct newcomer *newcomer)
 {
     struct channel_peer peer;
 
+    newcomer->port->broken++;
     channel_peer(&newcomer->channel, &peer);
     http_port_log(
         newcomer->port, "tls_refused", &peer,

@@ -54,6 +54,7 @@ struct http_port {
     uint32_t connections_max; /* newcomers too */
     uint32_t greeting_ms;     /* within which the first bytes must come */
     uint64_t accepted, refused;
+    uint64_t broken; /* closed for a TLS handshake where none is expected */
     struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;

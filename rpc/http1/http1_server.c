@@ -174,7 +174,7 @@ uint32_t http1_connections(const struct http1_server *server)
 
 uint64_t http1_broken(const struct http1_server *server)
 {
-    return server->broken_count;
+    return server->broken_count + server->port.broken;
 }
 
 void http1_server_connection_came(struct http1_server *server)

@@ -403,5 +403,6 @@ void http2_counters(const struct http2_server *server, struct http2_counters *re
     *ret_counters = server->counters;
     ret_counters->accepted = server->port.accepted;
     ret_counters->refused = server->port.refused;
+    ret_counters->broken += server->port.broken;
     ret_counters->connections += http_port_newcomers(&server->port);
 }

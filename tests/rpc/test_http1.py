@@ -260,7 +260,7 @@ def test_mistakes_that_the_connection_survives(connection, data, status, words):
 
 @pytest.mark.parametrize("data, status, words", [
     (b"hello\r\n\r\n", 400, "method"),
-    (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 400, "HTTP/1.1"),
+    (b"\x01\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 400, "HTTP/1.1"),
     (b"GET / HTTP/9.9\r\n\r\n", 505, "HTTP/9.9"),
     (b"GET / HTTP/2.0\r\nHost: x\r\n\r\n", 505, "HTTP/2.0"),
     (b"GET /hello\r\n\r\n", 505, "HTTP/0.9"),
@@ -282,7 +282,8 @@ def test_mistakes_that_the_connection_survives(connection, data, status, words):
     (request("/nothing", "POST", ["Content-Length: 10"]), 404, "/nothing"),
     (request("/" + "a" * 40000), 431, "32768"),
     (request(headers=["a: " + "b" * 40000]), 431, "32768"),
-    (request(headers=["a: b"] * 10000), 431, "32768"),
+    (request(headers=["a: " + "b" * 200] * 200), 431, "32768"),
+    (request(headers=["a: b"] * 300), 431, "256 headers"),
 ])
 def test_mistakes_that_end_the_connection(connection, data, status, words):
     connection.send(data)
