@@ -206,6 +206,8 @@ static void on_member_hangup(uv_signal_t *handle, int number)
         return;
     log_info(member->options->logger, "reloading", "signal=%d", number);
     serve_tls_reload(&member->tls);
+    if (member_has_front(member))
+        etcd_front_reopen_audit(member->front);
 }
 
 static void on_member_roster(void *context)

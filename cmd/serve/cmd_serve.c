@@ -91,6 +91,8 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
         error = DECREE_INVALID;
     if (error == 0)
         error = data_folder_check(settings.options.data_dir, sentence);
+    if (error == 0)
+        error = auth_options_check(&settings.options.auth, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
     logger_stderr_init(&logger, settings.level, settings.format);
