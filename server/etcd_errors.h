@@ -5,6 +5,7 @@
 #define DECREE_SERVER_ETCD_ERRORS_H
 
 #include "grpc.h"
+#include "kv.h"
 
 /* X(name, status, text) */
 #define ETCD_ERROR_TABLE(X)                                                                      \
@@ -104,6 +105,9 @@ enum etcd_error {
 
 enum grpc_status etcd_error_status(enum etcd_error error);
 const char *etcd_error_text(enum etcd_error error);
+
+/* What the store says, in etcd's words. */
+enum etcd_error etcd_error_of_kv(enum kv_error error);
 
 /* Answers the call with the error, which is not ETCD_OK. */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);

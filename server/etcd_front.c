@@ -252,7 +252,8 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
 static int make_parts(struct etcd_front *front, uv_loop_t *loop,
                       const struct etcd_front_options *options, char *error_text)
 {
-    int error = auth_state_init(&front->auth, loop, options, error_text);
+    int error = auth_state_init(&front->auth, loop, options->backend, &options->auth,
+                                options->logger, error_text);
 
     front->services.auth = &front->auth;
     if (error != 0)

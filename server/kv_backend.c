@@ -172,10 +172,10 @@ static int change_members(struct backend *backend, struct roster_change *change,
 
 static bool backend_all_know_users(struct backend *backend, const char **ret_name)
 {
-    const struct host *host = kv_backend_of(backend)->host;
+    const struct engine *engine = backend_engine(backend);
 
     *ret_name = NULL;
-    return host != NULL && engine_all_know_users(backend_engine(backend), ret_name);
+    return engine != NULL && engine_all_know_users(engine, ret_name);
 }
 
 static bool room(struct backend *backend, size_t size)

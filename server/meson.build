@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-server_rooms = include_directories('.', 'auth', 'keys', 'lease', 'lines', 'lock', 'maintenance', 'registers', 'watch', 'web')
+server_rooms = include_directories('.', 'auth', 'keys', 'lease', 'lines', 'lock', 'login', 'maintenance', 'registers', 'watch', 'web')
 server_lib = static_library('server',
   'backend.c', 'deferred_calls.c', 'etcd_errors.c', 'etcd_front.c', 'failpoint_port.c', 'kept_call.c', 'kv_backend.c', 'kv_stores.c', 'leader_watch.c', 'notify.c',
   'learner_gate.c', 'serve.c', 'serve_listen.c', 'serve_tls.c',
-  'auth/audit_log.c', 'auth/auth_change.c', 'auth/auth_listing.c', 'auth/auth_login.c', 'auth/auth_service.c', 'auth/auth_state.c',
-  'auth/auth_task.c', 'auth/auth_tokens.c', 'auth/auth_workers.c', 'auth/caller.c', 'auth/jwt_keys.c', 'auth/jwt_signature.c',
+  'auth/audit_log.c', 'auth/auth_state.c',
+  'auth/auth_tokens.c', 'auth/auth_workers.c', 'auth/caller.c', 'auth/jwt_keys.c', 'auth/jwt_signature.c',
   'auth/jwt_token.c', 'auth/login_cache.c', 'auth/password_hash.c', 'auth/root_reset.c', 'auth/secret_file.c', 'auth/simple_token.c',
   'auth/token_table.c',
   'auth/rights.c', 'auth/rights_barrier.c', 'auth/rights_table.c',
@@ -19,6 +19,7 @@ server_lib = static_library('server',
   'lines/log_service.c', 'lines/log_session.c',
   'lock/election_observe.c', 'lock/election_service.c', 'lock/lock_call.c', 'lock/lock_contender.c',
   'lock/lock_keys.c', 'lock/lock_service.c', 'lock/lock_tasks.c',
+  'login/auth_change.c', 'login/auth_listing.c', 'login/auth_login.c', 'login/auth_service.c', 'login/auth_task.c',
   'maintenance/auto_compaction.c', 'maintenance/auto_compactor.c', 'maintenance/cluster_service.c',
   'maintenance/cluster_listing.c', 'maintenance/peer_urls.c', 'maintenance/maintenance_downgrade.c', 'maintenance/maintenance_hash.c',
   'maintenance/maintenance_move.c', 'maintenance/maintenance_service.c', 'maintenance/publisher.c',

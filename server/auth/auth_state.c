@@ -29,27 +29,26 @@ static uint32_t auth_bcrypt_cost(uint32_t given, const struct logger *logger)
     return BCRYPT_COST_DEFAULT;
 }
 
-int auth_state_init(struct auth_state *auth, uv_loop_t *loop,
-                    const struct etcd_front_options *options, char *error_text)
+int auth_state_init(struct auth_state *auth, uv_loop_t *loop, struct backend *backend,
+                    const struct auth_options *options, const struct logger *logger,
+                    char *error_text)
 {
-    const struct auth_options *given = &options->auth;
-    int error = auth_tokens_init(&auth->tokens, options->backend, given, options->logger,
-                                 error_text);
+    int error = auth_tokens_init(&auth->tokens, backend, options, logger, error_text);
 
     auth->loop = loop;
-    auth->backend = options->backend;
-    auth->common_names = given->common_names;
-    auth->bcrypt_cost = auth_bcrypt_cost(given->bcrypt_cost, options->logger);
-    auth->user_requests_max = given->user_requests_max > 0 ? given->user_requests_max
-                                                           : USER_REQUESTS_DEFAULT;
+    auth->backend = backend;
+    auth->common_names = options->common_names;
+    auth->bcrypt_cost = auth_bcrypt_cost(options->bcrypt_cost, logger);
+    auth->user_requests_max = options->user_requests_max > 0 ? options->user_requests_max
+                                                             : USER_REQUESTS_DEFAULT;
     auth->root_reset = (struct root_reset){
-        .backend = options->backend, .audit = &auth->audit, .logger = options->logger};
-    if (error == 0 && given->root_password_file != NULL)
-        error = root_reset_prepare(&auth->root_reset, given->root_password_file, auth->bcrypt_cost,
-                                   error_text);
+        .backend = backend, .audit = &auth->audit, .logger = logger};
+    if (error == 0 && options->root_password_file != NULL)
+        error = root_reset_prepare(&auth->root_reset, options->root_password_file,
+                                   auth->bcrypt_cost, error_text);
     if (error != 0)
         return error;
-    return audit_log_init(&auth->audit, loop, given->audit_file, options->logger, error_text);
+    return audit_log_init(&auth->audit, loop, options->audit_file, logger, error_text);
 }
 
 static void auth_state_set_timer(struct auth_state *auth)

@@ -9,7 +9,6 @@
 #include "audit_log.h"
 #include "auth_tokens.h"
 #include "auth_workers.h"
-#include "etcd_front_options.h"
 #include "login_cache.h"
 #include "root_reset.h"
 
@@ -28,8 +27,9 @@ struct auth_state {
 };
 
 /* auth is all zero, and is to be released after an error too. Errors, with a sentence: INVALID, IO, NOMEM. */
-int auth_state_init(struct auth_state *auth, uv_loop_t *loop,
-                    const struct etcd_front_options *options, char *error_text);
+int auth_state_init(struct auth_state *auth, uv_loop_t *loop, struct backend *backend,
+                    const struct auth_options *options, const struct logger *logger,
+                    char *error_text);
 void auth_state_start(struct auth_state *auth);
 
 /* After the deferred calls have closed. */

@@ -3,7 +3,6 @@
 #include "rights.h"
 
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "services.h"
 
 static const struct rights_rule *rights_rule_of(const struct grpc_call *call)

@@ -2,7 +2,6 @@
 /* root_reset.c -- see root_reset.h. */
 #include "root_reset.h"
 
-#include "kv_propose.h"
 #include "secret_file.h"
 #include "sentence.h"
 
@@ -60,7 +59,7 @@ static void root_reset_on_applied(void *argument, int error, decree_slot slot, v
     audit_log_add(reset->audit, &entry);
 }
 
-void root_reset_try(struct root_reset *reset)
+static int root_reset_propose(struct root_reset *reset)
 {
     struct command command = {
         .op = COMMAND_AUTH,
@@ -68,6 +67,23 @@ void root_reset_try(struct root_reset *reset)
         .u.auth = {.action = AUTH_USER_SET_PASSWORD,
                    .user = ROOT,
                    .secret = {(const uint8_t *)reset->hash, sizeof(reset->hash)}}};
+    uint8_t data[2 * PASSWORD_HASH_BYTES];
+    size_t size = command_size(&command);
+    struct decree_value *value;
+    int error;
+
+    assert(size <= sizeof(data));
+    command_encode(&command, data, size);
+    value = decree_value_copy(data, (uint32_t)size);
+    if (value == NULL)
+        return DECREE_NOMEM;
+    error = reset->backend->ops->propose(reset->backend, value, root_reset_on_applied, reset);
+    decree_value_unref(value);
+    return error;
+}
+
+void root_reset_try(struct root_reset *reset)
+{
     struct backend *backend = reset->backend;
     struct backend_status status;
     const char *old_member;
@@ -76,5 +92,5 @@ void root_reset_try(struct root_reset *reset)
     backend->ops->status(backend, &status);
     if (status.leader_id != 0 && status.catching_up == NULL &&
         backend->ops->all_know_users(backend, &old_member))
-        reset->is_due = kv_offer(backend, &command, root_reset_on_applied, reset) != 0;
+        reset->is_due = root_reset_propose(reset) != 0;
 }

@@ -11,7 +11,4 @@ enum etcd_error check_range(const struct range_request *request);
 enum etcd_error check_put(const struct put_request *request);
 enum etcd_error check_delete_range(const struct delete_range_request *request);
 
-/* What the store says, in etcd's words. */
-enum etcd_error etcd_error_of_kv(enum kv_error error);
-
 #endif

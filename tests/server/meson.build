@@ -4,9 +4,14 @@ foreach name : ['auto_compaction', 'chosen_ids', 'kv_messages', 'kv_stores', 'li
     suite: 'server', timeout: 60)
 endforeach
 
-foreach name : ['late', 'lessor']
+foreach name : ['late', 'lessor', 'tokens']
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', 'memory_backend.c',
     dependencies: [server_dep, cmocka_dep]), suite: 'server', timeout: 60)
+endforeach
+
+foreach name : ['audit_log', 'auth_workers']
+  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
+    suite: ['server', 'threads'], timeout: 60)
 endforeach
 
 lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [server_dep, cmocka_dep],
@@ -17,7 +22,7 @@ memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 
 server_python = import('python').find_installation()
-foreach name : ['calls', 'cluster', 'election', 'every_field', 'gateway', 'gateway_streams', 'hostile', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
+foreach name : ['auth', 'calls', 'cluster', 'election', 'every_field', 'gateway', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
   test('server-' + name, server_python, suite: ['server', 'processes'], timeout: 120, depends: memory_server,
     priority: name in ['lease', 'lock'] ? 1 : 0, # what takes long begins first
     env: {

@@ -38,7 +38,7 @@ def etcd():
         process = subprocess.Popen(
             ["etcd", "--data-dir", os.path.join(folder, "data"), "--listen-client-urls", clients,
              "--advertise-client-urls", clients, "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
-             "--initial-cluster", f"default={peers}", "--unsafe-no-fsync"],
+             "--initial-cluster", f"default={peers}", "--unsafe-no-fsync", "--bcrypt-cost", "4"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         client = rpc.Client(clients.removeprefix("http://"))
         try:

@@ -3,7 +3,6 @@
 #include "auth_task.h"
 
 #include "checksum.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 
 /* ---- ends ---- */

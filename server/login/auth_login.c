@@ -7,7 +7,6 @@
  */
 #include "auth_task.h"
 
-#include "kv_checks.h"
 #include "kv_propose.h"
 
 /* ---- the token ---- */

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "base64.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 #include "utf8.h"
 

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: MIT */
+/* test_tokens.c -- the life and the bounds of simple tokens, and the caller at a member that lags. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "auth_state.h"
+#include "deferred_calls.h"
+#include "kv_propose.h"
+#include "memory_backend.h"
+#include "sentence.h"
+#include "simple_token.h"
+
+#define LIFE_MS UINT64_C(1000)
+#define WALL_MS UINT64_C(1700000000000)
+
+static struct kv_bytes text_of(const char *text)
+{
+    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
+}
+
+static struct command login_of(struct simple_token *token, uint64_t wall_ms)
+{
+    assert_int_equal(simple_token_make(wall_ms, token), 0);
+    return (struct command){
+        .op = COMMAND_AUTH,
+        .caller = {CALLER_USER, text_of("root"), 3},
+        .u.auth = {.action = AUTH_LOGIN, .secret = {token->record, sizeof(token->record)}}};
+}
+
+static void test_a_token_lives_while_it_is_used(void **state)
+{
+    struct simple_token token;
+    struct command login = login_of(&token, WALL_MS);
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 8, 1), 0);
+    simple_token_note(&table, &login, WALL_MS, 0, LIFE_MS);
+    for (uint64_t now_ms = 999; now_ms <= 2997; now_ms += 999) {
+        token_table_sweep(&table, now_ms);
+        assert_non_null(simple_token_use(&table, text_of(token.text), now_ms, LIFE_MS));
+    }
+    assert_null(simple_token_use(&table, text_of(token.text), 3997, LIFE_MS));
+    token_table_sweep(&table, 3997);
+    assert_int_equal(table.count + table.account_count, 0);
+    token_table_release(&table);
+}
+
+static void test_old_logins_revive_no_token(void **state)
+{
+    struct simple_token token;
+    struct command login = login_of(&token, WALL_MS);
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 8, 1), 0);
+    simple_token_note(&table, &login, WALL_MS + 20, 10, LIFE_MS); /* a replay */
+    simple_token_note(&table, &login, 5, 10, LIFE_MS);            /* ... before the clock is set */
+    simple_token_note(&table, &login, WALL_MS + 2000, 9000, LIFE_MS); /* a catch-up */
+    assert_int_equal(table.count, 0);
+    simple_token_note(&table, &login, WALL_MS - 500, 10,
+                      LIFE_MS); /* a clock that is a little slow */
+    assert_int_equal(table.count, 1);
+    token_table_release(&table);
+}
+
+static void test_a_user_cannot_evict_the_tokens_of_others(void **state)
+{
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 8, 1), 0);
+    for (uint64_t key = 0; key < 100; key++)
+        assert_non_null(token_table_add(&table, key, text_of(key < 2 ? "modest" : "greedy"), 0));
+    known_token_note_use(token_table_find(&table, 94));
+    assert_non_null(token_table_add(&table, 100, text_of("new"), 0));
+    for (uint64_t key = 0; key <= 100; key++)
+        assert_int_equal(token_table_find(&table, key) != NULL, key < 2 || key == 94 || key > 95);
+    token_table_release(&table);
+}
+
+/* ---- a member ---- */
+
+static struct {
+    uv_loop_t loop;
+    struct memory_backend backend;
+    struct auth_state auth;
+    struct deferred_calls deferred;
+    struct services services;
+    struct grpc_server *grpc;
+    struct caller seen; /* by the handler */
+    bool is_answered;
+} member;
+
+static int note_caller(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    (void)message;
+    (void)size;
+    member.seen = *call_caller(call);
+    kv_reply(call, 1);
+    return 0;
+}
+
+static void member_open(void)
+{
+    static const ProtobufCServiceDescriptor *const SERVICES[] = {&etcdserverpb__kv__descriptor,
+                                                                 NULL};
+    static const struct grpc_route RANGE[] = {{"/etcdserverpb.KV/Range", note_caller},
+                                              {NULL, NULL}};
+    static const struct grpc_route *const ROUTES[] = {RANGE, NULL};
+    struct auth_options options = {.common_names = true};
+    struct grpc_options grpc = {.context = &member.services,
+                                .services = SERVICES,
+                                .routes = ROUTES,
+                                .admit = call_identify,
+                                .dismiss = call_dismiss};
+    char error_text[SENTENCE_BYTES];
+
+    memset(&member, 0, sizeof(member));
+    uv_loop_init(&member.loop);
+    memory_backend_init(&member.backend, &member.loop, NULL);
+    member.services = (struct services){
+        .backend = &member.backend.base, .auth = &member.auth, .deferred_calls = &member.deferred};
+    assert_int_equal(auth_state_init(&member.auth, &member.loop, &member.backend.base, &options,
+                                     NULL, error_text),
+                     0);
+    assert_int_equal(grpc_open(&member.grpc, &member.loop, &grpc), 0);
+    auth_state_start(&member.auth);
+    member.auth.tokens.started_ns -=
+        1000000000; /* the logins below are clearly younger than the member */
+    deferred_calls_start(&member.deferred, &member.loop);
+}
+
+static void on_closed(void *context)
+{
+    (void)context;
+}
+
+static void member_close(void)
+{
+    grpc_close(member.grpc, 0, on_closed, NULL);
+    deferred_calls_close(&member.deferred, on_closed, NULL);
+    auth_state_close(&member.auth, on_closed, NULL);
+    memory_backend_close(&member.backend);
+    uv_run(&member.loop, UV_RUN_DEFAULT);
+    grpc_free(member.grpc);
+    auth_state_release(&member.auth);
+    memory_backend_release(&member.backend);
+    assert_int_equal(uv_loop_close(&member.loop), 0);
+}
+
+static void on_applied(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)argument;
+    (void)slot;
+    assert_int_equal(error, 0);
+    assert_int_equal(((const struct kv_result *)result)->error, KV_OK);
+}
+
+/* The member applies the command when the loop runs. */
+static void decide(struct command command)
+{
+    assert_int_equal(kv_offer(&member.backend.base, &command, on_applied, NULL), 0);
+}
+
+static void decide_to_enable(void)
+{
+    static const enum auth_action ACTIONS[] = {AUTH_USER_ADD, AUTH_USER_GRANT_ROLE, AUTH_ENABLE};
+
+    for (size_t i = 0; i < 3; i++)
+        decide((struct command){.op = COMMAND_AUTH,
+                                .u.auth = {.action = ACTIONS[i],
+                                           .user = text_of("root"),
+                                           .role = text_of("root"),
+                                           .secret = text_of("hash")}});
+}
+
+static void on_answered(void *context, enum grpc_status status, const char *text,
+                        const uint8_t *message, size_t size)
+{
+    (void)context;
+    (void)message;
+    (void)size;
+    assert_string_equal(text, "");
+    member.is_answered = status == GRPC_OK;
+}
+
+static enum command_caller_kind caller_with(const char *token)
+{
+    struct channel_peer peer = {.common_name = "root"};
+    struct grpc_local_request request = {
+        .path = "/etcdserverpb.KV/Range", .token = token, .peer = &peer, .done = on_answered};
+
+    member.is_answered = false;
+    assert_int_equal(grpc_local_call(member.grpc, &request), 0);
+    while (!member.is_answered)
+        uv_run(&member.loop, UV_RUN_NOWAIT);
+    return member.seen.kind;
+}
+
+static void test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token(void **state)
+{
+    struct simple_token token;
+
+    (void)state;
+    member_open();
+    decide_to_enable();
+    for (int is_on = 0; is_on <= 1; is_on++) {
+        decide(login_of(&token, auth_wall_ms()));
+        assert_int_equal(kv_auth_is_enabled(member.backend.kv), is_on);
+        assert_int_equal(caller_with(token.text), CALLER_USER);
+    }
+    member.backend.base.store_changes++;
+    assert_int_equal(caller_with(token.text), CALLER_NOBODY);
+    member_close();
+}
+
+static void test_a_common_name_counts_only_without_token_and_gateway(void **state)
+{
+    struct caller_proof name = {.common_name = "root"}, both = {text_of("bad"), "root"};
+    struct caller caller;
+
+    (void)state;
+    member_open();
+    decide_to_enable();
+    uv_run(&member.loop, UV_RUN_NOWAIT);
+    assert_int_equal(caller_identify(&member.auth, &name, &caller), ETCD_OK);
+    assert_int_equal(caller.kind, CALLER_USER);
+    assert_int_equal(caller_identify(&member.auth, &both, &caller), ETCD_INVALID_AUTH_TOKEN);
+    assert_int_equal(caller.kind, CALLER_NOBODY);
+    assert_int_equal(caller_with(NULL), CALLER_NOBODY);
+    member.auth.common_names = false;
+    assert_int_equal(caller_identify(&member.auth, &name, &caller), ETCD_OK);
+    assert_int_equal(caller.kind, CALLER_NOBODY);
+    member_close();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_token_lives_while_it_is_used),
+        cmocka_unit_test(test_old_logins_revive_no_token),
+        cmocka_unit_test(test_a_user_cannot_evict_the_tokens_of_others),
+        cmocka_unit_test(test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token),
+        cmocka_unit_test(test_a_common_name_counts_only_without_token_and_gateway),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
