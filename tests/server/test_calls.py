@@ -112,23 +112,16 @@ def test_large_response(client):
 
 
 def test_every_method_has_an_answer(client):
-    done = {"KV/Range", "KV/Put", "KV/DeleteRange", "KV/Txn", "KV/Compact", "Watch/Watch", "Cluster/MemberList",
-            "Maintenance/Status", "Maintenance/Alarm", "Maintenance/Hash", "Maintenance/HashKV", "Maintenance/Defragment",
-            "Maintenance/MoveLeader", "Maintenance/Downgrade", "Maintenance/Snapshot",
-            "Cluster/MemberAdd", "Cluster/MemberRemove", "Cluster/MemberUpdate", "Cluster/MemberPromote",
-            "Lease/LeaseGrant", "Lease/LeaseRevoke", "Lease/LeaseKeepAlive", "Lease/LeaseTimeToLive", "Lease/LeaseLeases"}
-    count = 0
-    for service in DESCRIPTION.services_by_name.values():
-        for method in service.methods:
-            name = f"{service.name}/{method.name}"
-            count += 1
-            if name in done:
-                continue
-            request = getattr(messages, method.input_type.name)()
-            response = getattr(messages, method.output_type.name)
-            assert_fails(lambda: client.call("/etcdserverpb." + name, request, response, 5), "UNIMPLEMENTED",
-                         f"decree: etcdserverpb.{name} is not implemented yet")
-    assert count == 42
+    methods = [method for service in DESCRIPTION.services_by_name.values() for method in service.methods]
+    assert len(methods) == 42
+    for method in methods:
+        if method.name in ("Watch", "Snapshot", "LeaseKeepAlive"):  # streams have tests of their own
+            continue
+        request, response = getattr(messages, method.input_type.name)(), getattr(messages, method.output_type.name)
+        try:
+            client.call(f"/{method.containing_service.full_name}/{method.name}", request, response, 20)
+        except rpc.Failure as failure:
+            assert failure.text.startswith("etcdserver: ") or failure.code.name == "INVALID_ARGUMENT", method.name
 
 
 def test_a_stream_without_an_end_has_answers(client):
