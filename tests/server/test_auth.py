@@ -12,7 +12,7 @@ from logins import INVALID_TOKEN, LOGIN_FAILED, ROOT_PASSWORD, Port, audit_lines
 from test_like_etcd import etcd  # noqa: F401 (a fixture)
 from wait import wait_until
 
-KNOWN_HASH = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW"  # bcrypt's published vector for "U*U"
+KNOWN_HASH = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga"  # of "allmine", by the bcrypt that etcd uses
 
 
 def encoded(text):
@@ -90,7 +90,7 @@ def test_unusable_requests_are_refused(port):
             ("UserAdd", dict(name="u\0v"), "UTF-8"), ("UserAdd", dict(name="u" * 257), "256 bytes"),
             ("UserChangePassword", dict(name="root"), "empty"), ("UserAdd", dict(name="u", hashedPassword=KNOWN_HASH), "base64"),
             ("UserAdd", dict(name="u", hashedPassword=encoded(KNOWN_HASH.replace("2a", "2x"))), "bcrypt hash"),
-            ("UserAdd", dict(name="u", hashedPassword=encoded(KNOWN_HASH.replace("05", "15"))), "cost"),
+            ("UserAdd", dict(name="u", hashedPassword=encoded(KNOWN_HASH.replace("10", "15"))), "cost"),
             ("RoleGrantPermission", dict(name="r"), "permission not given"),
             ("RoleGrantPermission", dict(name="r", perm=dict(permType=3, key=b"k")), "invalid auth management")]:
         result = port.outcome(method, root, **fields)
@@ -98,7 +98,7 @@ def test_unusable_requests_are_refused(port):
 
 
 def test_imported_empty_and_longest_passwords(port):
-    for name, password, fields in [("a", "U*U", dict(hashedPassword=encoded(KNOWN_HASH))), ("b", "", {}),
+    for name, password, fields in [("a", "allmine", dict(hashedPassword=encoded(KNOWN_HASH))), ("b", "", {}),
                                    ("c", "é" * 36, dict(password="é" * 36))]:
         port.call("UserAdd", port.login(), name=name, **fields)
         assert port.login(name, password)
@@ -119,10 +119,10 @@ def test_a_stranger_causes_no_hash_and_an_endless_one_delays_no_stop(open_port):
     port.add_root("root", hashedPassword=encoded(KNOWN_HASH))
     port.call("AuthEnable")
     assert "user name is empty" in port.outcome("UserAdd", name="u", password="p")
-    root = port.login("root", "U*U")
+    root = port.login("root", "allmine")
     calls = [port.begin("UserAdd", root, name="u", password="p") for _ in range(5)]
     wait_until(lambda: port.metric("decree_auth_passwords_waiting"), 60, "all threads are busy")
-    assert port.read(port.login("root", "U*U")) == "OK"
+    assert port.read(port.login("root", "allmine")) == "OK"
     assert all(call.cancel() for call in calls)
 
 
