@@ -50,6 +50,8 @@ static void explain_unknown_ca(struct explanation *why, X509 *certificate)
                     flag);
     else if (explain_knows_issuer_name(why, certificate))
         explain_add(why, "the CA of that name in %s has another key", why->settings->ca_file);
+    else if (X509_self_signed(certificate, 0) == 1)
+        explain_add(why, "%s must hold the certificate itself", why->settings->ca_file);
     else
         explain_add(why, "it must come from a CA in %s, together with its intermediate CAs",
                     why->settings->ca_file);

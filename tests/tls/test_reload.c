@@ -188,6 +188,26 @@ static void test_a_self_signed_pair_renews_itself(void **state)
     assert_true(trial_open_and_connect(trial));
 }
 
+static void test_a_pair_of_etcd_stays_until_it_is_due(void **state)
+{
+    struct trial *trial = *state;
+    X509 *certificate = trial->n1->pair.certificate;
+    X509_NAME *subject = X509_NAME_new();
+
+    assert_true(X509_NAME_add_entry_by_txt(subject, "O", MBSTRING_ASC,
+                                           (const unsigned char *)"etcd", -1, -1, 0));
+    assert_true(X509_set_subject_name(certificate, subject));
+    assert_true(X509_sign(certificate, trial->ca->pair.key, EVP_sha256()) > 0);
+    X509_NAME_free(subject);
+    (void)tls_fixture_bundle(trial->files, "cert.pem", trial->n1, NULL);
+    assert_int_equal(rename(trial->n1->key_file, tls_fixture_path(trial->files, "key.pem")), 0);
+    trial->server_settings = (struct tls_settings){
+        .auto_folder = tls_fixture_path(trial->files, "."), .auto_hosts = "localhost,more"};
+    assert_true(trial_open_and_connect(trial));
+    check_after(trial, 336 * TLS_DAY_SECONDS);
+    assert_int_equal(status_of(trial).reloads, 1);
+}
+
 static void count_closed(void *context)
 {
     ++*(int *)context;
@@ -228,6 +248,7 @@ int main(void)
         TRIAL_TEST(test_warnings_begin_30_days_ahead_and_repeat_daily),
         TRIAL_TEST(test_a_short_life_has_a_short_notice),
         TRIAL_TEST(test_a_self_signed_pair_renews_itself),
+        TRIAL_TEST(test_a_pair_of_etcd_stays_until_it_is_due),
         TRIAL_TEST(test_the_watch_notices_changes_and_closes_at_any_time),
     };
 
