@@ -132,9 +132,11 @@ static const struct roster *get_roster(struct backend *backend)
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
 {
     bool runs = roster_added_in(member) == 0;
+    bool is_ahead = member != 1 && is_behind(memory_of(backend));
 
-    return (struct engine_progress){
-        .heard = runs, .caught_up = runs, .applied = runs ? memory_of(backend)->applied : 0};
+    return (struct engine_progress){.heard = runs,
+                                    .caught_up = runs,
+                                    .applied = runs ? memory_of(backend)->applied + is_ahead : 0};
 }
 
 struct memory_change {

@@ -12,7 +12,7 @@ from google.protobuf import descriptor_pb2
 
 from callers import BAD_TOKEN, BOTH, DENIED, ENDED, NO_USER, OK, READ, SECONDS, WRITE, Caller, bare, outcome
 from test_like_etcd import etcd  # noqa: F401, a fixture
-from wait import wait_until
+from wait import pass_time, wait_until
 
 
 @pytest.fixture
@@ -101,7 +101,8 @@ def refusal_of(method, error):
 def stranger(request, root):
     root.call("Lease/LeaseGrant", ID=7, TTL=600)
     root.call("KV/Put", key=b"k", lease=7)
-    return {NO_USER: root.with_token(None), BAD_TOKEN: root.with_token("x"), DENIED: root.user("eve")}[request.param], request.param
+    callers = {NO_USER: root.with_token(None), BAD_TOKEN: root.with_token("x"), DENIED: root.user("eve")}
+    return callers[request.param], request.param
 
 
 def test_every_method_refuses_strangers(stranger):
@@ -250,13 +251,14 @@ def test_a_right_that_is_revoked_earlier_does_not_count(server, root):
     events = watch(alice, b"later")
     with lagging(server, root, "Auth/UserRevokeRole", name="alice", role="alice"):
         later = root.deliver("KV/Put", key=b"later")
+        renewal = alice.deliver("Lease/LeaseKeepAlive", ID=7)
         calls = [alice.deliver("KV/Put", key=b"k"), alice.deliver("KV/Range", key=b"k"), alice.deliver("Lease/LeaseLeases"),
                  alice.deliver("KV/Txn", compare=[dict(key=b"k")], success=[dict(request_range=dict(key=b"k"))]),
                  alice.deliver("Lease/LeaseTimeToLive", ID=7, keys=True), alice.deliver("Election/Leader", name=b"k"),
                  alice.deliver("Election/Observe", name=b"k"), alice.deliver("Lock/Lock", name=b"l")]
     assert outcome(later) == OK
     assert [outcome(call)[1] for call in calls] == [DENIED[1]] * len(calls)
-    assert outcome(events) == ENDED
+    assert outcome(events) == outcome(renewal) == ENDED
 
 
 def test_authentication_comes_on_while_calls_wait(server, nobody):
@@ -268,7 +270,9 @@ def test_authentication_comes_on_while_calls_wait(server, nobody):
     with lagging(server, nobody, "Auth/AuthEnable"):
         calls = [nobody.deliver("KV/Put", key=b"k"), nobody.deliver("KV/Range", key=b"k"), nobody.deliver("Maintenance/Alarm"),
                  nobody.deliver("Cluster/MemberList", linearizable=True), nobody.deliver("Members/Status", linearizable=True),
-                 nobody.deliver("Cluster/MemberAdd", peerURLs=["http://127.0.0.1:1"]), nobody.deliver("Members/Settle"), snapshot]
+                 nobody.deliver("Cluster/MemberAdd", peerURLs=["http://127.0.0.1:1"]), nobody.deliver("Members/Settle"), snapshot,
+                 nobody.deliver("Register/Get", key=b"k"), nobody.deliver("PaxosKV/Prepare")]
+        assert "has not caught up" in nobody.attempt("Maintenance/Snapshot")[1]
     late.put({})
     assert list(map(outcome, calls)) == [NO_USER] * len(calls)
     assert outcome(events) == outcome(leaders) == ENDED
@@ -327,6 +331,20 @@ def test_the_server_deletes_no_key_that_a_waiter_has_only_joined(root):
     assert outcome(waiter) == bare(DENIED)
     root.call("Lock/Lock", name=b"m")  # takes as many turns as a clean-up
     assert root.keys(b"l/", b"l0") == [b"l/7"]
+
+
+def test_an_expired_token_ends_no_wait_but_begins_no_watch(start):
+    root = Caller(f"127.0.0.1:{start('token_seconds=3').port}").enable()
+    held, requests = root.call("Lock/Lock", name=b"l").key, queue.Queue()
+    waiter, events = root.send("Lock/Lock", name=b"l"), root.stream("Watch/Watch", iter(requests.get, None))
+    requests.put(dict(create_request=dict(key=held)))
+    assert not next(events).canceled
+    wait_for_keys(root, 2)
+    pass_time(3.5)  # asking whether the token has expired would renew it
+    requests.put(dict(create_request=dict(key=held)))
+    assert next(events).cancel_reason == "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"
+    root.login("root").user("bob", (WRITE, held, b"")).call("Lock/Unlock", key=held)
+    assert outcome(waiter) == OK and next(events).events
 
 
 def test_a_waiter_without_a_user_loses_when_authentication_is_on(nobody):
