@@ -6,6 +6,8 @@
 
 #include "services.h"
 
+#define QUORUM_MS_DEFAULT 5000u
+
 enum etcd_error etcd_error_of_backend(int error)
 {
     if (error == DECREE_TOO_LARGE)
@@ -60,4 +62,13 @@ bool kept_call_resume(struct grpc_call *call, int error)
         return true;
     etcd_fail(call, etcd_error_of_backend(error));
     return false;
+}
+
+uint64_t kept_call_quorum_ms(const struct grpc_call *call)
+{
+    uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : QUORUM_MS_DEFAULT;
+    uint64_t age_ms = grpc_age_ms(call);
+
+    timeout_ms -= timeout_ms / 8;
+    return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
 }

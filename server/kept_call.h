@@ -37,6 +37,12 @@ int kept_call_read(struct grpc_call *call, decree_done *done);
  * was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
+#define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
+
+/* How long a call of a register may still wait for a quorum. The time ends a little before the
+ * client's deadline, so that the client gets the text above. */
+uint64_t kept_call_quorum_ms(const struct grpc_call *call);
+
 /* etcd's error for an error of the backend. */
 enum etcd_error etcd_error_of_backend(int error);
 

@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "kept_call.h"
 #include "kv_auth.h"
-#include "register_errors.h"
 #include "services.h"
 
 #define CHECK_MS 10u
@@ -124,8 +124,8 @@ static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct
 {
     struct grpc_call *call = waiter->call;
 
-    if (waiter->wait == RIGHTS_WAIT_QUORUM && register_timeout_ms(call) == 0)
-        register_fail(call, DECREE_LOST, false);
+    if (waiter->wait == RIGHTS_WAIT_QUORUM && kept_call_quorum_ms(call) == 0)
+        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT);
     else if (waiter->wait == RIGHTS_WAIT_HEALTHY && waited_ms >= BRIEF_MS && !view->hears_quorum)
         etcd_fail(call, ETCD_UNHEALTHY);
     else if (waiter->wait == RIGHTS_WAIT_OR_ALONE && waited_ms >= 3 * BRIEF_MS)

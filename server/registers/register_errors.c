@@ -7,11 +7,9 @@
 
 #include <decree/error.h>
 
-#define TIMEOUT_MS_DEFAULT 5000u
-#define LOST_TEXT "no quorum of members answered in time"
 /* Also used, rarely, for a change at a version that was compacted while it was under way. */
-#define LOST_CHANGE_TEXT \
-    LOST_TEXT            \
+#define LOST_CHANGE_TEXT     \
+    KEPT_CALL_NO_QUORUM_TEXT \
     ", or the version was compacted meanwhile; the change may or may not have been performed"
 
 static const struct register_error {
@@ -29,7 +27,7 @@ static const struct register_error {
     {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
-    {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, LOST_TEXT},
+    {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
 
@@ -42,15 +40,6 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
         row++;
     grpc_fail(call, row->status,
               error == DECREE_LOST && may_be_done ? LOST_CHANGE_TEXT : row->text);
-}
-
-uint64_t register_timeout_ms(const struct grpc_call *call)
-{
-    uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : TIMEOUT_MS_DEFAULT;
-    uint64_t age_ms = grpc_age_ms(call);
-
-    timeout_ms -= timeout_ms / 8;
-    return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
 }
 
 int register_offered(struct grpc_call *call, int error)

@@ -15,8 +15,4 @@ int register_offered(struct grpc_call *call, int error);
 /* Does what kept_call_resume() does, with these errors. */
 bool register_resume(struct grpc_call *call, int error, bool may_be_done);
 
-/* The time that the call has left. It ends a little before the client's deadline, so that the client
- * gets the registers' error. */
-uint64_t register_timeout_ms(const struct grpc_call *call);
-
 #endif

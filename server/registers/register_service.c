@@ -12,6 +12,7 @@
 
 #include <uv.h>
 
+#include "kept_call.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
 #include "rights.h"
@@ -70,7 +71,7 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
     }
     if (!rights_pass(call, register_judge(call, request)))
         return 0;
-    request->deadline_ns = uv_hrtime() + register_timeout_ms(call) * MS_NS;
+    request->deadline_ns = uv_hrtime() + kept_call_quorum_ms(call) * MS_NS;
     if (value != NULL && error == 0) {
         request->value = decree_value_copy(value->data, (uint32_t)value->len);
         error = request->value == NULL ? DECREE_NOMEM : 0;

@@ -261,7 +261,7 @@ static void fail_stream(struct watch_stream *stream, enum etcd_error error)
 
 static void open_watch(struct fixture *fixture)
 {
-    static const struct watch_sink sink = {take_response, fail_stream, NULL};
+    static const struct watch_sink sink = {.send = take_response, .fail = fail_stream};
     const struct watch_request request = {.kind = WATCH_CREATE,
                                           .key = {(const uint8_t *)"key/", 4},
                                           .range_end = {(const uint8_t *)"key0", 4}};
