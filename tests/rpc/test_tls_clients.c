@@ -44,7 +44,7 @@ static void on_answer(void *context, unsigned status, const uint8_t *body, size_
     (void)context;
     (void)body;
     (void)size;
-    http1_client_close(http1, status == 200 ? "answered" : status == 400 ? "bad request" : "other");
+    http1_client_close(http1, status == 200 ? "answered" : "other");
 }
 
 static void on_client_closed(void *context, const char *reason)
@@ -136,8 +136,8 @@ static void the_client_has_no_tls(void **state)
 {
     (void)state;
     serve_and_ask(&bed.server, NULL);
-    expect_outcome(&of_grpc, false, "use https://");
-    expect_outcome(&of_http1, false, "bad request");
+    expect_outcome(&of_grpc, true, "use https://");
+    expect_outcome(&of_http1, true, "use https://");
 }
 
 int main(void)
