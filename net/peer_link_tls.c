@@ -59,9 +59,12 @@ void peer_link_note_tls_failure(struct peer_link *link, const char *reason)
 void peer_link_note_tls_outcome(struct peer_link *link)
 {
     const struct peer_links_config *config = &link->links->config;
+    const struct peer_link *other = peer_link_other(link);
+    bool is_logged = other != NULL && other->state == PEER_LINK_UP && other->has_answered &&
+                     other->endpoint.tls == NULL;
 
     link->tls_reason_count = 0;
-    if (link->is_urgent && link->endpoint.tls == NULL && config->tls.context != NULL)
+    if (!is_logged && link->endpoint.tls == NULL && config->tls.context != NULL)
         log_warn(
             config->logger, "link_plain",
             "peer=%u address=%s reason=\"TLS has failed and plaintext is allowed, so this link is not "

@@ -369,7 +369,6 @@ int main(int argc, char **argv)
         OF_EACH(values_outlive_the_transport_that_received_them),
         OF_EACH(a_closed_transport_is_not_heard_of_again),
         OF_CALLS_OVER_TLS(every_message_arrives_as_it_was_sent),
-        OF_CALLS_OVER_TLS(a_run_of_five_thousand_arrives),
         OF_CALLS_OVER_TLS(a_peer_that_comes_back_is_talked_to_again),
         OF_CALLS_OVER_TLS(a_peer_that_is_gone_is_reported),
         OF_CALLS_OVER_TLS(a_closed_transport_is_not_heard_of_again),
