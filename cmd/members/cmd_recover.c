@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster_spec.h"
 #include "backend.h"
+#include "cluster_spec.h"
 #include "command_line.h"
 #include "commands.h"
 #include "exit_status.h"
