@@ -26,11 +26,14 @@ class Member(Node):
 
     def start(self, cluster, arguments=()):
         assert self.process is None
+        scheme = "https" if self.certs else "http"
+        if self.certs:
+            arguments = ["--certs", self.certs, *arguments]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 [*WITH_PARENT, self.etcd, "--name", self.name, "--data-dir", self.data,
-                 "--listen-client-urls", f"http://{self.endpoint}", "--advertise-client-urls", f"http://{self.endpoint}",
-                 "--listen-peer-urls", f"http://{self.peer}", "--initial-advertise-peer-urls", f"http://{self.peer}",
+                 "--listen-client-urls", f"{scheme}://{self.endpoint}", "--advertise-client-urls", f"{scheme}://{self.endpoint}",
+                 "--listen-peer-urls", f"{scheme}://{self.peer}", "--initial-advertise-peer-urls", f"{scheme}://{self.peer}",
                  "--initial-cluster-token", "clients", "--initial-cluster-state", "new", "--initial-cluster", cluster,
                  *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT)
 
@@ -43,6 +46,10 @@ class Members(Cluster):
         nodes = [Member(str(etcd), f"infra{i}", str(folder), ports[2 * i], ports[2 * i + 1]) for i in range(count)]
         super().__init__(folder, nodes=nodes)
         self.spec = ",".join(f"{node.name}=http://{node.peer}" for node in nodes)
+
+    def with_tls(self):
+        self.spec = self.spec.replace("http://", "https://")
+        return super().with_tls()
 
 
 @pytest.fixture

@@ -42,7 +42,7 @@ class Folder:
 
 
 class PatroniNode:
-    def __init__(self, name, folder, endpoints):
+    def __init__(self, name, folder, etcd3):
         self.name = name
         self.data = os.path.join(folder.path, name)
         self.config = os.path.join(folder.path, name + ".yml")
@@ -50,15 +50,15 @@ class PatroniNode:
         self.rest_port, self.port = free_ports(2)
         self.process = None
         with open(self.config, "w", encoding="utf-8") as file:
-            json.dump(self.configuration(folder, endpoints), file)  # all JSON is YAML
+            json.dump(self.configuration(folder, etcd3), file)  # all JSON is YAML
 
-    def configuration(self, folder, endpoints):
+    def configuration(self, folder, etcd3):
         accounts = {kind: {"username": name, "password": "secret"}
                     for kind, name in (("superuser", "postgres"), ("replication", "replicator"))}
         return {
             "scope": SCOPE, "name": self.name,
             "restapi": {"listen": f"127.0.0.1:{self.rest_port}", "connect_address": f"127.0.0.1:{self.rest_port}"},
-            "etcd3": {"hosts": endpoints.split(",")},
+            "etcd3": etcd3,
             "bootstrap": {
                 "dcs": {"ttl": TTL_SECONDS, "loop_wait": 2, "retry_timeout": 5, "postgresql": {"use_pg_rewind": True}},
                 "initdb": [{"encoding": "UTF8"}, {"locale": "C"}, "data-checksums"],

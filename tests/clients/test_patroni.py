@@ -1,22 +1,31 @@
 # SPDX-License-Identifier: MIT
 """test_patroni.py -- Patroni, Debian's own, with two PostgreSQL servers, on three members of decree in the place of etcd."""
+import contextlib
+import os
+import shutil
 import urllib.error
 import urllib.request
 
 import pytest
 
+from members import Members
 from patroni_nodes import TTL_SECONDS, Folder, PatroniNode
+from test_etcdctl import etcdctl
 from wait import holds_for, wait_until
 
 SECONDS = 180
 
 
-@pytest.fixture
-def pair(members, request):
+@contextlib.contextmanager
+def patroni_pair(members, request, **etcd3):
     """Two PostgreSQL servers of which one leads and the other follows it."""
     folder, nodes = Folder(), []
     try:
-        nodes += [PatroniNode(name, folder, members.endpoints) for name in ("pg1", "pg2")]
+        etcd3["hosts"] = members.endpoints.split(",")
+        if "cacert" in etcd3:  # the user postgres must be able to read it
+            etcd3["cacert"] = shutil.copy(etcd3["cacert"], folder.path)
+            os.chmod(etcd3["cacert"], 0o644)
+        nodes += [PatroniNode(name, folder, etcd3) for name in ("pg1", "pg2")]
         for node in nodes:
             node.start()
         yield nodes
@@ -27,6 +36,27 @@ def pair(members, request):
             for node in nodes:
                 node.print_log()
         folder.remove()
+
+
+@pytest.fixture
+def pair(members, request):
+    with patroni_pair(members, request) as nodes:
+        yield nodes
+
+
+@pytest.fixture
+def secure_pair(tmp_path, request):
+    """The same over https, as a user that has only Patroni's keys."""
+    with contextlib.closing(Members(tmp_path).with_tls()) as members:
+        members.arguments = ["--client-cert-auth=false"]
+        members.started()
+        for command in ("user add root:secret", "user add patroni:elephant", "role add patroni",
+                        "role grant-permission patroni readwrite /service/ --prefix", "user grant-role patroni patroni",
+                        "auth enable"):
+            etcdctl(members.endpoints, "--cacert", members.ca.cert, *command.split())
+        with patroni_pair(members, request, protocol="https", cacert=members.ca.cert, username="patroni",
+                          password="elephant") as nodes:
+            yield nodes
 
 
 def leads(node):
@@ -83,7 +113,9 @@ def test_a_member_of_decree_dies_and_patroni_does_not_notice(members, pair):
     assert leader.sql("SELECT timeline_id FROM pg_control_checkpoint()") == timeline
 
 
-def test_a_switchover(members, pair):
+@pytest.mark.parametrize("kind", ["pair", "secure_pair"])
+def test_a_switchover(kind, request):
+    pair = request.getfixturevalue(kind)
     leader, replica = leader_and_replica(pair)
     assert leader.sql("CREATE TABLE streets (name text)") == ""
     said = leader.patronictl("switchover", "--leader", leader.name, "--candidate", replica.name, "--force")

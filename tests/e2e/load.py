@@ -11,7 +11,8 @@ from wait import wait_until
 class Load:
     """Threads that each put keys of their own, one after the other, on whichever node answers."""
 
-    def __init__(self, cluster, threads=4, prefix="load/"):
+    def __init__(self, cluster, threads=4, prefix="load/", timeout=2, pause=0):
+        self.timeout, self.pause = timeout, pause  # seconds for a write, and between two
         self.cluster = cluster
         self.prefix = prefix
         self.must_stop = threading.Event()
@@ -46,7 +47,7 @@ class Load:
             self.acknowledged[key] = (value, revision, repeated)
 
     def run(self, number):
-        clients = [rpc.Client(node.endpoint) for node in self.cluster.nodes]
+        clients = [rpc.Client(node.endpoint, node.client.tls) for node in self.cluster.nodes]
         at = number % len(clients)
         try:
             for count in itertools.count():
@@ -54,7 +55,7 @@ class Load:
                 repeated = False
                 while not self.must_stop.is_set():
                     try:
-                        response = clients[at].put(key, value, timeout=2)
+                        response = clients[at].put(key, value, timeout=self.timeout)
                     except rpc.Failure as failure:
                         self.failures.add(failure.code.name)
                         repeated = True
@@ -63,7 +64,7 @@ class Load:
                         continue
                     self.note(key, value, response.header.revision, repeated)
                     break
-                if self.must_stop.is_set():
+                if self.must_stop.wait(self.pause):
                     return
         except Exception as error:  # a thread's exception would be lost
             self.errors.append(error)

@@ -187,3 +187,13 @@ def test_only_this_machine_may_arm(tmp_path, address):
 
 def test_without_the_option_there_is_no_port(cluster):
     assert "failpoints" not in cluster.nodes[0].text_of_log()
+
+
+def test_a_web_page_cannot_send_commands(make_cluster):
+    node = make_cluster(1, ["--failpoints", "127.0.0.1:0"]).started().nodes[0]
+    port = int(re.search(r"failpoints=127\.0\.0\.1:(\d+)", node.text_of_log())[1])
+    for head in (b"POST / HTTP/1.1", b"POST /" + b"a" * 2000 + b" HTTP/1.1", b"\x16\x03\x01"):
+        with socket.create_connection(("127.0.0.1", port), timeout=20) as connection:
+            connection.sendall(head + b"\r\n\r\ncrash\n")
+            assert connection.makefile().read().startswith("ERROR")
+        assert control(node, "disarm") == ["OK\n"]
