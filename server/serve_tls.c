@@ -42,12 +42,26 @@ static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings
             "hint=\"use two CAs, or --peer-cert-allowed-cn\"");
 }
 
+static int open_side(const struct tls_settings *settings, struct tls_context **ret_context,
+                     char *error_text)
+{
+    const struct tls_settings trust = {
+        .label = settings->label, .ca_file = settings->ca_file, .crl_file = settings->crl_file};
+    struct tls_context *trial = NULL;
+    int error = 0;
+
+    if (settings->auto_folder != NULL && (trust.ca_file != NULL || trust.crl_file != NULL))
+        error = tls_context_open(&trial, &trust, error_text);
+    tls_context_free(trial);
+    return error == 0 ? tls_context_open(ret_context, settings, error_text) : error;
+}
+
 int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
                    const struct logger *logger, char *error_text)
 {
     struct tls_settings settings[] = {options->clients, options->peers};
     struct tls_policy *policies[] = {&tls->clients, &tls->peers};
-    /* A self-signed pair is written only after the other side's files have proved good. */
+    /* A self-signed pair is written only after all given files have proved good. */
     size_t first = options->clients.auto_folder != NULL && options->peers.auto_folder == NULL;
 
     *tls = (struct serve_tls){.clients.allows_plain = options->clients_allow_plain,
@@ -59,7 +73,7 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
         if (!serve_tls_is_on(&settings[side]))
             continue;
         settings[side].logger = logger;
-        error = tls_context_open(&policies[side]->context, &settings[side], error_text);
+        error = open_side(&settings[side], &policies[side]->context, error_text);
         if (error != 0) {
             serve_tls_release(tls);
             return error;

@@ -40,11 +40,11 @@ enum option_key {
     KEY_ELECTION_MS,
     KEY_REGISTER_VERSIONS,
     KEY_JOURNAL_BYTES,
-    KEY_QUOTA,
-    KEY_LOG_LEVEL,
-    KEY_LOG_FORMAT,
     KEY_FAILPOINTS,
-    KEY_ETCD = 0x1000 /* and what follows: the flags of etcd */
+    KEY_ETCD = 0x1000, /* and what follows: the flags of etcd */
+    KEY_QUOTA = KEY_ETCD + ETCD_FLAG_QUOTA_BACKEND_BYTES,
+    KEY_LOG_LEVEL = KEY_ETCD + ETCD_FLAG_LOG_LEVEL,
+    KEY_LOG_FORMAT = KEY_ETCD + ETCD_FLAG_LOG_FORMAT
 };
 
 #define JOURNAL_BYTES_MIN (1u << 20)
@@ -209,20 +209,11 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
         arguments->register_versions = (uint32_t)command_line_number(
             argument, "--register-versions", 1, UINT32_MAX, state);
         return 0;
-    case KEY_QUOTA:
-        take_flag(state, ETCD_FLAG_QUOTA_BACKEND_BYTES, argument);
-        return 0;
-    case KEY_LOG_LEVEL:
-        take_flag(state, ETCD_FLAG_LOG_LEVEL, argument);
-        return 0;
     case KEY_LOG_LISTEN:
         arguments->log = argument;
         return 0;
     case KEY_FAILPOINTS:
         arguments->failpoints = argument;
-        return 0;
-    case KEY_LOG_FORMAT:
-        take_flag(state, ETCD_FLAG_LOG_FORMAT, argument);
         return 0;
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &arguments->security;

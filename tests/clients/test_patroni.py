@@ -54,8 +54,9 @@ def secure_pair(tmp_path, request):
                         "role grant-permission patroni readwrite /service/ --prefix", "user grant-role patroni patroni",
                         "auth enable"):
             etcdctl(members.endpoints, "--cacert", members.ca.cert, *command.split())
+        # Without use_proxies, Patroni 3.0 lists the members before it logs in.
         with patroni_pair(members, request, protocol="https", cacert=members.ca.cert, username="patroni",
-                          password="elephant") as nodes:
+                          password="elephant", use_proxies=True) as nodes:
             yield nodes
 
 

@@ -87,7 +87,7 @@ def test_every_rule_holds_on_every_listener(strict):
     assert ask(strict.lines, strict.context, b"HELP\n").startswith(b"HELP ")
     assert not any(ask(strict.lines, context, b"HELP\n").startswith(b"HELP ") for context in [*refused, None])
     for reason in ("revoked", "localhost.*other.example", "expired"):
-        logged(strict.node, rf"client.*127\.0\.0\.1:\d+.*{reason}")
+        logged(strict.node, rf"tls_refused side=client address=127\.0\.0\.1:\d+.*{reason}")
 
 
 def test_the_peer_port_admits_only_members(strict):
@@ -176,6 +176,26 @@ def test_demands_can_be_lifted(make_cluster):
     assert metrics(node.client_port)["decree_peer_plaintext"].value() == 1
     for side in SIDES:
         logged(node, f"plaintext_allowed side={side}")
+
+
+def test_a_member_connects_with_its_second_certificate(make_cluster):
+    cluster = make_cluster(3, ["--peer-cert-allowed-hostname", "member.example"]).with_tls()
+    pair = cluster.peer_ca.issue("caller", hosts=["member.example"], usage=["client"])
+    cluster.start(cluster.nodes[2])
+    cluster.arguments += ["--peer-client-cert-file", pair.cert, "--peer-client-key-file", pair.key]
+    cluster.start(*cluster.nodes[:2])
+    logged(cluster.nodes[0], READY)
+    logged(cluster.nodes[0], "tls_refused side=peer .*'n3'.*member.example")
+
+
+def test_the_time_for_a_request_is_limited(make_cluster):
+    cluster = make_cluster(1, ["--request-read-ms", "100"])
+    cluster.start()
+    logged(cluster.nodes[0], READY)
+    with connect(cluster.nodes[0].client_port) as connection:
+        connection.settimeout(20)  # less than the default
+        connection.sendall(b"GET /livez HTTP/1.1\r\n")
+        assert b" 408 " in connection.recv(100)
 
 
 # ---- the start ----
@@ -309,15 +329,14 @@ def test_leaf_and_ca_are_exchanged_under_load(make_cluster, tmp_path):
         for node, method in zip(cluster.nodes, (write_in_place, rename_files, swap_symlink)):
             method(files, node.certs)
 
-    def reloads():
-        return [page["decree_tls_reloads_total"].value(side=side) for page in map(metrics, probes) for side in SIDES]
+    def reloads(port, side):
+        return metrics(port)["decree_tls_reloads_total"].value(side=side)
 
     def exchange():
-        before = reloads()
+        before = {(port, side): reloads(port, side) for port in probes for side in SIDES}
         deliver()
-        for port, counts in zip(probes, zip(before[::2], before[1::2])):
-            for side, count in zip(SIDES, counts):
-                wait_until(lambda: metrics(port)["decree_tls_reloads_total"].value(side=side) > count, TIMEOUT, "a reload")
+        for place, count in before.items():
+            wait_until(lambda: reloads(*place) > count, TIMEOUT, f"a reload at {place}")
         done = load.count()
         wait_until(lambda: load.count() > done + 10, TIMEOUT, "writes go on")
 
@@ -357,7 +376,7 @@ def test_sighup_keeps_a_bad_set_out_and_reopens_the_audit_log(make_cluster, tmp_
     os.rename(tmp_path / "audit", tmp_path / "audit.1")
     os.replace(cluster.ca.issue("other").key, f"{node.certs}/server-key.pem")
     node.signal(signal.SIGHUP)
-    logged(node, "refused.*server-key.pem")
+    logged(node, "tls_reload_refused .*server-key.pem")
     page = metrics(node.client_port, context)
     assert page["decree_tls_reloads_refused_total"].value(side="client") >= 1
     assert page["decree_tls_reloads_total"].value(side="client") == 0
@@ -372,6 +391,10 @@ def test_sighup_does_not_end_a_start(make_cluster, tmp_path):
     with open(tmp_path / "config", "w") as file:  # the member waits for its end
         node.signal(signal.SIGHUP)
         file.write("name: n1\n")
-    while node.is_running() and "ready name" not in node.text_of_log():
+
+    def survives_until_ready():
         node.signal(signal.SIGHUP)
-    logged(node, READY)
+        assert node.is_running()
+        return READY in node.text_of_log()
+
+    wait_until(survives_until_ready, TIMEOUT, "the member is ready")
