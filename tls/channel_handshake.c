@@ -12,6 +12,8 @@
 #define TICK_MS 500u
 #define HANDSHAKE_BYTES_MAX (64u * 1024)
 
+static const char UNANSWERED[] =
+    "the server has closed the connection without answering the TLS handshake; check that its port uses TLS";
 static const char USE_HTTPS[] = CHANNEL_TLS_REQUIRED
     "Connection: close\r\nContent-Type: text/plain\r\n"
     "Content-Length: 37\r\n\r\n"
@@ -127,10 +129,15 @@ static bool handshake_has_record(const struct channel_wire *wire)
            wire->input_size >= SSL3_RT_HEADER_LENGTH + size;
 }
 
+bool channel_text_is_hang_up(const char *text)
+{
+    return strcmp(text, UNANSWERED) == 0 || strcmp(text, CHANNEL_BROKEN_OFF) == 0;
+}
+
 static const char *handshake_explain_end(const struct channel_tls *tls)
 {
     if (!tls->is_server && tls->overhead_bytes == 0)
-        return "the server has closed the connection without answering the TLS handshake; check that its port uses TLS";
+        return UNANSWERED;
     return CHANNEL_BROKEN_OFF;
 }
 

@@ -49,12 +49,16 @@ void inbound_reject(struct inbound *inbound, const char *reason)
     inbound_close(inbound);
 }
 
-/* A member with certificates keeps trying, so its attempts are rarely logged. */
+/* A member with certificates keeps trying, so its attempts are rarely logged. The answer shows it that
+ * a program without TLS runs here. */
 static void inbound_reject_tls(struct inbound *inbound)
 {
     struct tcp *tcp = inbound->tcp;
     uint64_t now_ms = uv_now(tcp->links.loop);
+    char answer[] = "HTTP/1.1 400 Bad Request\r\n\r\n";
+    uv_buf_t buffer = uv_buf_init(answer, sizeof(answer) - 1);
 
+    (void)channel_try_write(&inbound->channel, &buffer, 1);
     if (now_ms < tcp->tls_line_due_ms) {
         tcp->links.counters.rejected++;
         inbound_close(inbound);

@@ -155,10 +155,6 @@ static int inquiry_run(struct inquiry *inquiry, decree_node_id *ret_id, char *er
                                                        : FOUNDER_TLS_TIMEOUT_MS;
     int error = inquiry_ask(inquiry, joins ? JOIN_TIMEOUT_MS : founder_ms, ret_id, error_text);
 
-    if (error != 0 && inquiry->tls_peer != 0) { /* the peer may have ended during the handshake */
-        error_text[0] = '\0';
-        error = inquiry_ask(inquiry, FOUNDER_TLS_TIMEOUT_MS, ret_id, error_text);
-    }
     while (error != 0 && joins && inquiry->applicant.cluster->count > 1 && uv_hrtime() < end_ns) {
         uv_sleep(JOIN_AGAIN_MS);
         error_text[0] = '\0';

@@ -94,6 +94,26 @@ def test_a_member_joins_with_the_right_certificate_and_gets_a_checkpoint(make_cl
     assert new.client.range(b"big", serializable=True).kvs[0].value == value
 
 
+def test_a_founder_starts_beside_a_proxy_whose_member_is_down(make_cluster):
+    cluster = make_cluster(2).with_tls()
+    first, second = cluster.nodes
+    with socket.create_server(("127.0.0.1", second.peer_port)) as proxy:
+        proxy.settimeout(60)
+        cluster.start(first)
+        while " started " not in first.text_of_log():
+            proxy.accept()[0].close()
+
+
+def test_a_new_member_joins_a_plain_cluster_only_if_plaintext_is_allowed(single, tmp_path):
+    new, ca = single.spare(), Authority(tmp_path)
+    spec, flags = f"{single.spec},n2={new.peer}", peer_flags(ca, ca.issue("n2"))
+    succeed("member", "add", f"n2={new.peer}", "--endpoints", single.endpoints)
+    new.start(spec, flags)
+    assert new.wait() != 0 and "does not speak TLS" in new.text_of_log()
+    new.start(spec, [*flags, "--join", "--peer-allow-plaintext"])
+    brought_up_to_date(new)
+
+
 def restart_each(cluster, load, start):
     for node in cluster.nodes:
         assert node.terminate() == 0
