@@ -130,14 +130,14 @@ int addresses_parse(const char *text, struct serve_addresses *ret_addresses, cha
     return 0;
 }
 
-void etcd_urls_drop_loopback(struct serve_addresses *addresses, const char *kept_host)
+void etcd_urls_drop_loopback(struct serve_addresses *addresses, const struct cluster_member *self)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < addresses->count; i++) {
         const char *host = addresses->list[i].host;
 
-        if (strcmp(host, kept_host) == 0 ||
+        if ((strcmp(host, self->host) == 0 && addresses->list[i].port == self->port) ||
             (strcmp(host, "127.0.0.1") != 0 && strcmp(host, "::1") != 0 &&
              strcmp(host, "localhost") != 0))
             addresses->list[count++] = addresses->list[i];

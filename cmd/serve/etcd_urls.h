@@ -26,7 +26,7 @@ int etcd_cluster_parse_printed(const char *label, const char *text,
                                struct cluster_spec *ret_cluster, bool *ret_is_exact,
                                char *sentence);
 
-/* Removes loopback addresses other than kept_host, unless no address would remain. */
-void etcd_urls_drop_loopback(struct serve_addresses *addresses, const char *kept_host);
+/* Removes loopback addresses other than that of self, unless no address would remain. */
+void etcd_urls_drop_loopback(struct serve_addresses *addresses, const struct cluster_member *self);
 
 #endif

@@ -273,8 +273,7 @@ static int read_peers(struct reading *reading)
     int error = read_urls(reading, flag, peers);
 
     reading->settings->skips_loopback_peers = peers->count > 1;
-    etcd_urls_drop_loopback(peers,
-                            reading->options->cluster.members[reading->options->self - 1].host);
+    etcd_urls_drop_loopback(peers, &reading->options->cluster.members[reading->options->self - 1]);
     if (error == 0 && peers->count > 1)
         error = sentence_fail(
             reading->sentence, DECREE_INVALID,

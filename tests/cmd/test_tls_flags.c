@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -14,8 +15,6 @@
 
 #define PAIR "--cert-file=c --key-file=k "
 #define PEER_PAIR "--peer-cert-file=c --peer-key-file=k "
-
-extern char **environ;
 
 static struct serve_arguments arguments;
 static struct serve_settings settings;
@@ -108,6 +107,9 @@ static void members_allow_plaintext_only_on_request(void **state)
     assert_true(
         options_of(PEER_PAIR "--initial-cluster=a=https://a:1")->cluster.members[0].is_https);
     assert_false(options_of(PEER_PAIR "--peer-auto-tls")->tls.peers.skip_verify);
+    options_of(PEER_PAIR "--listen-peer-urls=http://127.0.0.1:1,https://127.0.0.1:2380");
+    assert_int_equal(settings.options.peers.list[0].port, 2380);
+    assert_false(settings.options.tls.peers_allow_plain);
 }
 
 static void flags_for_users_reach_the_options(void **state)
