@@ -358,6 +358,7 @@ int snapshot_restore(int argc, char **argv)
     restoring.file = argv[1];
     restoring.fs = fs_system();
     serve_arguments_parse(&arguments, "decree snapshot restore FILE", argc - 1, argv + 1);
+    arguments.is_offline = true;
     error = serve_settings_read(&restoring.settings, &arguments, restoring.sentence);
     if (error == 0)
         error = restore(&restoring, &revision);

@@ -17,7 +17,8 @@ struct serve_arguments { /* NULL and 0: not given */
     const char *config_file; /* that etcd's flags were read from */
     struct security_arguments security;
     bool join;
-    bool as_etcd; /* started as etcd is, so that its defaults hold */
+    bool is_offline; /* no port is opened, so https:// needs no certificates */
+    bool as_etcd;    /* started as etcd is, so that its defaults hold */
 };
 
 /* Ends the process after --help, and when the line makes no sense. `command` is what the user typed, such as

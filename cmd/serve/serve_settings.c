@@ -548,6 +548,8 @@ int serve_settings_read(struct serve_settings *ret_settings,
     options->vote_quorum = arguments->vote_quorum;
     options->register_versions = arguments->register_versions;
     options->journal_bytes = arguments->journal_bytes;
+    if (arguments->is_offline)
+        return 0;
     return serve_security_read(&ret_settings->security, options, &arguments->security,
                                &arguments->etcd, sentence);
 }

@@ -114,6 +114,17 @@ def test_a_new_member_joins_a_plain_cluster_only_if_plaintext_is_allowed(single,
     brought_up_to_date(new)
 
 
+def test_a_restore_takes_https_without_certificates(single, make_cluster, tmp_path):
+    node, file = make_cluster(1).with_tls().nodes[0], str(tmp_path / "snapshot")
+    flags = ["--name=n1", f"--initial-cluster=n1=https://{node.peer}", f"--initial-advertise-peer-urls=https://{node.peer}"]
+    single.nodes[0].client.put(b"city", b"Paris")
+    succeed("snapshot", "save", file, "--endpoints", single.endpoints)
+    succeed("snapshot", "restore", file, "--data-dir", node.data, *flags)
+    node.serve(*flags)
+    brought_up_to_date(node)
+    assert node.client.range(b"city").kvs[0].value == b"Paris"
+
+
 def restart_each(cluster, load, start):
     for node in cluster.nodes:
         assert node.terminate() == 0
