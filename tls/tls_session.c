@@ -8,7 +8,6 @@
 #include "tls_tickets.h"
 
 static const unsigned char protocol_h2[] = {2, 'h', '2'};
-static const unsigned char protocol_http1[] = {8, 'h', 't', 't', 'p', '/', '1', '.', '1'};
 
 static CRYPTO_ONCE state_once = CRYPTO_ONCE_STATIC_INIT;
 static int state_index = -1;
@@ -69,20 +68,16 @@ static bool protocol_is_offered(const unsigned char *protocol, const unsigned ch
     return false;
 }
 
-/* As in etcd, a client that does not offer h2 is connected without a chosen protocol. HTTP/2 serves only
- * gRPC, so a client that offers both, as curl and browsers do, gets HTTP/1.1. */
+/* As in etcd, a client that does not offer h2 is connected without a chosen protocol. */
 static int session_choose_protocol(SSL *session, const unsigned char **ret_name,
                                    unsigned char *ret_size, const unsigned char *offers,
                                    unsigned size, void *argument)
 {
-    const unsigned char *chosen = protocol_is_offered(protocol_http1, offers, size) ? protocol_http1
-                                                                                    : protocol_h2;
-
     (void)argument;
     if (!session_state(session)->offers_http2 || !protocol_is_offered(protocol_h2, offers, size))
         return SSL_TLSEXT_ERR_NOACK;
-    *ret_name = chosen + 1;
-    *ret_size = chosen[0];
+    *ret_name = protocol_h2 + 1;
+    *ret_size = protocol_h2[0];
     return SSL_TLSEXT_ERR_OK;
 }
 

@@ -154,8 +154,10 @@ static bool is_word(const uint8_t *text, size_t size, const char *word)
 static void set_path(struct grpc_call *call, const uint8_t *path, size_t size)
 {
     call->method = grpc_methods_find(&call->server->methods, path, size);
-    if (call->method != NULL)
+    if (call->method != NULL) {
+        call->stream.claimed = true;
         return;
+    }
     if (size > GRPC_PATH_BYTES_MAX)
         size = GRPC_PATH_BYTES_MAX;
     memcpy(call->path, path, size);
@@ -192,6 +194,7 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
     case 12:
         if (memcmp(name, "content-type", 12) == 0) {
             call->is_grpc = grpc_is_content_type(value, value_size);
+            stream->claimed |= call->is_grpc;
         } else if (memcmp(name, "grpc-timeout", 12) == 0) {
             call->has_timeout = grpc_parse_timeout(value, value_size, &call->timeout_ms);
             call->bad_timeout = !call->has_timeout;

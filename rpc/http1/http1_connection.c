@@ -35,11 +35,6 @@ void http1_connection_forget_body(struct http1_connection *connection)
     connection->call.request.body_size = 0;
 }
 
-const struct channel_peer *http1_call_peer(const struct http1_call *call)
-{
-    return &((const struct http1_connection *)call)->peer;
-}
-
 /* ---- writing ---- */
 
 static void on_written(uv_write_t *write, int status);
@@ -208,14 +203,9 @@ static bool take_pending(struct http1_connection *connection)
 
 static void tell_writable(struct http1_connection *connection)
 {
-    struct http1_call *call = &connection->call;
-
-    if (connection->phase != HTTP1_STREAMING || connection->closing || !call->wants_writable ||
-        http1_connection_unsent(connection) > connection->server->limits.unsent_bytes_max / 2)
-        return;
-    call->wants_writable = false;
-    assert(call->events->writable != NULL);
-    call->events->writable(call, call->context);
+    if (connection->phase == HTTP1_STREAMING && !connection->closing &&
+        http1_connection_unsent(connection) <= connection->server->limits.unsent_bytes_max / 2)
+        http_call_report_writable(&connection->call);
 }
 
 /* Goes on with what waits. */
@@ -295,7 +285,7 @@ static void on_closed(uv_handle_t *handle)
     connection->channel = NULL;
     list_remove(&connection->link);
     http1_connection_forget_body(connection);
-    http1_answer_gone(connection);
+    http_call_report_gone(&connection->call);
     if (connection->call.kept == 0)
         http1_connection_free(connection);
     http1_server_connection_gone(server);
@@ -328,6 +318,8 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
         channel_close(channel, on_dropped_closed);
         return;
     }
+    connection->call = (struct http1_call){
+        .carrier = &http1_carrier, .site = &server->site, .peer = &connection->peer};
     connection->server = server;
     connection->channel = channel;
     channel->tcp.data = connection;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* http1_connection.h -- shared by the files of the HTTP/1.1 server, and included by no other.
  *
- *     http1_server.c      opens, finds routes, checks time limits, closes
+ *     http1_server.c      opens, checks time limits, closes
  *     http1_connection.c  bytes between socket and buffers
  *     http1_parse.c       http-parser's callbacks: bytes to requests; the hand-over to handlers
  *     http1_answer.c      answers, in one piece and in many
@@ -19,6 +19,7 @@
 
 #include "byte_buffer.h"
 #include "http1.h"
+#include "http_carrier.h"
 #include "http_port.h"
 #include "linked_list.h"
 
@@ -30,7 +31,7 @@ enum http1_phase { HTTP1_READING = 1, HTTP1_ASKED, HTTP1_STREAMING, HTTP1_LEAVIN
 
 struct http1_server {
     uv_loop_t *loop;
-    struct http1_options options;
+    struct http_site site;
     struct http1_limits limits;
     struct http_port port;
     struct loop_part part; /* its timer runs while there are connections */
@@ -45,18 +46,6 @@ struct http1_server {
     char read_bytes[HTTP_PORT_READ_BYTES];
 };
 
-struct http1_call {
-    struct http1_request request;
-    const struct http1_stream_events *events;
-    void *context;           /* of the events */
-    const char *extra;       /* http1_add_header(); NULL: none */
-    const char *common;      /* http1_set_headers(); NULL: none */
-    uint32_t kept;           /* http1_keep() */
-    bool is_head, is_http10; /* no body in the answer; no chunks */
-    bool chunked;            /* the stream's pieces */
-    bool wants_writable;
-};
-
 struct http1_connection {
     struct http1_call call;  /* first: one at a time */
     struct channel *channel; /* the connection frees it; NULL once it is closed */
@@ -66,10 +55,8 @@ struct http1_connection {
     struct list_link link;
     http_parser parser;
     enum http1_phase phase;
-    const struct http1_route *route;
     struct byte_buffer head; /* see http1_parse.c */
     enum http1_part part;    /* of the head: what came last */
-    size_t headers_at;       /* where in head they begin */
     struct byte_buffer body;
     struct byte_buffer pending; /* came while a request was under way; parsed up to pending_at */
     size_t pending_at;
@@ -79,11 +66,12 @@ struct http1_connection {
     size_t header_bytes;
     uint32_t header_count;
     unsigned wrong_status; /* 0: nothing is wrong with this request so far */
-    char wrong[160];
+    char wrong[HTTP_REFUSAL_BYTES];
     uint64_t since_ms;    /* when the request began, or the last one ended */
     uint64_t progress_ms; /* when the socket last took something */
     bool begun, whole;    /* something of the request has come; all of it */
     bool keep_alive;      /* after this answer */
+    bool is_http10;       /* the client knows no chunks */
     bool busy;            /* requests are being taken in */
     bool reading, saw_end, shut;
     bool failed;  /* to be closed */
@@ -92,9 +80,6 @@ struct http1_connection {
 };
 
 /* http1_server.c */
-const struct http1_route *http1_server_find_route(const struct http1_server *server,
-                                                  const char *method, const char *path,
-                                                  const char **ret_allowed);
 void http1_server_connection_came(struct http1_server *server);
 void http1_server_connection_gone(struct http1_server *server);
 
@@ -113,6 +98,6 @@ void http1_dispatch(struct http1_connection *connection);
 
 /* http1_answer.c */
 void http1_answer_wrong(struct http1_connection *connection);
-void http1_answer_gone(struct http1_connection *connection);
+extern const struct http_carrier http1_carrier;
 
 #endif

@@ -10,11 +10,9 @@
 #include "http1_connection.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define KEPT_BYTES_MAX 4096u /* of a buffer, between two requests */
 #define STOP (-1)            /* makes the parser return */
@@ -71,7 +69,6 @@ static int on_begin(http_parser *parser)
     connection->header_count = 0;
     connection->wrong_status = 0;
     connection->part = HTTP1_URL;
-    connection->route = NULL;
     return 0;
 }
 
@@ -125,80 +122,26 @@ static int on_header_value(http_parser *parser, const char *bytes, size_t size)
 
 /* ---- the headers are whole ---- */
 
-/* "/a/b?x=1#y" to path and query, in place. A whole URL loses its first part. */
-static void split_url(struct http1_connection *connection)
-{
-    char *url = (char *)connection->head.data;
-    struct http1_request *request = &connection->call.request;
-    char *host = strstr(url, "://");
-    char *mark;
-
-    if (url[0] != '/' && host != NULL) {
-        char *slash = strchr(host + 3, '/');
-
-        url = slash != NULL ? slash : url + strlen(url);
-    }
-    url[strcspn(url, "#")] = '\0';
-    mark = strchr(url, '?');
-    request->path = url[0] != '\0' ? url : "/";
-    request->query = "";
-    if (mark != NULL) {
-        *mark = '\0';
-        request->query = mark + 1;
-    }
-}
-
 static bool has_body(const http_parser *parser)
 {
     return (parser->flags & F_CHUNKED) != 0 ||
            (parser->content_length > 0 && parser->content_length != UINT64_MAX);
 }
 
-/* 0 or STOP: what the owner says of it. */
-static int admit(struct http1_connection *connection)
-{
-    const struct http1_options *options = &connection->server->options;
-    const char *text = "";
-    unsigned status = options->admit != NULL ? options->admit(&connection->call, &text) : 0;
-
-    return status == 0 ? 0 : wrong(connection, status, "%s", text);
-}
-
-static const char *allow_header(const char *method)
-{
-    return strcmp(method, "GET") == 0 ? "Allow: GET\r\n" : "Allow: POST\r\n";
-}
-
 /* 0 or STOP: what can be said of a request before its body. */
 static int judge(struct http1_connection *connection)
 {
     const http_parser *parser = &connection->parser;
-    const struct http1_request *request = &connection->call.request;
-    const char *expect = http1_header(&connection->call, "expect");
-    uint32_t body_max = connection->server->limits.body_bytes_max;
-    const char *allowed = NULL;
+    char text[HTTP_REFUSAL_BYTES];
+    unsigned status;
 
     if (parser->http_major != 1)
         return wrong(connection, 505, "this port speaks HTTP/1.1 and HTTP/2, not HTTP/%u.%u",
                      (unsigned)parser->http_major, (unsigned)parser->http_minor);
     if (parser->http_minor >= 1 && http1_header(&connection->call, "host") == NULL)
         return wrong(connection, 400, "a request of HTTP/1.1 must have a Host header");
-    if (admit(connection) != 0)
-        return STOP;
-    connection->route = http1_server_find_route(connection->server, request->method, request->path,
-                                                &allowed);
-    if (connection->route == NULL && allowed != NULL)
-        http1_add_header(&connection->call, allow_header(allowed));
-    if (connection->route == NULL && allowed != NULL)
-        return wrong(connection, 405, "%s does not go with %s", request->method, request->path);
-    if (connection->route == NULL)
-        return wrong(connection, 404, "not found: %s", request->path);
-    if (expect != NULL && strcasecmp(expect, "100-continue") != 0)
-        return wrong(connection, 417, "unsupported expectation: %s", expect);
-    if (parser->content_length != UINT64_MAX && parser->content_length > body_max)
-        return wrong(connection, 413, "the body has %" PRIu64 " bytes; the limit is %u",
-                     parser->content_length, body_max);
-    return 0;
+    status = http_call_judge(&connection->call, parser->content_length, text);
+    return status == 0 ? 0 : wrong(connection, status, "%s", text);
 }
 
 static int on_headers_complete(http_parser *parser)
@@ -212,31 +155,15 @@ static int on_headers_complete(http_parser *parser)
     if (connection->head.failed)
         return wrong(connection, 503, "out of memory");
     parser->upgrade = 0; /* whatever it is, we stay with this */
-    connection->headers_at = strlen((const char *)connection->head.data) + 1;
-    call->request.method = http_method_str((enum http_method)parser->method);
-    split_url(connection);
-    call->is_head = parser->method == HTTP_HEAD;
-    call->is_http10 = parser->http_minor == 0;
+    call->headers = strchr((const char *)connection->head.data, '\0') + 1;
+    http_call_set_target(call, http_method_str((enum http_method)parser->method),
+                         (char *)connection->head.data);
+    connection->is_http10 = parser->http_minor == 0;
     if (judge(connection) != 0)
         return has_body(parser) ? STOP : 0;
     if (has_body(parser) && http1_header(call, "expect") != NULL)
         byte_buffer_append(&connection->out, CONTINUE, sizeof(CONTINUE) - 1);
     return 0;
-}
-
-const char *http1_header(const struct http1_call *call, const char *name)
-{
-    const struct http1_connection *connection = (const struct http1_connection *)call;
-    const char *at = (const char *)connection->head.data + connection->headers_at;
-
-    while (*at != '\0') {
-        const char *value = at + strlen(at) + 1;
-
-        if (strcmp(at, name) == 0)
-            return value;
-        at = value + strlen(value) + 1;
-    }
-    return NULL;
 }
 
 /* ---- the body, and the end ---- */
@@ -306,14 +233,9 @@ size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, si
 /* Gives a whole request to its handler. */
 void http1_dispatch(struct http1_connection *connection)
 {
-    struct http1_request *request = &connection->call.request;
-
     assert(connection->phase == HTTP1_READING);
-    assert(connection->route != NULL);
     connection->phase = HTTP1_ASKED;
-    request->body = connection->body.data;
-    request->body_size = connection->body.size;
-    connection->route->handle(&connection->call);
+    http_call_dispatch(&connection->call, connection->body.data, connection->body.size);
     assert(connection->phase != HTTP1_ASKED || connection->call.kept > 0 ||
            connection->call.events != NULL);
 }

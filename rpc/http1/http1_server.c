@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_server.c -- opens, finds routes, enforces time limits once a second, closes. */
+/* http1_server.c -- opens, enforces time limits once a second, closes. */
 #include "http1_connection.h"
 
 #include <assert.h>
@@ -39,41 +39,6 @@ static void http1_fill_limits(struct http1_limits *limits)
     OR_DEFAULT(limits, request_ms);
     OR_DEFAULT(limits, unread_ms);
     OR_DEFAULT(limits, idle_ms);
-}
-
-/* ---- routes ---- */
-
-static bool path_fits(const char *pattern, const char *path)
-{
-    size_t size = strlen(pattern);
-
-    if (size > 0 && pattern[size - 1] == '*')
-        return strncmp(pattern, path, size - 1) == 0;
-    return strcmp(pattern, path) == 0;
-}
-
-/* A route for GET takes HEAD too. */
-static bool method_fits(const char *wanted, const char *method)
-{
-    return wanted == NULL || strcmp(wanted, method) == 0 ||
-           (strcmp(wanted, "GET") == 0 && strcmp(method, "HEAD") == 0);
-}
-
-const struct http1_route *http1_server_find_route(const struct http1_server *server,
-                                                  const char *method, const char *path,
-                                                  const char **ret_allowed)
-{
-    const struct http1_route *route = server->options.routes;
-
-    *ret_allowed = NULL;
-    for (; route->path != NULL; route++) {
-        if (!path_fits(route->path, path))
-            continue;
-        if (method_fits(route->method, method))
-            return route;
-        *ret_allowed = route->method;
-    }
-    return NULL;
 }
 
 /* ---- time limits ---- */
@@ -149,10 +114,16 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
         return DECREE_NOMEM;
     assert(options->routes != NULL);
     server->loop = loop;
-    server->options = *options;
     if (options->limits != NULL)
         server->limits = *options->limits;
     http1_fill_limits(&server->limits);
+    server->site = (struct http_site){.context = options->context,
+                                      .routes = options->routes,
+                                      .admit = options->admit,
+                                      .calls_max = server->limits.connections_max,
+                                      .body_bytes_max = server->limits.body_bytes_max,
+                                      .unsent_bytes_max = server->limits.unsent_bytes_max,
+                                      .unread_ms = server->limits.unread_ms};
     list_init(&server->connections);
     http_port_init(&server->port, loop, &sink, options->logger, server->limits.connections_max,
                    GREETING_MS);
@@ -165,6 +136,11 @@ int http1_listen(struct http1_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port)
 {
     return http_port_listen(&server->port, host, port, tls, ret_port);
+}
+
+const struct http_site *http1_site(const struct http1_server *server)
+{
+    return &server->site;
 }
 
 uint32_t http1_connections(const struct http1_server *server)

@@ -10,6 +10,9 @@
  * and only while the connection's answers are being read, so that who asks much and reads little
  * waits for himself.
  *
+ * On a port that is shared with HTTP/1.1, a request that the handler does not claim by its headers goes to
+ * that server's routes, see http2_web.h. The handler then gets closed() in place of head().
+ *
  * Nothing is written at once. A connection with something to say is noted, and once a turn of the
  * loop, just before it sleeps, each of them gets one write for all its frames.
  *
@@ -30,6 +33,7 @@ struct http1_server;
 struct http2_server;
 struct http2_connection;
 struct http2_handler;
+struct http2_web_call;
 
 /* One request and its answer. The handler's own struct has it as first member. */
 struct http2_stream {
@@ -41,13 +45,15 @@ struct http2_stream {
     size_t out_sent;             /* bytes of out that nghttp2 has taken */
     const nghttp2_nv *trailers;  /* after the body; they live as long as the stream */
     size_t trailer_count;
-    struct list_link arriving_link; /* those of the server whose requests are not whole yet */
+    struct list_link arriving_link;  /* those of the server whose requests are not whole yet */
+    struct http2_web_call *web_call; /* only of a stream that was not claimed */
     uint64_t began_ms;
     size_t header_bytes;
     uint32_t header_count;
     size_t unconsumed; /* of what came, not given back to the client's window yet */
     uint32_t refs;     /* the connection's, and one for each operation under way */
     int32_t id;
+    bool claimed;    /* set by handler.header(): the request is for the handler */
     bool has_head;   /* all header fields have come */
     bool complete;   /* the request is whole */
     bool answered;   /* or refused: there will be no more of an answer */
@@ -76,8 +82,7 @@ struct http2_handler {
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
     /* Its turn has come. FULL: offer it again after a turn of the loop; otherwise 0. */
     int (*request)(struct http2_stream *stream);
-    /* The stream is gone, answered or not; stream->connection is NULL. It lives on while it is
-     * referenced. */
+    /* The stream is gone, answered or not, or was not claimed. It lives on while it is referenced. */
     void (*closed)(struct http2_stream *stream);
 };
 

@@ -40,14 +40,12 @@ bool http2_may_answer(const struct http2_stream *stream)
 /* Returns false if the handler has no room. */
 static bool hand_on(struct http2_connection *connection)
 {
-    const struct http2_handler *handler = connection->server->handler;
-
     while (!list_alone(&connection->ready) && may_answer(connection) && !connection->failed) {
         struct http2_stream *stream = list_owner(connection->ready.next, struct http2_stream,
                                                  ready_link);
 
         list_remove(&stream->ready_link);
-        if (handler->request(stream) == DECREE_FULL) {
+        if (stream->handler->request(stream) == DECREE_FULL) {
             list_append(connection->ready.next, &stream->ready_link);
             return false;
         }
@@ -236,6 +234,8 @@ void http2_connection_flush(struct http2_connection *connection)
         http2_connection_close(connection);
         return;
     }
+    if (connection->web_client != NULL)
+        http2_web_client_wake(connection->web_client);
     if (list_alone(&connection->ready))
         return;
     if (room && may_answer(connection))
@@ -267,6 +267,8 @@ void http2_connection_close(struct http2_connection *connection)
     list_remove(&connection->turn_link);
     while (!list_alone(&connection->streams))
         http2_stream_detach(list_owner(connection->streams.next, struct http2_stream, link));
+    if (connection->web_client != NULL)
+        http2_web_client_detach(connection->web_client);
     channel_close(connection->channel, http2_connection_on_closed);
 }
 

@@ -6,6 +6,7 @@
  *     http2_stream.c      nghttp2's callbacks: what a peer's frames do to streams
  *     http2_answer.c      answers, in one piece and in many
  *     http2_limits.c      limits on frames, headers and time
+ *     http2_web*.c        requests for the routes of HTTP/1.1, see http2_web.h
  *
  * A connection is never closed inside a callback of nghttp2, which would go on with it. An error there
  * sets failed, and the function that called nghttp2 closes the connection afterwards.
@@ -15,6 +16,7 @@
 
 #include "http1.h"
 #include "http2.h"
+#include "http2_web.h"
 #include "http_port.h"
 #include "pool_memory.h"
 
@@ -53,6 +55,7 @@ struct http2_server {
     struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
     struct list_link free_streams;
     uint32_t free_stream_count;
+    struct http2_web web;
     bool closing;
     uint64_t grace_until_ms;
     void (*closed)(void *context);
@@ -85,6 +88,8 @@ struct http2_connection {
     bool failed;  /* to be closed */
     bool closing; /* its handle is */
     struct channel_peer peer;
+    struct http2_web_head web_head;
+    struct http2_web_client *web_client; /* NULL until the first request for a route */
 };
 
 /* http2_server.c */
@@ -112,6 +117,7 @@ void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
 /* http2_stream.c */
 void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks);
+void http2_stream_reset(struct http2_stream *stream, uint32_t code);
 void http2_stream_detach(struct http2_stream *stream);
 
 #endif

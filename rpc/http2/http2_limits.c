@@ -99,6 +99,6 @@ void http2_limit_time(struct http2_server *server, uint64_t now_ms)
             limit_exceeded(stream->connection, "ms for the headers of one request",
                            server->limits.request_ms);
         else if (!stream->answered && !stream->in_parts)
-            server->handler->late(stream, server->limits.request_ms);
+            stream->handler->late(stream, server->limits.request_ms);
     }
 }

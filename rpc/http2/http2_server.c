@@ -72,12 +72,13 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
         stream = calloc(1, server->handler->stream_bytes);
         if (stream == NULL)
             return NULL;
-        stream->handler = server->handler;
         list_init(&stream->link);
         list_init(&stream->arriving_link);
         list_init(&stream->ready_link);
     }
     server->counters.streams++;
+    stream->handler = server->handler;
+    stream->claimed = server->http1 == NULL;
     stream->refs = 1;
     stream->has_head = false;
     stream->complete = false;
@@ -177,15 +178,21 @@ void http2_flush(struct http2_server *server)
     list_move_all(&turn, &server->dirty);
     if (may_find_room(server))
         list_move_all(&turn, &server->stalled);
-    loop_part_stay_awake(&server->part, false);
+    loop_part_stay_awake(&server->part, !list_alone(&server->web.ready));
     while (!list_alone(&turn))
         http2_connection_flush(list_owner(turn.next, struct http2_connection, turn_link));
     close_gone(server);
 }
 
+/* Handlers may have left work for parts whose turn is over, so another turn follows at once. */
 static void http2_server_on_turn(void *context)
 {
-    http2_flush(context);
+    struct http2_server *server = context;
+    bool has_started = http2_web_turn(server);
+
+    http2_flush(server);
+    if (has_started)
+        loop_part_stay_awake(&server->part, true);
 }
 
 /* ---- the port ---- */
@@ -308,6 +315,7 @@ static void http2_server_on_timer(void *context)
         return;
     }
     http2_limit_time(server, now_ms);
+    http2_web_limit_time(server, now_ms);
     for (struct list_link *link = server->newcomers.next; link != &server->newcomers;
          link = link->next) {
         struct http2_connection *connection = list_owner(link, struct http2_connection, link);
@@ -361,6 +369,8 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     list_init(&server->stalled);
     list_init(&server->gone);
     list_init(&server->arriving);
+    list_init(&server->web.calls);
+    list_init(&server->web.ready);
     list_init(&server->free_streams);
     if (init_nghttp2(server) != 0) {
         free_server(server);

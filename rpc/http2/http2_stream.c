@@ -35,6 +35,12 @@ static void reset(struct http2_connection *connection, int32_t id, uint32_t code
         connection->failed = true;
 }
 
+void http2_stream_reset(struct http2_stream *stream, uint32_t code)
+{
+    reset(stream->connection, stream->id, code);
+    http2_server_note_dirty(stream->connection->server, stream->connection);
+}
+
 static int on_begin_frame(nghttp2_session *session, const nghttp2_frame_hd *frame, void *user_data)
 {
     struct http2_connection *connection = user_data;
@@ -77,21 +83,36 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     return 0;
 }
 
-static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-                     size_t name_size, const uint8_t *value, size_t value_size, uint8_t flags,
+static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
+                     nghttp2_rcbuf *name_buffer, nghttp2_rcbuf *value_buffer, uint8_t flags,
                      void *user_data)
 {
     struct http2_connection *connection = user_data;
     struct http2_stream *stream = find_stream(connection, frame->hd.stream_id);
+    nghttp2_vec name = nghttp2_rcbuf_get_buf(name_buffer);
+    nghttp2_vec value = nghttp2_rcbuf_get_buf(value_buffer);
 
     (void)flags;
     (void)session;
     if (stream == NULL)
         return 0;
-    http2_limit_header(stream, name_size + value_size);
-    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST && !connection->broken)
-        connection->server->handler->header(stream, name, name_size, value, value_size);
+    http2_limit_header(stream, name.len + value.len);
+    if (frame->headers.cat != NGHTTP2_HCAT_REQUEST || connection->broken)
+        return 0;
+    stream->handler->header(stream, name.base, name.len, value.base, value.len);
+    if (!stream->claimed)
+        http2_web_head_add(&connection->web_head, name, value_buffer);
     return 0;
+}
+
+static void note_head(struct http2_stream *stream)
+{
+    if (!stream->claimed) {
+        stream->handler->closed(stream);
+        stream->handler = &http2_web_handler;
+    }
+    stream->handler->head(stream);
+    http2_web_head_release(&stream->connection->web_head);
 }
 
 static void note_complete(struct http2_stream *stream)
@@ -115,7 +136,7 @@ static void on_headers_frame(struct http2_connection *connection, const nghttp2_
         return;
     stream->has_head = true;
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST)
-        connection->server->handler->head(stream);
+        note_head(stream);
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
         note_complete(stream);
 }
@@ -282,11 +303,13 @@ void http2_stream_detach(struct http2_stream *stream)
     list_remove(&stream->ready_link);
     list_remove(&stream->arriving_link);
     list_remove(&stream->link);
+    if (!stream->has_head)
+        http2_web_head_release(&connection->web_head);
     connection->stream_count--;
     if (connection->latest == stream)
         connection->latest = NULL;
     stream->connection = NULL;
-    server->handler->closed(stream);
+    stream->handler->closed(stream);
     http2_stream_unref(stream, server);
 }
 
@@ -339,7 +362,7 @@ void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks)
     assert(callbacks != NULL);
     nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, on_begin_frame);
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
-    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_header_callback2(callbacks, on_header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame_recv);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data_chunk);
     nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_send);

@@ -313,7 +313,7 @@ void gateway_handle(struct gateway *gateway, struct http1_call *call)
         return;
     }
     if (strcmp(request->method, "POST") != 0) {
-        http1_add_header(call, "Allow: POST\r\n");
+        http1_add_header(call, (struct http_field){"Allow", "POST"});
         fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed");
         return;
     }

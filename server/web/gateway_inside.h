@@ -11,7 +11,7 @@
 #include "gateway.h"
 
 /* etcd's gateway tells where its answers come from. */
-#define GATEWAY_HEADER "Grpc-Metadata-Content-Type: application/grpc\r\n"
+#define GATEWAY_HEADER ((struct http_field){"Grpc-Metadata-Content-Type", "application/grpc"})
 
 /* Calls the method and begins the answer; who it is that is told of the end is set here. Errors, and the
  * call is still to be answered: NOMEM; INVALID: the method is no stream. */

@@ -105,7 +105,7 @@ static void answer_text(struct examination *examination)
 
     if (!examination->failed)
         add_line(examination, "%s%s", "ok\n", "");
-    http1_add_header(examination->call, "X-Content-Type-Options: nosniff\r\n");
+    http1_add_header(examination->call, (struct http_field){"X-Content-Type-Options", "nosniff"});
     http1_answer(examination->call, examination->failed ? 503 : 200, TEXT,
                  show ? examination->lines : "ok\n", show ? strlen(examination->lines) : 3);
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* web_access.c -- see web_access.h. What is said to a browser is written down for each origin once. */
+/* web_access.c -- see web_access.h. */
 #include "web_access.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -72,39 +71,16 @@ static int read_list(const char *text, char ***ret_list)
 
 /* ---- origins ---- */
 
-static int write_headers(const char *origin, char **ret_headers)
+static int check_origins(char **origins)
 {
-    for (const char *at = origin; *at != '\0'; at++)
-        if (*at <= ' ' || *at == 0x7f)
+    for (; origins != NULL && *origins != NULL; origins++) {
+        if (strlen(*origins) > ORIGIN_BYTES_MAX)
             return DECREE_INVALID;
-    if (strlen(origin) > ORIGIN_BYTES_MAX)
-        return DECREE_INVALID;
-    if (asprintf(ret_headers,
-                 "Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
-                 "Access-Control-Allow-Origin: %s\r\n"
-                 "Access-Control-Allow-Headers: accept, content-type, authorization\r\n",
-                 origin) < 0) {
-        *ret_headers = NULL;
-        return DECREE_NOMEM;
+        for (const char *at = *origins; *at != '\0'; at++)
+            if (*at <= ' ' || *at == 0x7f)
+                return DECREE_INVALID;
     }
     return 0;
-}
-
-static int write_all_headers(struct web_access *access)
-{
-    static char ALL[] = "*";
-    char *all[] = {ALL, NULL}, **origins = access->origins != NULL ? access->origins : all;
-    size_t count = 0;
-    int error = 0;
-
-    while (origins[count] != NULL)
-        count++;
-    access->origin_headers = calloc(count + 1, sizeof(*access->origin_headers));
-    if (access->origin_headers == NULL)
-        return DECREE_NOMEM;
-    for (size_t i = 0; error == 0 && i < count; i++)
-        error = write_headers(origins[i], &access->origin_headers[i]);
-    return error;
 }
 
 int web_access_open(struct web_access *access, const char *origins, const char *hosts)
@@ -116,7 +92,7 @@ int web_access_open(struct web_access *access, const char *origins, const char *
     if (error == 0)
         error = read_list(hosts, &access->hosts);
     if (error == 0)
-        error = write_all_headers(access);
+        error = check_origins(access->origins);
     if (error != 0)
         web_access_release(access);
     return error;
@@ -126,19 +102,27 @@ void web_access_release(struct web_access *access)
 {
     free_list(access->hosts);
     free_list(access->origins);
-    free_list(access->origin_headers);
     *access = (struct web_access){0};
 }
 
 /* NULL: the page may not read our answers. */
-static const char *headers_for(const struct web_access *access, const char *origin)
+static const char *allowed_origin(const struct web_access *access, const char *origin)
 {
     if (access->origins == NULL)
-        return access->origin_headers[0];
+        return "*";
     for (size_t i = 0; origin != NULL && access->origins[i] != NULL; i++)
         if (strcmp(access->origins[i], origin) == 0)
-            return access->origin_headers[i];
+            return access->origins[i];
     return NULL;
+}
+
+static void add_cors_headers(struct http1_call *call, const char *origin)
+{
+    http1_add_header(call, (struct http_field){"Access-Control-Allow-Methods",
+                                               "POST, GET, OPTIONS, PUT, DELETE"});
+    http1_add_header(call, (struct http_field){"Access-Control-Allow-Origin", origin});
+    http1_add_header(call, (struct http_field){"Access-Control-Allow-Headers",
+                                               "accept, content-type, authorization"});
 }
 
 /* ---- requests ---- */
@@ -171,16 +155,16 @@ static bool wants_websocket(const struct http1_call *call)
 unsigned web_access_admit(const struct web_access *access, struct http1_call *call,
                           const char **ret_text)
 {
-    const char *headers;
+    const char *origin;
 
     if (!host_allowed(access, http1_header(call, "host")) && !http1_call_peer(call)->has_tls) {
         *ret_text =
             "decree: the name in the Host header is not allowed; add it to the server's --host-whitelist";
         return 421;
     }
-    headers = headers_for(access, http1_header(call, "origin"));
-    if (headers != NULL)
-        http1_set_headers(call, headers);
+    origin = allowed_origin(access, http1_header(call, "origin"));
+    if (origin != NULL)
+        add_cors_headers(call, origin);
     if (strcmp(http1_request_of(call)->method, "OPTIONS") == 0) {
         *ret_text = "";
         return 200;

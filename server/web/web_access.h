@@ -16,9 +16,8 @@
 #include "http1.h"
 
 struct web_access {
-    char **hosts;          /* end with NULL; NULL: all */
-    char **origins;        /* likewise */
-    char **origin_headers; /* of each origin, or the one for all */
+    char **hosts;   /* end with NULL; NULL: all */
+    char **origins; /* likewise */
 };
 
 /* Errors: NOMEM, INVALID: an origin is too long, or has characters that none has. */

@@ -52,6 +52,11 @@ def request(stream, path=PUT, body=None, **options):
             frame(DATA, END_STREAM, stream, message(PUT_BODY) if body is None else body))
 
 
+def get(stream, path, *more, method="GET", ends=True):
+    """The headers of a request that is not gRPC."""
+    return frame(HEADERS, END_HEADERS | (END_STREAM if ends else 0), stream, request_fields(path, method, None, more))
+
+
 class HeaderField(ctypes.Structure):
     _fields_ = [("name", ctypes.c_void_p), ("value", ctypes.c_void_p), ("name_size", ctypes.c_size_t),
                 ("value_size", ctypes.c_size_t), ("flags", ctypes.c_uint8)]

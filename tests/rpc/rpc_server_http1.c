@@ -5,6 +5,7 @@
  *     GET  /peer         the client's address, tls or plain, and its common name
  *     any  /echo         what was sent, with its content type
  *     GET  /asked        method, path, query and the header x-test
+ *     GET  /header?NAME  the value of a header
  *     GET  /later?N      answers after N milliseconds
  *     GET  /flood?N      a stream of N pieces of 10,000 bytes, as fast as they are read
  *     GET  /ticks        a stream: one piece for each POST /tick, which ends it with the body "end"
@@ -55,6 +56,13 @@ static void asked(struct http1_call *call)
     http1_answer(call, 200, "text/plain", text,
                  (size_t)snprintf(text, sizeof(text), "%s %.1000s %.1000s %.1000s", request->method,
                                   request->path, request->query, test != NULL ? test : "-"));
+}
+
+static void show_header(struct http1_call *call)
+{
+    const char *value = http1_header(call, http1_request_of(call)->query);
+
+    http1_answer(call, 200, "text/plain", value, value != NULL ? strlen(value) : 0);
 }
 
 /* ---- later ---- */
@@ -197,8 +205,10 @@ static void counters(struct http1_call *call)
 }
 
 const struct http1_route rpc_server_http1_routes[] = {
-    {"GET", "/hello", hello},        {NULL, "/echo", echo},    {"GET", "/asked", asked},
-    {"GET", "/asked/*", asked},      {"GET", "/later", later}, {"GET", "/flood", start_flood},
-    {"GET", "/ticks", ticks},        {"POST", "/tick", tick},  {"GET", "/counters", counters},
-    {"GET", "/peer", describe_peer}, {NULL, NULL, NULL},
+    {"GET", "/hello", hello},        {NULL, "/echo", echo},
+    {"GET", "/asked", asked},        {"GET", "/asked/*", asked},
+    {"GET", "/later", later},        {"GET", "/flood", start_flood},
+    {"GET", "/ticks", ticks},        {"POST", "/tick", tick},
+    {"GET", "/counters", counters},  {"GET", "/peer", describe_peer},
+    {"GET", "/header", show_header}, {NULL, NULL, NULL},
 };

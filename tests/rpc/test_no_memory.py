@@ -52,6 +52,22 @@ def use_streams(port):
     return outcomes
 
 
+def use_web(port):
+    outcomes = []
+    with Connection(port, greet=False) as connection:
+        connection.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0) + h2.get(1, "/later?1", ("cookie", "a"), ("x", "y")) +
+                        h2.get(3, "/flood?1"))
+        statuses = {}
+        for kind, flags, stream, payload in iter(connection.next_frame, None):
+            if kind == HEADERS:
+                statuses[stream] = payload[":status"]
+            if kind == RST_STREAM or kind in (HEADERS, DATA) and flags & END_STREAM:
+                outcomes.append("reset" if kind == RST_STREAM else statuses[stream])
+            if len(outcomes) == 2:
+                break
+    return outcomes
+
+
 def each_fails(start, use, well, allowed):
     """Until ten numbers in a row change nothing: so many allocations there are not."""
     number, in_a_row, lost = 0, 0, 0
@@ -70,6 +86,10 @@ def each_fails(start, use, well, allowed):
 
 def test_http1(start):
     each_fails(start, use_http1, [200, 200, 200, 200, 200, 200, True], {200, 503, None, True, False})
+
+
+def test_routes_over_http2(start):
+    each_fails(start, use_web, ["200", "200"], {"200", "503", "reset"})
 
 
 def test_streams(start):

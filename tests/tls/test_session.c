@@ -312,7 +312,8 @@ static void test_no_protocol_is_refused(void **state)
     static const char *const cases[][2] = {
         {"\2h2", "h2"},
         {"\10grpc-exp\2h2", "h2"},
-        {"\2h2\10http/1.1", "http/1.1"},
+        {"\2h2\10http/1.1", "h2"},
+        {"\10http/1.1\2h2", "h2"},
         {"\10http/1.1", ""},
         {"\3h2c", ""},
         {"", ""},

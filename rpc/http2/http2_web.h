@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_web.h -- HTTP/2 as a carrier of the calls of http_call.h; inside the HTTP/2 server.
+ *
+ *     http2_web_head.c     collects and checks the headers of a request that is not claimed
+ *     http2_web_call.c     a call from its headers to its end; time limits
+ *     http2_web_client.c   decides when a whole request gets to its handler
+ *     http2_web_answer.c   answers and streams
+ *
+ * A call lives until its stream is closed and its handler does not keep it. So it may outlive the connection
+ * and the server, and owns its headers.
+ */
+#ifndef DECREE_RPC_HTTP2_WEB_H
+#define DECREE_RPC_HTTP2_WEB_H
+
+#include "http2.h"
+#include "http_carrier.h"
+
+/* The part of a server. */
+struct http2_web {
+    struct list_link calls; /* all that have a stream */
+    struct list_link ready; /* clients whose next request may start */
+    uint32_t open_count;    /* of the calls, those that are working or lasting */
+};
+
+/* The headers that are arriving on a connection. The pseudo-headers are references to nghttp2's bytes, so
+ * nothing is copied for a request that is claimed by its path. */
+struct http2_web_head {
+    nghttp2_rcbuf *method, *path, *authority;
+    struct byte_buffer fields; /* name NUL value NUL ... */
+    struct byte_buffer cookies;
+    const char *fault; /* NULL: the request is well-formed so far */
+};
+
+/* The part of a connection; it lives until the connection and all of its calls are gone. */
+struct http2_web_client {
+    struct http2_connection *connection; /* NULL once it is closed */
+    struct channel_peer peer;
+    struct list_link ready_link;
+    struct list_link queue; /* whole requests that have not started, oldest first */
+    uint32_t call_count, lasting_count, working_count;
+};
+
+struct http2_web_call {
+    struct http1_call shared;
+    struct http2_web_client *client;
+    struct http2_stream *stream; /* NULL once it is closed */
+    struct list_link link, queue_link;
+    struct byte_buffer head; /* the texts of the request */
+    uint64_t body_size;      /* as announced, or HTTP_SIZE_UNKNOWN */
+    uint64_t written_bytes;  /* of the answer's body */
+    uint64_t sent_bytes;     /* of these, at the last check */
+    uint64_t since_ms;       /* of the last progress */
+    bool is_lasting;         /* its handler began to wait or to stream at once */
+    bool is_working;         /* its handler has answered or kept it */
+    bool is_reset;
+};
+
+/* http2_web_head.c */
+void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value);
+/* Makes the call's request. Returns NULL or its fault; without memory call->head is failed. */
+const char *http2_web_head_finish(const struct http2_web_head *head, struct http2_web_call *call);
+void http2_web_head_release(struct http2_web_head *head);
+
+/* http2_web_call.c */
+extern const struct http2_handler http2_web_handler;
+void http2_web_call_free_if_unused(struct http2_web_call *call);
+void http2_web_limit_time(struct http2_server *server, uint64_t now_ms);
+
+/* http2_web_client.c */
+struct http2_web_client *http2_web_client_join(
+    struct http2_connection *connection); /* NULL: NOMEM */
+void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call);
+void http2_web_client_wake(struct http2_web_client *client);
+void http2_web_client_detach(struct http2_web_client *client);
+bool http2_web_turn(struct http2_server *server); /* false: no client was ready */
+
+/* http2_web_answer.c */
+extern const struct http_carrier http2_carrier;
+void http2_web_continue(struct http2_web_call *call);
+void http2_web_reset(struct http2_web_call *call, uint32_t code);
+
+#endif

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_web_answer.c -- the answers and streams of handlers, as frames. No function here closes a stream at
+ * once, so none calls back into a handler. */
+#include "http2_connection.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include <decree/error.h>
+
+struct answer_head {
+    nghttp2_nv fields[3 + HTTP_ADDED_HEADERS_MAX];
+    size_t count;
+    char status[12], length[24];
+};
+
+static struct http2_web_call *web_call_of(struct http1_call *shared)
+{
+    return list_owner(shared, struct http2_web_call, shared);
+}
+
+/* nghttp2 copies the texts, and makes the name lower case. */
+static nghttp2_nv field_of(const char *name, const char *value)
+{
+    return (nghttp2_nv){(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name),
+                        strlen(value), NGHTTP2_NV_FLAG_NONE};
+}
+
+static void answer_head_init(struct answer_head *head, const struct http1_call *call,
+                             unsigned status, const char *content_type, uint64_t size)
+{
+    assert(status >= 200 && status < 600);
+    (void)snprintf(head->status, sizeof(head->status), "%u", status);
+    head->count = 0;
+    head->fields[head->count++] = field_of(":status", head->status);
+    if (content_type != NULL)
+        head->fields[head->count++] = field_of("content-type", content_type);
+    if (size != HTTP_SIZE_UNKNOWN && http_status_has_body(status)) {
+        (void)snprintf(head->length, sizeof(head->length), "%" PRIu64, size);
+        head->fields[head->count++] = field_of("content-length", head->length);
+    }
+    for (uint32_t i = 0; i < call->added_count; i++)
+        head->fields[head->count++] = field_of(call->added[i].name, call->added[i].value);
+}
+
+/* The body's memory is freed now, because no limit counts it from here on. */
+static void web_call_end_request(struct http2_web_call *call)
+{
+    http2_forget_request(call->stream);
+    byte_buffer_reset(&call->stream->in, BYTE_BUFFER_FIRST_BYTES);
+    call->shared.request.body = NULL;
+    call->shared.request.body_size = 0;
+    call->since_ms = uv_now(call->stream->connection->server->loop);
+}
+
+void http2_web_continue(struct http2_web_call *call)
+{
+    struct http2_connection *connection = call->stream->connection;
+    nghttp2_nv status = field_of(":status", "100");
+
+    if (nghttp2_submit_headers(connection->session, NGHTTP2_FLAG_NONE, call->stream->id, NULL,
+                               &status, 1, NULL) != 0)
+        connection->failed = true;
+}
+
+void http2_web_reset(struct http2_web_call *call, uint32_t code)
+{
+    if (call->is_reset)
+        return;
+    call->is_reset = true;
+    call->since_ms = uv_now(call->stream->connection->server->loop);
+    http2_stream_reset(call->stream, code);
+}
+
+static void http2_carry_answer(struct http1_call *shared, unsigned status, const char *content_type,
+                               const void *body, size_t size)
+{
+    struct http2_web_call *call = web_call_of(shared);
+    struct byte_buffer *out = &call->stream->out;
+    struct answer_head head;
+
+    assert(http_status_has_body(status) || size == 0);
+    if (!shared->is_head && size > 0)
+        byte_buffer_append(out, body, size);
+    if (out->failed)
+        answer_head_init(&head, shared, 503, NULL, 0);
+    else
+        answer_head_init(&head, shared, status, content_type, size);
+    call->written_bytes = out->size;
+    http2_answer(call->stream, head.fields, head.count, NULL, 0);
+    web_call_end_request(call);
+}
+
+static bool http2_carry_resume(struct http1_call *shared)
+{
+    struct http2_web_call *call = web_call_of(shared);
+    bool is_awaited = call->stream != NULL;
+
+    http2_web_call_free_if_unused(call);
+    return is_awaited;
+}
+
+static void http2_carry_stream_begin(struct http1_call *shared, unsigned status,
+                                     const char *content_type)
+{
+    struct http2_web_call *call = web_call_of(shared);
+    struct answer_head head;
+
+    answer_head_init(&head, shared, status, content_type, HTTP_SIZE_UNKNOWN);
+    http2_answer_begin(call->stream, head.fields, head.count);
+    web_call_end_request(call);
+}
+
+static int http2_carry_stream_write(struct http1_call *shared, const void *data, size_t size)
+{
+    struct http2_web_call *call = web_call_of(shared);
+    uint8_t *room;
+    int error;
+
+    if (call->is_reset)
+        return DECREE_CLOSED;
+    if (shared->is_head || size == 0)
+        return 0;
+    error = http2_answer_room(call->stream, size, shared->site->unsent_bytes_max, &room);
+    if (error == DECREE_FULL)
+        return error;
+    if (error != 0) {
+        http2_web_reset(call, NGHTTP2_INTERNAL_ERROR);
+        return DECREE_CLOSED;
+    }
+    memcpy(room, data, size);
+    call->written_bytes += size;
+    http2_answer_more(call->stream, size);
+    return 0;
+}
+
+static void http2_carry_stream_end(struct http1_call *shared)
+{
+    struct http2_web_call *call = web_call_of(shared);
+
+    if (!call->is_reset)
+        http2_answer_end(call->stream, NULL, 0);
+}
+
+static void http2_carry_stream_break(struct http1_call *shared)
+{
+    http2_web_reset(web_call_of(shared), NGHTTP2_INTERNAL_ERROR);
+}
+
+const struct http_carrier http2_carrier = {
+    .answer = http2_carry_answer,
+    .resume = http2_carry_resume,
+    .stream_begin = http2_carry_stream_begin,
+    .stream_write = http2_carry_stream_write,
+    .stream_end = http2_carry_stream_end,
+    .stream_break = http2_carry_stream_break,
+};

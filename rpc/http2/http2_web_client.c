@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_web_client.c -- decides when a whole request gets to its handler.
+ *
+ * One read can bring thousands of requests, and each may be costly. So the connections take turns, one
+ * request each, for a bounded time in each turn of the loop. A connection is passed over while its answers
+ * are unread, or while many of its calls are working: each may hold a large answer until its end. A reset
+ * does not end the work, so such a call counts until its handler resumes it.
+ *
+ * Watches and locks may last for ever. No request can wait for their end, so their limit refuses.
+ */
+#include "http2_connection.h"
+
+#define TURN_NS 1000000u
+#define CLIENT_WORKING_MAX 32u
+#define CLIENT_LASTING_MAX 1024u
+
+struct http2_web_client *http2_web_client_join(struct http2_connection *connection)
+{
+    struct http2_web_client *client = connection->web_client;
+
+    if (client == NULL) {
+        client = calloc(1, sizeof(*client));
+        if (client == NULL)
+            return NULL;
+        client->connection = connection;
+        client->peer = connection->peer;
+        list_init(&client->ready_link);
+        list_init(&client->queue);
+        connection->web_client = client;
+    }
+    client->call_count++;
+    return client;
+}
+
+void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call)
+{
+    assert(client->call_count > 0);
+    client->call_count--;
+    client->lasting_count -= call->is_lasting;
+    client->working_count -= call->is_working;
+    if (client->connection != NULL)
+        http2_web_client_wake(client);
+    else if (client->call_count == 0)
+        free(client);
+}
+
+void http2_web_client_detach(struct http2_web_client *client)
+{
+    assert(list_alone(&client->queue));
+    list_remove(&client->ready_link);
+    client->connection->web_client = NULL;
+    client->connection = NULL;
+    if (client->call_count == 0)
+        free(client);
+}
+
+/* Returns NULL if no request may start now. */
+static struct http2_web_call *client_next_call(const struct http2_web_client *client)
+{
+    struct http2_web_call *call;
+
+    if (list_alone(&client->queue) || client->working_count >= CLIENT_WORKING_MAX ||
+        client->connection->failed || client->connection->broken)
+        return NULL;
+    call = list_owner(client->queue.next, struct http2_web_call, queue_link);
+    return http2_may_answer(call->stream) ? call : NULL;
+}
+
+void http2_web_client_wake(struct http2_web_client *client)
+{
+    struct http2_server *server = client->connection->server;
+
+    if (!list_alone(&client->ready_link) || client_next_call(client) == NULL)
+        return;
+    list_append(&server->web.ready, &client->ready_link);
+    loop_part_stay_awake(&server->part, true);
+}
+
+static void client_dispatch(struct http2_web_client *client, struct http2_web_call *call)
+{
+    http_call_dispatch(&call->shared, call->stream->in.data, call->stream->in.size);
+    call->is_lasting = call->shared.events != NULL;
+    call->is_working = !call->is_lasting;
+    assert(call->shared.kept > 0 || call->is_lasting || call->stream->answered || call->is_reset);
+    client->working_count += call->is_working;
+    client->lasting_count += call->is_lasting;
+    client->connection->server->web.open_count++;
+}
+
+static void client_start(struct http2_web_client *client, struct http2_web_call *call)
+{
+    const struct http2_server *server = client->connection->server;
+
+    list_remove(&call->queue_link);
+    if (server->closing)
+        http1_fail(&call->shared, 503, "this server is stopping; try another");
+    else if (server->web.open_count >= call->shared.site->calls_max)
+        http1_fail(&call->shared, 503, "this server has too many open requests; try again");
+    else if (client->lasting_count >= CLIENT_LASTING_MAX)
+        http1_fail(&call->shared, 429,
+                   "this connection has too many streams and waiting calls; open another");
+    else
+        client_dispatch(client, call);
+}
+
+bool http2_web_turn(struct http2_server *server)
+{
+    struct list_link *ready = &server->web.ready;
+    uint64_t until_ns;
+
+    if (list_alone(ready))
+        return false;
+    until_ns = uv_hrtime() + TURN_NS;
+    do {
+        struct http2_web_client *client = list_owner(ready->next, struct http2_web_client,
+                                                     ready_link);
+        struct http2_web_call *call = client_next_call(client);
+
+        list_remove(&client->ready_link);
+        if (call != NULL)
+            client_start(client, call);
+        http2_web_client_wake(client);
+    } while (!list_alone(ready) && uv_hrtime() < until_ns);
+    return true;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_web_head.c -- header fields to a request. nghttp2 checks none of them, so they may be anything.
+ *
+ *     call.head:  method NUL  path NUL  name NUL value NUL ... NUL
+ *
+ * The authority is the first header, "host", and so hides a header of that name. HTTP/2 may split the cookie
+ * header; its parts are joined (RFC 9113, 8.2.3).
+ */
+#include "http2_web.h"
+
+#define LENGTH_DIGITS_MAX 18u
+
+static bool name_is(nghttp2_vec name, const char *word)
+{
+    return name.len == strlen(word) && memcmp(name.base, word, name.len) == 0;
+}
+
+static void append_text(struct byte_buffer *out, nghttp2_vec text)
+{
+    byte_buffer_append(out, text.base, text.len);
+    byte_buffer_append(out, "", 1);
+}
+
+static void head_add_pseudo(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value)
+{
+    nghttp2_rcbuf **place = NULL;
+
+    if (name_is(name, ":method"))
+        place = &head->method;
+    else if (name_is(name, ":path"))
+        place = &head->path;
+    else if (name_is(name, ":authority"))
+        place = &head->authority;
+    else if (name_is(name, ":scheme"))
+        return;
+    if (place == NULL || *place != NULL || head->fields.size > 0 || head->cookies.size > 0) {
+        head->fault = "a pseudo-header is unknown, repeated, or behind other headers";
+        return;
+    }
+    nghttp2_rcbuf_incref(value);
+    *place = value;
+}
+
+static void head_add_regular(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value)
+{
+    if (head->path == NULL) {
+        head->fault = ":path must come before the other headers";
+    } else if (!nghttp2_check_header_name(name.base, name.len) ||
+               !nghttp2_check_header_value(value.base, value.len)) {
+        head->fault = "a header has a character that HTTP/2 forbids";
+    } else if (name_is(name, "cookie")) {
+        if (head->cookies.size > 0)
+            byte_buffer_append(&head->cookies, "; ", 2);
+        byte_buffer_append(&head->cookies, value.base, value.len);
+    } else {
+        append_text(&head->fields, name);
+        append_text(&head->fields, value);
+    }
+}
+
+void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value)
+{
+    if (name.len > 0 && name.base[0] == ':')
+        head_add_pseudo(head, name, value);
+    else
+        head_add_regular(head, name, nghttp2_rcbuf_get_buf(value));
+}
+
+static bool pseudo_is_valid(nghttp2_rcbuf *value, int (*check)(const uint8_t *, size_t))
+{
+    nghttp2_vec text = value != NULL ? nghttp2_rcbuf_get_buf(value) : (nghttp2_vec){0};
+
+    return text.len > 0 && check(text.base, text.len);
+}
+
+static void head_write(const struct http2_web_head *head, struct byte_buffer *out)
+{
+    out->failed = head->fields.failed || head->cookies.failed;
+    append_text(out, nghttp2_rcbuf_get_buf(head->method));
+    append_text(out, nghttp2_rcbuf_get_buf(head->path));
+    if (head->authority != NULL) {
+        byte_buffer_append(out, "host", sizeof("host"));
+        append_text(out, nghttp2_rcbuf_get_buf(head->authority));
+    }
+    if (head->cookies.size > 0) {
+        byte_buffer_append(out, "cookie", sizeof("cookie"));
+        append_text(out, (nghttp2_vec){head->cookies.data, head->cookies.size});
+    }
+    append_text(out, (nghttp2_vec){head->fields.data, head->fields.size});
+}
+
+static const char *read_body_size(struct http2_web_call *call)
+{
+    const char *text = http1_header(&call->shared, "content-length");
+    size_t digits;
+
+    call->body_size = HTTP_SIZE_UNKNOWN;
+    if (text == NULL)
+        return NULL;
+    digits = strspn(text, "0123456789");
+    if (digits == 0 || digits > LENGTH_DIGITS_MAX || text[digits] != '\0')
+        return "content-length is not a valid number";
+    call->body_size = strtoull(text, NULL, 10);
+    return NULL;
+}
+
+const char *http2_web_head_finish(const struct http2_web_head *head, struct http2_web_call *call)
+{
+    char *method, *url;
+
+    if (!pseudo_is_valid(head->method, nghttp2_check_method) ||
+        !pseudo_is_valid(head->path, nghttp2_check_path))
+        return "a request must have a valid :method and :path";
+    if (head->authority != NULL && !pseudo_is_valid(head->authority, nghttp2_check_header_value))
+        return ":authority is not valid";
+    head_write(head, &call->head);
+    if (call->head.failed)
+        return "out of memory";
+    method = (char *)call->head.data;
+    url = method + strlen(method) + 1;
+    call->shared.headers = url + strlen(url) + 1;
+    http_call_set_target(&call->shared, method, url);
+    return head->fault != NULL ? head->fault : read_body_size(call);
+}
+
+void http2_web_head_release(struct http2_web_head *head)
+{
+    nghttp2_rcbuf *held[] = {head->method, head->path, head->authority};
+
+    for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
+        if (held[i] != NULL)
+            nghttp2_rcbuf_decref(held[i]);
+    if (head->path != NULL) {
+        if (head->fields.size > 0)
+            explicit_bzero(head->fields.data, head->fields.size); /* may have a token */
+        byte_buffer_release(&head->fields);
+        byte_buffer_release(&head->cookies);
+    }
+    head->method = head->path = head->authority = NULL;
+    head->fault = NULL;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: MIT */
+/* http_call.c -- the part of a call that no protocol changes: admission, routes, and the handler's state. */
+#include "http_carrier.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include <http_parser.h>
+
+#include <decree/error.h>
+
+/* ---- routes ---- */
+
+static bool path_fits(const char *pattern, const char *path)
+{
+    size_t size = strlen(pattern);
+
+    if (size > 0 && pattern[size - 1] == '*')
+        return strncmp(pattern, path, size - 1) == 0;
+    return strcmp(pattern, path) == 0;
+}
+
+/* A route for GET takes HEAD too. */
+static bool method_fits(const char *wanted, const char *method)
+{
+    return wanted == NULL || strcmp(wanted, method) == 0 ||
+           (strcmp(wanted, "GET") == 0 && strcmp(method, "HEAD") == 0);
+}
+
+static const struct http1_route *site_find_route(const struct http_site *site, const char *method,
+                                                 const char *path, const char **ret_allowed)
+{
+    const struct http1_route *route = site->routes;
+
+    *ret_allowed = NULL;
+    for (; route->path != NULL; route++) {
+        if (!path_fits(route->path, path))
+            continue;
+        if (method_fits(route->method, method))
+            return route;
+        *ret_allowed = route->method;
+    }
+    return NULL;
+}
+
+/* ---- for carriers ---- */
+
+/* "/a/b?x=1#y" to path and query, in place. A whole URL loses its first part. */
+void http_call_set_target(struct http1_call *call, const char *method, char *url)
+{
+    struct http1_request *request = &call->request;
+    char *host = strstr(url, "://");
+    char *mark;
+
+    request->method = method;
+    call->is_head = strcmp(method, "HEAD") == 0;
+    if (url[0] != '/' && host != NULL) {
+        char *slash = strchr(host + 3, '/');
+
+        url = slash != NULL ? slash : url + strlen(url);
+    }
+    url[strcspn(url, "#")] = '\0';
+    mark = strchr(url, '?');
+    request->path = url[0] != '\0' ? url : "/";
+    request->query = "";
+    if (mark != NULL) {
+        *mark = '\0';
+        request->query = mark + 1;
+    }
+}
+
+__attribute__((format(printf, 3, 4))) static unsigned refusal(char *text, unsigned status,
+                                                              const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, HTTP_REFUSAL_BYTES, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
+unsigned http_call_judge(struct http1_call *call, uint64_t body_size,
+                         char ret_text[static HTTP_REFUSAL_BYTES])
+{
+    const struct http_site *site = call->site;
+    const struct http1_request *request = &call->request;
+    const char *expect = http1_header(call, "expect");
+    const char *allowed, *text = "";
+    unsigned status = site->admit != NULL ? site->admit(call, &text) : 0;
+
+    if (status != 0)
+        return refusal(ret_text, status, "%s", text);
+    call->route = site_find_route(site, request->method, request->path, &allowed);
+    if (call->route == NULL && allowed != NULL) {
+        http1_add_header(call, (struct http_field){"Allow", allowed});
+        return refusal(ret_text, 405, "%s does not go with %s", request->method, request->path);
+    }
+    if (call->route == NULL)
+        return refusal(ret_text, 404, "not found: %s", request->path);
+    if (expect != NULL && strcasecmp(expect, "100-continue") != 0)
+        return refusal(ret_text, 417, "unsupported expectation: %s", expect);
+    if (body_size != HTTP_SIZE_UNKNOWN && body_size > site->body_bytes_max)
+        return refusal(ret_text, 413, "the body has %" PRIu64 " bytes; the limit is %u", body_size,
+                       site->body_bytes_max);
+    return 0;
+}
+
+void http_call_dispatch(struct http1_call *call, const uint8_t *body, size_t size)
+{
+    assert(call->route != NULL);
+    call->request.body = body;
+    call->request.body_size = size;
+    call->route->handle(call);
+}
+
+void http_call_report_writable(struct http1_call *call)
+{
+    if (!call->wants_writable || call->events == NULL)
+        return;
+    call->wants_writable = false;
+    assert(call->events->writable != NULL);
+    call->events->writable(call, call->context);
+}
+
+void http_call_report_gone(struct http1_call *call)
+{
+    const struct http1_stream_events *events = call->events;
+
+    call->events = NULL;
+    if (events != NULL)
+        events->gone(call, call->context);
+}
+
+/* ---- for handlers ---- */
+
+void *http1_context(const struct http1_call *call)
+{
+    return call->site->context;
+}
+
+const struct http1_request *http1_request_of(const struct http1_call *call)
+{
+    return &call->request;
+}
+
+const struct channel_peer *http1_call_peer(const struct http1_call *call)
+{
+    return call->peer;
+}
+
+const char *http1_header(const struct http1_call *call, const char *name)
+{
+    const char *at = call->headers;
+
+    while (*at != '\0') {
+        const char *value = at + strlen(at) + 1;
+
+        if (strcmp(at, name) == 0)
+            return value;
+        at = value + strlen(value) + 1;
+    }
+    return NULL;
+}
+
+void http1_add_header(struct http1_call *call, struct http_field field)
+{
+    assert(call->added_count < HTTP_ADDED_HEADERS_MAX);
+    call->added[call->added_count++] = field;
+}
+
+void http1_answer(struct http1_call *call, unsigned status, const char *content_type,
+                  const void *body, size_t size)
+{
+    assert(call->kept == 0);
+    call->events = NULL;
+    call->carrier->answer(call, status, content_type, body, size);
+}
+
+void http1_fail(struct http1_call *call, unsigned status, const char *text)
+{
+    char line[512];
+    int size = snprintf(line, sizeof(line), "%.500s\n", text);
+
+    http1_answer(call, status, HTTP_TEXT_TYPE, line, (size_t)size);
+}
+
+void http1_keep(struct http1_call *call)
+{
+    call->kept++;
+}
+
+void http1_wait(struct http1_call *call, const struct http1_stream_events *events, void *context)
+{
+    assert(events->gone != NULL);
+    call->events = events;
+    call->context = context;
+}
+
+bool http1_resume(struct http1_call *call)
+{
+    assert(call->kept > 0);
+    call->kept--;
+    return call->carrier->resume(call);
+}
+
+void http1_stream_begin(struct http1_call *call, unsigned status, const char *content_type,
+                        const struct http1_stream_events *events, void *context)
+{
+    http1_wait(call, events, context);
+    call->wants_writable = false;
+    call->carrier->stream_begin(call, status, content_type);
+}
+
+int http1_stream_write(struct http1_call *call, const void *data, size_t size)
+{
+    int error = call->carrier->stream_write(call, data, size);
+
+    if (error == DECREE_FULL)
+        call->wants_writable = true;
+    return error;
+}
+
+void http1_stream_end(struct http1_call *call)
+{
+    call->events = NULL;
+    call->carrier->stream_end(call);
+}
+
+void http1_stream_break(struct http1_call *call)
+{
+    call->carrier->stream_break(call);
+}
+
+const char *http1_reason(unsigned status)
+{
+    return http_status_str((enum http_status)status);
+}
