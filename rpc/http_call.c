@@ -31,10 +31,10 @@ static bool method_fits(const char *wanted, const char *method)
            (strcmp(wanted, "GET") == 0 && strcmp(method, "HEAD") == 0);
 }
 
-static const struct http1_route *site_find_route(const struct http_site *site, const char *method,
-                                                 const char *path, const char **ret_allowed)
+static const struct http_route *site_find_route(const struct http_site *site, const char *method,
+                                                const char *path, const char **ret_allowed)
 {
-    const struct http1_route *route = site->routes;
+    const struct http_route *route = site->routes;
 
     *ret_allowed = NULL;
     for (; route->path != NULL; route++) {
@@ -50,9 +50,9 @@ static const struct http1_route *site_find_route(const struct http_site *site, c
 /* ---- for carriers ---- */
 
 /* "/a/b?x=1#y" to path and query, in place. A whole URL loses its first part. */
-void http_call_set_target(struct http1_call *call, const char *method, char *url)
+void http_call_set_target(struct http_call *call, const char *method, char *url)
 {
-    struct http1_request *request = &call->request;
+    struct http_request *request = &call->request;
     char *host = strstr(url, "://");
     char *mark;
 
@@ -84,12 +84,12 @@ __attribute__((format(printf, 3, 4))) static unsigned refusal(char *text, unsign
     return status;
 }
 
-unsigned http_call_judge(struct http1_call *call, uint64_t body_size,
+unsigned http_call_judge(struct http_call *call, uint64_t body_size,
                          char ret_text[static HTTP_REFUSAL_BYTES])
 {
     const struct http_site *site = call->site;
-    const struct http1_request *request = &call->request;
-    const char *expect = http1_header(call, "expect");
+    const struct http_request *request = &call->request;
+    const char *expect = http_call_header(call, "expect");
     const char *allowed, *text = "";
     unsigned status = site->admit != NULL ? site->admit(call, &text) : 0;
 
@@ -97,7 +97,7 @@ unsigned http_call_judge(struct http1_call *call, uint64_t body_size,
         return refusal(ret_text, status, "%s", text);
     call->route = site_find_route(site, request->method, request->path, &allowed);
     if (call->route == NULL && allowed != NULL) {
-        http1_add_header(call, (struct http_field){"Allow", allowed});
+        http_call_add_header(call, (struct http_field){"Allow", allowed});
         return refusal(ret_text, 405, "%s does not go with %s", request->method, request->path);
     }
     if (call->route == NULL)
@@ -110,7 +110,7 @@ unsigned http_call_judge(struct http1_call *call, uint64_t body_size,
     return 0;
 }
 
-void http_call_dispatch(struct http1_call *call, const uint8_t *body, size_t size)
+void http_call_dispatch(struct http_call *call, const uint8_t *body, size_t size)
 {
     assert(call->route != NULL);
     call->request.body = body;
@@ -118,7 +118,7 @@ void http_call_dispatch(struct http1_call *call, const uint8_t *body, size_t siz
     call->route->handle(call);
 }
 
-void http_call_report_writable(struct http1_call *call)
+void http_call_report_writable(struct http_call *call)
 {
     if (!call->wants_writable || call->events == NULL)
         return;
@@ -127,9 +127,9 @@ void http_call_report_writable(struct http1_call *call)
     call->events->writable(call, call->context);
 }
 
-void http_call_report_gone(struct http1_call *call)
+void http_call_report_gone(struct http_call *call)
 {
-    const struct http1_stream_events *events = call->events;
+    const struct http_stream_events *events = call->events;
 
     call->events = NULL;
     if (events != NULL)
@@ -138,22 +138,22 @@ void http_call_report_gone(struct http1_call *call)
 
 /* ---- for handlers ---- */
 
-void *http1_context(const struct http1_call *call)
+void *http_call_context(const struct http_call *call)
 {
     return call->site->context;
 }
 
-const struct http1_request *http1_request_of(const struct http1_call *call)
+const struct http_request *http_call_request(const struct http_call *call)
 {
     return &call->request;
 }
 
-const struct channel_peer *http1_call_peer(const struct http1_call *call)
+const struct channel_peer *http_call_peer(const struct http_call *call)
 {
     return call->peer;
 }
 
-const char *http1_header(const struct http1_call *call, const char *name)
+const char *http_call_header(const struct http_call *call, const char *name)
 {
     const char *at = call->headers;
 
@@ -167,56 +167,56 @@ const char *http1_header(const struct http1_call *call, const char *name)
     return NULL;
 }
 
-void http1_add_header(struct http1_call *call, struct http_field field)
+void http_call_add_header(struct http_call *call, struct http_field field)
 {
     assert(call->added_count < HTTP_ADDED_HEADERS_MAX);
     call->added[call->added_count++] = field;
 }
 
-void http1_answer(struct http1_call *call, unsigned status, const char *content_type,
-                  const void *body, size_t size)
+void http_call_answer(struct http_call *call, unsigned status, const char *content_type,
+                      const void *body, size_t size)
 {
     assert(call->kept == 0);
     call->events = NULL;
     call->carrier->answer(call, status, content_type, body, size);
 }
 
-void http1_fail(struct http1_call *call, unsigned status, const char *text)
+void http_call_fail(struct http_call *call, unsigned status, const char *text)
 {
     char line[512];
     int size = snprintf(line, sizeof(line), "%.500s\n", text);
 
-    http1_answer(call, status, HTTP_TEXT_TYPE, line, (size_t)size);
+    http_call_answer(call, status, HTTP_TEXT_TYPE, line, (size_t)size);
 }
 
-void http1_keep(struct http1_call *call)
+void http_call_keep(struct http_call *call)
 {
     call->kept++;
 }
 
-void http1_wait(struct http1_call *call, const struct http1_stream_events *events, void *context)
+void http_call_wait(struct http_call *call, const struct http_stream_events *events, void *context)
 {
     assert(events->gone != NULL);
     call->events = events;
     call->context = context;
 }
 
-bool http1_resume(struct http1_call *call)
+bool http_call_resume(struct http_call *call)
 {
     assert(call->kept > 0);
     call->kept--;
     return call->carrier->resume(call);
 }
 
-void http1_stream_begin(struct http1_call *call, unsigned status, const char *content_type,
-                        const struct http1_stream_events *events, void *context)
+void http_stream_begin(struct http_call *call, unsigned status, const char *content_type,
+                       const struct http_stream_events *events, void *context)
 {
-    http1_wait(call, events, context);
+    http_call_wait(call, events, context);
     call->wants_writable = false;
     call->carrier->stream_begin(call, status, content_type);
 }
 
-int http1_stream_write(struct http1_call *call, const void *data, size_t size)
+int http_stream_write(struct http_call *call, const void *data, size_t size)
 {
     int error = call->carrier->stream_write(call, data, size);
 
@@ -225,18 +225,18 @@ int http1_stream_write(struct http1_call *call, const void *data, size_t size)
     return error;
 }
 
-void http1_stream_end(struct http1_call *call)
+void http_stream_end(struct http_call *call)
 {
     call->events = NULL;
     call->carrier->stream_end(call);
 }
 
-void http1_stream_break(struct http1_call *call)
+void http_stream_break(struct http_call *call)
 {
     call->carrier->stream_break(call);
 }
 
-const char *http1_reason(unsigned status)
+const char *http_reason(unsigned status)
 {
     return http_status_str((enum http_status)status);
 }

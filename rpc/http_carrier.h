@@ -14,8 +14,8 @@
 /* The routes and limits of a port; see http1_options and http1_limits. */
 struct http_site {
     void *context;
-    const struct http1_route *routes;
-    unsigned (*admit)(struct http1_call *call, const char **ret_text);
+    const struct http_route *routes;
+    unsigned (*admit)(struct http_call *call, const char **ret_text);
     uint32_t calls_max; /* that handlers have at once */
     uint32_t body_bytes_max;
     size_t unsent_bytes_max;
@@ -24,24 +24,24 @@ struct http_site {
 
 /* Each function does the protocol's part of its namesake in http_call.h. */
 struct http_carrier {
-    void (*answer)(struct http1_call *call, unsigned status, const char *content_type,
+    void (*answer)(struct http_call *call, unsigned status, const char *content_type,
                    const void *body, size_t size);
-    bool (*resume)(struct http1_call *call);
-    void (*stream_begin)(struct http1_call *call, unsigned status, const char *content_type);
-    int (*stream_write)(struct http1_call *call, const void *data, size_t size);
-    void (*stream_end)(struct http1_call *call);
-    void (*stream_break)(struct http1_call *call);
+    bool (*resume)(struct http_call *call);
+    void (*stream_begin)(struct http_call *call, unsigned status, const char *content_type);
+    int (*stream_write)(struct http_call *call, const void *data, size_t size);
+    void (*stream_end)(struct http_call *call);
+    void (*stream_break)(struct http_call *call);
 };
 
-struct http1_call {
+struct http_call {
     const struct http_carrier *carrier;
     const struct http_site *site;
     const struct channel_peer *peer;
-    struct http1_request request;
+    struct http_request request;
     const char *headers; /* name NUL value NUL ... NUL, with names in lower case */
-    const struct http1_route *route;
-    const struct http1_stream_events *events; /* NULL unless the handler waits or streams */
-    void *context;                            /* of the events */
+    const struct http_route *route;
+    const struct http_stream_events *events; /* NULL unless the handler waits or streams */
+    void *context;                           /* of the events */
     struct http_field added[HTTP_ADDED_HEADERS_MAX];
     uint32_t added_count;
     uint32_t kept;
@@ -50,19 +50,19 @@ struct http1_call {
 };
 
 /* Sets method, path and query. url is split in place; both texts are borrowed. */
-void http_call_set_target(struct http1_call *call, const char *method, char *url);
+void http_call_set_target(struct http_call *call, const char *method, char *url);
 
 /* Admits and routes a request by its headers. Returns 0, or the status of an answer that needs no handler;
  * its text may be empty. */
-unsigned http_call_judge(struct http1_call *call, uint64_t body_size,
+unsigned http_call_judge(struct http_call *call, uint64_t body_size,
                          char ret_text[static HTTP_REFUSAL_BYTES]);
 
 /* Gives a whole request to its handler. */
-void http_call_dispatch(struct http1_call *call, const uint8_t *body, size_t size);
+void http_call_dispatch(struct http_call *call, const uint8_t *body, size_t size);
 
 /* These report an event to a handler that waits for it. */
-void http_call_report_writable(struct http1_call *call);
-void http_call_report_gone(struct http1_call *call);
+void http_call_report_writable(struct http_call *call);
+void http_call_report_gone(struct http_call *call);
 
 static inline bool http_status_has_body(unsigned status)
 {

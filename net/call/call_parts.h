@@ -81,7 +81,7 @@ void call_server_close(struct peer_links *links);
 
 /* ---- http_inbound.c, grpc_inbound.c ---- */
 
-extern const struct http1_route http_inbound_routes[];
+extern const struct http_route http_inbound_routes[];
 extern const ProtobufCServiceDescriptor *const grpc_inbound_services[];
 extern const struct grpc_route *const grpc_inbound_routes[];
 

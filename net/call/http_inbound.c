@@ -20,12 +20,12 @@ static unsigned http_status_of_fault(enum call_fault fault)
     return 500;
 }
 
-static void http_refuse(struct http1_call *call, unsigned status, const char *reason)
+static void http_refuse(struct http_call *call, unsigned status, const char *reason)
 {
-    struct call_transport *transport = http1_context(call);
+    struct call_transport *transport = http_call_context(call);
 
     call_note_refused(transport, reason);
-    http1_fail(call, status, reason);
+    http_call_fail(call, status, reason);
 }
 
 /* Reads the message at index. Returns 0, or the status of the refusal. */
@@ -46,7 +46,7 @@ static unsigned read_message(struct call_transport *transport,
 }
 
 /* Delivers all messages of the document, or none. */
-static void take_all(struct call_transport *transport, struct http1_call *call,
+static void take_all(struct call_transport *transport, struct http_call *call,
                      const struct protobuf_json_document *document)
 {
     size_t count = protobuf_json_count(document), taken = 0;
@@ -66,16 +66,16 @@ static void take_all(struct call_transport *transport, struct http1_call *call,
             peer_proto_drop(&decoded[i]);
     }
     if (status == 0)
-        http1_answer(call, 200, "application/json", "{}", 2);
+        http_call_answer(call, 200, "application/json", "{}", 2);
     else
         http_refuse(call, status, reason);
 }
 
-static void http_on_handle(struct http1_call *call)
+static void http_on_handle(struct http_call *call)
 {
     static const struct protobuf_json_limits limits = {.memory_max = JSON_MEMORY_MAX};
-    struct call_transport *transport = http1_context(call);
-    const struct http1_request *request = http1_request_of(call);
+    struct call_transport *transport = http_call_context(call);
+    const struct http_request *request = http_call_request(call);
     struct protobuf_json_document *document;
     char reason[PEER_LINKS_ERROR_BYTES];
     int error;
@@ -91,33 +91,33 @@ static void http_on_handle(struct http1_call *call)
     arena_reset(&transport->receiving);
 }
 
-static void http_on_value(struct http1_call *call)
+static void http_on_value(struct http_call *call)
 {
-    struct call_transport *transport = http1_context(call);
+    struct call_transport *transport = http_call_context(call);
     const struct value_source *source = transport->links.config.value;
     const struct decree_value *value = source == NULL ? NULL : source->value(source->context);
 
     if (source == NULL)
-        http1_fail(call, 404, "this node does not run a synod\n");
+        http_call_fail(call, 404, "this node does not run a synod\n");
     else if (value == NULL)
-        http1_fail(call, 503, "not chosen yet");
+        http_call_fail(call, 503, "not chosen yet");
     else
-        http1_answer(call, 200, "application/octet-stream", value->data, value->size);
+        http_call_answer(call, 200, "application/octet-stream", value->data, value->size);
 }
 
-static void http_on_roster(struct http1_call *call)
+static void http_on_roster(struct http_call *call)
 {
-    struct call_transport *transport = http1_context(call);
+    struct call_transport *transport = http_call_context(call);
     const struct value_source *source = transport->links.config.roster;
     const struct decree_value *roster = source == NULL ? NULL : source->value(source->context);
 
     if (roster == NULL)
-        http1_fail(call, source == NULL ? 404 : 503, "this node has no roster");
+        http_call_fail(call, source == NULL ? 404 : 503, "this node has no roster");
     else
-        http1_answer(call, 200, "application/octet-stream", roster->data, roster->size);
+        http_call_answer(call, 200, "application/octet-stream", roster->data, roster->size);
 }
 
-const struct http1_route http_inbound_routes[] = {{"POST", "/handle", http_on_handle},
-                                                  {"GET", "/value", http_on_value},
-                                                  {"GET", "/roster", http_on_roster},
-                                                  {0}};
+const struct http_route http_inbound_routes[] = {{"POST", "/handle", http_on_handle},
+                                                 {"GET", "/value", http_on_value},
+                                                 {"GET", "/roster", http_on_roster},
+                                                 {0}};

@@ -2,7 +2,7 @@
 /* http1.h -- an HTTP/1.1 server with or without TLS, on a libuv loop: http-parser reads, this answers.
  *
  *     socket -> http-parser -> request -> route -> handler(call)
- *     socket <- out         <- http1_answer(), or a stream of chunks
+ *     socket <- out         <- http_call_answer(), or a stream of chunks
  *
  * A connection is kept for further requests. Pipelined requests are answered in order, one at a
  * time: while one is under way, what comes behind it waits, in a small buffer first and then in the
@@ -46,13 +46,13 @@ struct http1_limits {          /* 0 takes the default */
 };
 
 struct http1_options {                 /* limits is copied, the rest borrowed until http1_free() */
-    void *context;                     /* of the handlers: http1_context() */
-    const struct http1_route *routes;  /* the first that fits; ends with a NULL path */
+    void *context;                     /* of the handlers: http_call_context() */
+    const struct http_route *routes;   /* the first that fits; ends with a NULL path */
     const struct http1_limits *limits; /* NULL: the defaults */
     const struct logger *logger;
     /* Every request passes here when its headers are whole; NULL: nobody looks. Not 0: it is answered
      * with this status, and with the text if there is any. */
-    unsigned (*admit)(struct http1_call *call, const char **ret_text);
+    unsigned (*admit)(struct http_call *call, const char **ret_text);
 };
 
 /* Errors: NOMEM. */

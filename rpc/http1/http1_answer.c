@@ -16,7 +16,7 @@
 
 #include <decree/error.h>
 
-static struct http1_connection *connection_of(struct http1_call *call)
+static struct http1_connection *connection_of(struct http_call *call)
 {
     return (struct http1_connection *)call;
 }
@@ -40,7 +40,7 @@ static void write_head(struct http1_connection *connection, unsigned status,
     if (connection->server->closing)
         connection->keep_alive = false;
     size = snprintf(text, sizeof(text), "HTTP/1.1 %u %s\r\n%s%.100s%s%s%s", status,
-                    http1_reason(status), content_type != NULL ? "Content-Type: " : "",
+                    http_reason(status), content_type != NULL ? "Content-Type: " : "",
                     content_type != NULL ? content_type : "", content_type != NULL ? "\r\n" : "",
                     length,
                     !connection->keep_alive ? "Connection: close\r\n"
@@ -83,7 +83,7 @@ static void give(struct http1_connection *connection, unsigned status, const cha
     finish(connection);
 }
 
-static void http1_carry_answer(struct http1_call *call, unsigned status, const char *content_type,
+static void http1_carry_answer(struct http_call *call, unsigned status, const char *content_type,
                                const void *body, size_t size)
 {
     struct http1_connection *connection = connection_of(call);
@@ -119,7 +119,7 @@ void http1_answer_wrong(struct http1_connection *connection)
     give(connection, connection->wrong_status, HTTP_TEXT_TYPE, line, (size_t)size);
 }
 
-static bool http1_carry_resume(struct http1_call *call)
+static bool http1_carry_resume(struct http_call *call)
 {
     struct http1_connection *connection = connection_of(call);
 
@@ -132,7 +132,7 @@ static bool http1_carry_resume(struct http1_call *call)
 
 /* ---- streams ---- */
 
-static void http1_carry_stream_begin(struct http1_call *call, unsigned status,
+static void http1_carry_stream_begin(struct http_call *call, unsigned status,
                                      const char *content_type)
 {
     struct http1_connection *connection = connection_of(call);
@@ -147,7 +147,7 @@ static void http1_carry_stream_begin(struct http1_call *call, unsigned status,
     http1_connection_flush(connection);
 }
 
-static int http1_carry_stream_write(struct http1_call *call, const void *data, size_t size)
+static int http1_carry_stream_write(struct http_call *call, const void *data, size_t size)
 {
     struct http1_connection *connection = connection_of(call);
     size_t unsent = http1_connection_unsent(connection);
@@ -170,7 +170,7 @@ static int http1_carry_stream_write(struct http1_call *call, const void *data, s
     return 0;
 }
 
-static void http1_carry_stream_end(struct http1_call *call)
+static void http1_carry_stream_end(struct http_call *call)
 {
     struct http1_connection *connection = connection_of(call);
 
@@ -180,7 +180,7 @@ static void http1_carry_stream_end(struct http1_call *call)
     finish(connection);
 }
 
-static void http1_carry_stream_break(struct http1_call *call)
+static void http1_carry_stream_break(struct http_call *call)
 {
     assert(connection_of(call)->phase == HTTP1_STREAMING);
     http1_connection_close(connection_of(call));

@@ -318,7 +318,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
         channel_close(channel, on_dropped_closed);
         return;
     }
-    connection->call = (struct http1_call){
+    connection->call = (struct http_call){
         .carrier = &http1_carrier, .site = &server->site, .peer = &connection->peer};
     connection->server = server;
     connection->channel = channel;

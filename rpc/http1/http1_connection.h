@@ -8,8 +8,8 @@
  *
  * A connection is in one of these phases:
  *
- *     READING --whole--> ASKED --http1_answer()--------------------------> READING
- *                           \---http1_stream_begin()--> STREAMING --end--> READING, or LEAVING
+ *     READING --whole--> ASKED --http_call_answer()----------------------> READING
+ *                           \---http_stream_begin()---> STREAMING --end--> READING, or LEAVING
  *     any --something is wrong--> LEAVING: the answer is being sent, what comes in is dropped
  */
 #ifndef DECREE_RPC_HTTP1_CONNECTION_H
@@ -47,7 +47,7 @@ struct http1_server {
 };
 
 struct http1_connection {
-    struct http1_call call;  /* first: one at a time */
+    struct http_call call;   /* first: one at a time */
     struct channel *channel; /* the connection frees it; NULL once it is closed */
     uv_write_t write;
     uv_shutdown_t shutdown;

@@ -64,7 +64,7 @@ static int on_begin(http_parser *parser)
     byte_buffer_reset(&connection->head, KEPT_BYTES_MAX);
     assert(connection->body.size == 0);
     byte_buffer_reset(&connection->body, KEPT_BYTES_MAX);
-    connection->call.request = (struct http1_request){0};
+    connection->call.request = (struct http_request){0};
     connection->header_bytes = 0;
     connection->header_count = 0;
     connection->wrong_status = 0;
@@ -138,7 +138,7 @@ static int judge(struct http1_connection *connection)
     if (parser->http_major != 1)
         return wrong(connection, 505, "this port speaks HTTP/1.1 and HTTP/2, not HTTP/%u.%u",
                      (unsigned)parser->http_major, (unsigned)parser->http_minor);
-    if (parser->http_minor >= 1 && http1_header(&connection->call, "host") == NULL)
+    if (parser->http_minor >= 1 && http_call_header(&connection->call, "host") == NULL)
         return wrong(connection, 400, "a request of HTTP/1.1 must have a Host header");
     status = http_call_judge(&connection->call, parser->content_length, text);
     return status == 0 ? 0 : wrong(connection, status, "%s", text);
@@ -148,7 +148,7 @@ static int on_headers_complete(http_parser *parser)
 {
     static const char CONTINUE[] = "HTTP/1.1 100 Continue\r\n\r\n";
     struct http1_connection *connection = connection_of(parser);
-    struct http1_call *call = &connection->call;
+    struct http_call *call = &connection->call;
 
     connection->part = HTTP1_DONE;
     byte_buffer_append(&connection->head, "\0", 2); /* ends the last value, and the list */
@@ -161,7 +161,7 @@ static int on_headers_complete(http_parser *parser)
     connection->is_http10 = parser->http_minor == 0;
     if (judge(connection) != 0)
         return has_body(parser) ? STOP : 0;
-    if (has_body(parser) && http1_header(call, "expect") != NULL)
+    if (has_body(parser) && http_call_header(call, "expect") != NULL)
         byte_buffer_append(&connection->out, CONTINUE, sizeof(CONTINUE) - 1);
     return 0;
 }

@@ -41,7 +41,7 @@ struct http2_web_client {
 };
 
 struct http2_web_call {
-    struct http1_call shared;
+    struct http_call shared;
     struct http2_web_client *client;
     struct http2_stream *stream; /* NULL once it is closed */
     struct list_link link, queue_link;

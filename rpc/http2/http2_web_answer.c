@@ -14,7 +14,7 @@ struct answer_head {
     char status[12], length[24];
 };
 
-static struct http2_web_call *web_call_of(struct http1_call *shared)
+static struct http2_web_call *web_call_of(struct http_call *shared)
 {
     return list_owner(shared, struct http2_web_call, shared);
 }
@@ -26,7 +26,7 @@ static nghttp2_nv field_of(const char *name, const char *value)
                         strlen(value), NGHTTP2_NV_FLAG_NONE};
 }
 
-static void answer_head_init(struct answer_head *head, const struct http1_call *call,
+static void answer_head_init(struct answer_head *head, const struct http_call *call,
                              unsigned status, const char *content_type, uint64_t size)
 {
     assert(status >= 200 && status < 600);
@@ -72,7 +72,7 @@ void http2_web_reset(struct http2_web_call *call, uint32_t code)
     http2_stream_reset(call->stream, code);
 }
 
-static void http2_carry_answer(struct http1_call *shared, unsigned status, const char *content_type,
+static void http2_carry_answer(struct http_call *shared, unsigned status, const char *content_type,
                                const void *body, size_t size)
 {
     struct http2_web_call *call = web_call_of(shared);
@@ -91,7 +91,7 @@ static void http2_carry_answer(struct http1_call *shared, unsigned status, const
     web_call_end_request(call);
 }
 
-static bool http2_carry_resume(struct http1_call *shared)
+static bool http2_carry_resume(struct http_call *shared)
 {
     struct http2_web_call *call = web_call_of(shared);
     bool is_awaited = call->stream != NULL;
@@ -100,7 +100,7 @@ static bool http2_carry_resume(struct http1_call *shared)
     return is_awaited;
 }
 
-static void http2_carry_stream_begin(struct http1_call *shared, unsigned status,
+static void http2_carry_stream_begin(struct http_call *shared, unsigned status,
                                      const char *content_type)
 {
     struct http2_web_call *call = web_call_of(shared);
@@ -111,7 +111,7 @@ static void http2_carry_stream_begin(struct http1_call *shared, unsigned status,
     web_call_end_request(call);
 }
 
-static int http2_carry_stream_write(struct http1_call *shared, const void *data, size_t size)
+static int http2_carry_stream_write(struct http_call *shared, const void *data, size_t size)
 {
     struct http2_web_call *call = web_call_of(shared);
     uint8_t *room;
@@ -134,7 +134,7 @@ static int http2_carry_stream_write(struct http1_call *shared, const void *data,
     return 0;
 }
 
-static void http2_carry_stream_end(struct http1_call *shared)
+static void http2_carry_stream_end(struct http_call *shared)
 {
     struct http2_web_call *call = web_call_of(shared);
 
@@ -142,7 +142,7 @@ static void http2_carry_stream_end(struct http1_call *shared)
         http2_answer_end(call->stream, NULL, 0);
 }
 
-static void http2_carry_stream_break(struct http1_call *shared)
+static void http2_carry_stream_break(struct http_call *shared)
 {
     http2_web_reset(web_call_of(shared), NGHTTP2_INTERNAL_ERROR);
 }

@@ -20,7 +20,7 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
         free(call);
         return NULL;
     }
-    call->shared = (struct http1_call){
+    call->shared = (struct http_call){
         .carrier = &http2_carrier, .site = http1_site(server->http1), .peer = &call->client->peer};
     call->stream = stream;
     call->since_ms = stream->began_ms;
@@ -71,10 +71,10 @@ static void web_call_judge(struct http2_web_call *call)
     unsigned status = http_call_judge(&call->shared, call->body_size, text);
 
     if (status != 0 && text[0] != '\0')
-        http1_fail(&call->shared, status, text);
+        http_call_fail(&call->shared, status, text);
     else if (status != 0)
-        http1_answer(&call->shared, status, HTTP_TEXT_TYPE, NULL, 0);
-    else if (http1_header(&call->shared, "expect") != NULL)
+        http_call_answer(&call->shared, status, HTTP_TEXT_TYPE, NULL, 0);
+    else if (http_call_header(&call->shared, "expect") != NULL)
         http2_web_continue(call);
 }
 
@@ -91,23 +91,23 @@ static void web_on_head(struct http2_stream *stream)
     }
     fault = http2_web_head_finish(&stream->connection->web_head, call);
     if (!web_call_count_head(call))
-        http1_fail(&call->shared, 503, "this server is receiving too much data; try again");
+        http_call_fail(&call->shared, 503, "this server is receiving too much data; try again");
     else if (fault != NULL)
-        http1_fail(&call->shared, 400, fault);
+        http_call_fail(&call->shared, 400, fault);
     else
         web_call_judge(call);
 }
 
 static void web_on_body(struct http2_stream *stream)
 {
-    struct http1_call *call = &stream->web_call->shared;
+    struct http_call *call = &stream->web_call->shared;
     char text[HTTP_REFUSAL_BYTES];
 
     if (stream->in.size <= call->site->body_bytes_max)
         return;
     (void)snprintf(text, sizeof(text), "the body has more than %u bytes",
                    call->site->body_bytes_max);
-    http1_fail(call, 413, text);
+    http_call_fail(call, 413, text);
 }
 
 /* The request waits in its client's queue, where it holds up no claimed request. */
@@ -117,7 +117,7 @@ static void web_on_whole(struct http2_stream *stream)
 
     list_remove(&stream->ready_link);
     if (call->body_size != HTTP_SIZE_UNKNOWN && call->body_size != stream->in.size) {
-        http1_fail(&call->shared, 400, "the size of the body differs from content-length");
+        http_call_fail(&call->shared, 400, "the size of the body differs from content-length");
         return;
     }
     call->since_ms = uv_now(stream->connection->server->loop);
@@ -130,7 +130,7 @@ static void web_on_late(struct http2_stream *stream, uint32_t limit_ms)
     char text[HTTP_REFUSAL_BYTES];
 
     (void)snprintf(text, sizeof(text), "the request was not complete within %u ms", limit_ms);
-    http1_fail(&stream->web_call->shared, 408, text);
+    http_call_fail(&stream->web_call->shared, 408, text);
 }
 
 static int web_on_room(struct http2_stream *stream)
@@ -212,8 +212,8 @@ void http2_web_limit_time(struct http2_server *server, uint64_t now_ms)
             web_call_check_answer(call, now_ms);
         } else if (now_ms - call->since_ms >= server->limits.request_ms) {
             list_remove(&call->queue_link);
-            http1_fail(&call->shared, 503,
-                       "earlier requests of this connection took too long; try again");
+            http_call_fail(&call->shared, 503,
+                           "earlier requests of this connection took too long; try again");
         }
     }
 }

@@ -93,12 +93,12 @@ static void client_start(struct http2_web_client *client, struct http2_web_call 
 
     list_remove(&call->queue_link);
     if (server->closing)
-        http1_fail(&call->shared, 503, "this server is stopping; try another");
+        http_call_fail(&call->shared, 503, "this server is stopping; try another");
     else if (server->web.open_count >= call->shared.site->calls_max)
-        http1_fail(&call->shared, 503, "this server has too many open requests; try again");
+        http_call_fail(&call->shared, 503, "this server has too many open requests; try again");
     else if (client->lasting_count >= CLIENT_LASTING_MAX)
-        http1_fail(&call->shared, 429,
-                   "this connection has too many streams and waiting calls; open another");
+        http_call_fail(&call->shared, 429,
+                       "this connection has too many streams and waiting calls; open another");
     else
         client_dispatch(client, call);
 }

@@ -91,7 +91,7 @@ static void head_write(const struct http2_web_head *head, struct byte_buffer *ou
 
 static const char *read_body_size(struct http2_web_call *call)
 {
-    const char *text = http1_header(&call->shared, "content-length");
+    const char *text = http_call_header(&call->shared, "content-length");
     size_t digits;
 
     call->body_size = HTTP_SIZE_UNKNOWN;

@@ -84,7 +84,7 @@ static const struct gateway_route {
 /* A request while its method is asked. */
 struct gateway_question {
     struct gateway *gateway;
-    struct http1_call *call;
+    struct http_call *call;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer answer; /* has the message, when the method is done */
 };
@@ -132,16 +132,16 @@ static void put_text(struct byte_buffer *out, const char *text)
     byte_buffer_append(out, text, strlen(text));
 }
 
-static void answer(struct http1_call *call, unsigned status, struct byte_buffer *json)
+static void answer(struct http_call *call, unsigned status, struct byte_buffer *json)
 {
     if (json->failed)
-        http1_fail(call, 503, "decree: no memory for an answer of this size");
+        http_call_fail(call, 503, "decree: no memory for an answer of this size");
     else
-        http1_answer(call, status, JSON_TYPE, json->data, json->size);
+        http_call_answer(call, status, JSON_TYPE, json->data, json->size);
     byte_buffer_release(json);
 }
 
-static void fail_as(struct http1_call *call, unsigned http_status, enum grpc_status status,
+static void fail_as(struct http_call *call, unsigned http_status, enum grpc_status status,
                     const char *text)
 {
     struct byte_buffer json = {0};
@@ -156,12 +156,12 @@ static void fail_as(struct http1_call *call, unsigned http_status, enum grpc_sta
     answer(call, http_status, &json);
 }
 
-void gateway_fail(struct http1_call *call, enum grpc_status status, const char *text)
+void gateway_fail(struct http_call *call, enum grpc_status status, const char *text)
 {
     fail_as(call, gateway_http_status(status), status, text);
 }
 
-void gateway_answer(struct gateway *gateway, struct http1_call *call,
+void gateway_answer(struct gateway *gateway, struct http_call *call,
                     const ProtobufCMessageDescriptor *output, const uint8_t *message, size_t size)
 {
     struct byte_buffer json = {0};
@@ -172,7 +172,7 @@ void gateway_answer(struct gateway *gateway, struct http1_call *call,
         gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for an answer of this size");
     } else {
         protobuf_json_write(&json, decoded);
-        http1_add_header(call, GATEWAY_HEADER);
+        http_call_add_header(call, GATEWAY_HEADER);
         answer(call, 200, &json);
     }
     arena_reset(&gateway->arena);
@@ -186,7 +186,7 @@ static void on_done(void *context, enum grpc_status status, const char *text,
                     gateway_answer_large(question->gateway, question->call, question->output,
                                          &question->answer, message, size);
 
-    if (!is_large && http1_resume(question->call)) {
+    if (!is_large && http_call_resume(question->call)) {
         if (status == GRPC_OK)
             gateway_answer(question->gateway, question->call, question->output, message, size);
         else
@@ -203,7 +203,7 @@ static const ProtobufCFieldDescriptor *password_field(const ProtobufCMessageDesc
     return protobuf_c_message_descriptor_get_field_by_name(input, "password");
 }
 
-static void wipe_password(const struct http1_request *request, ProtobufCMessage *message)
+static void wipe_password(const struct http_request *request, ProtobufCMessage *message)
 {
     const ProtobufCFieldDescriptor *field = password_field(message->descriptor);
     char *password;
@@ -216,10 +216,10 @@ static void wipe_password(const struct http1_request *request, ProtobufCMessage 
 }
 
 /* The body as a message on the wire, which is the caller's to free. NULL: it was answered. */
-static uint8_t *read_body(struct gateway *gateway, struct http1_call *call,
+static uint8_t *read_body(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *input, size_t *ret_size)
 {
-    const struct http1_request *request = http1_request_of(call);
+    const struct http_request *request = http_call_request(call);
     bool empty = request->body_size == 0;
     char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
     ProtobufCMessage *message;
@@ -244,24 +244,24 @@ static uint8_t *read_body(struct gateway *gateway, struct http1_call *call,
 }
 
 /* etcd's gateway also passes on gRPC metadata. NULL: the request has no token. */
-static const char *gateway_token(const struct http1_call *call)
+static const char *gateway_token(const struct http_call *call)
 {
-    const char *token = http1_header(call, "grpc-metadata-token");
+    const char *token = http_call_header(call, "grpc-metadata-token");
 
-    return token != NULL ? token : http1_header(call, "authorization");
+    return token != NULL ? token : http_call_header(call, "authorization");
 }
 
-static void ask(struct gateway *gateway, struct http1_call *call, const char *method,
+static void ask(struct gateway *gateway, struct http_call *call, const char *method,
                 const ProtobufCMethodDescriptor *descriptor, const uint8_t *message, size_t size)
 {
-    const char *has_leader = http1_header(call, "grpc-metadata-hasleader");
+    const char *has_leader = http_call_header(call, "grpc-metadata-hasleader");
     struct gateway_question *question = malloc(sizeof(*question));
     struct grpc_local_request request = {
         .path = method,
         .message = message,
         .size = size,
         .token = gateway_token(call),
-        .peer = http1_call_peer(call),
+        .peer = http_call_peer(call),
         .requires_leader = has_leader != NULL && strcmp(has_leader, "true") == 0,
         .done = on_done,
         .context = question,
@@ -276,7 +276,7 @@ static void ask(struct gateway *gateway, struct http1_call *call, const char *me
         request.answer = &question->answer;
         error = grpc_local_call(gateway->grpc, &request);
         if (error == 0) {
-            http1_keep(call);
+            http_call_keep(call);
             return;
         }
     }
@@ -300,9 +300,9 @@ static const struct gateway_route *find_route(const char *path)
     return NULL;
 }
 
-void gateway_handle(struct gateway *gateway, struct http1_call *call)
+void gateway_handle(struct gateway *gateway, struct http_call *call)
 {
-    const struct http1_request *request = http1_request_of(call);
+    const struct http_request *request = http_call_request(call);
     const struct gateway_route *route = find_route(request->path);
     const ProtobufCMethodDescriptor *descriptor;
     uint8_t *message;
@@ -313,7 +313,7 @@ void gateway_handle(struct gateway *gateway, struct http1_call *call)
         return;
     }
     if (strcmp(request->method, "POST") != 0) {
-        http1_add_header(call, (struct http_field){"Allow", "POST"});
+        http_call_add_header(call, (struct http_field){"Allow", "POST"});
         fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed");
         return;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway.h -- etcd's API as JSON over HTTP/1.1: each method under a path of its own.
+/* gateway.h -- etcd's API as JSON over HTTP: each method under a path of its own.
  *
  *     POST /v3/kv/put {"key": "Zm9v", "value": "YmFy"}
  *       -> message of /etcdserverpb.KV/Put -> the same handler that gRPC clients reach
@@ -19,7 +19,7 @@
 #include "arena.h"
 #include "backend.h"
 #include "grpc.h"
-#include "http1.h"
+#include "http_call.h"
 
 struct gateway {
     uv_loop_t *loop;
@@ -33,7 +33,7 @@ void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *
 void gateway_release(struct gateway *gateway);
 
 /* Answers a request for "/v3/..." or "/v3beta/...", now or later. */
-void gateway_handle(struct gateway *gateway, struct http1_call *call);
+void gateway_handle(struct gateway *gateway, struct http_call *call);
 
 /* The HTTP status that stands for the code, by the table of the gRPC gateway. */
 unsigned gateway_http_status(enum grpc_status status);

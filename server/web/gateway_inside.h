@@ -15,12 +15,12 @@
 
 /* Calls the method and begins the answer; who it is that is told of the end is set here. Errors, and the
  * call is still to be answered: NOMEM; INVALID: the method is no stream. */
-int gateway_stream(struct gateway *gateway, struct http1_call *call,
+int gateway_stream(struct gateway *gateway, struct http_call *call,
                    const struct grpc_local_request *request,
                    const ProtobufCMethodDescriptor *descriptor);
 
 /* Likewise, for methods that wait and then give one answer. INVALID: the method is none of these. */
-int gateway_wait(struct gateway *gateway, struct http1_call *call,
+int gateway_wait(struct gateway *gateway, struct http_call *call,
                  const struct grpc_local_request *request,
                  const ProtobufCMethodDescriptor *descriptor);
 
@@ -29,12 +29,12 @@ int gateway_wait(struct gateway *gateway, struct http1_call *call,
 
 /* Answers a kept call, some time later, with a message that is too large to be converted at once; takes
  * over the buffer that it is in. Returns false, and did nothing, if there is no memory. */
-bool gateway_answer_large(struct gateway *gateway, struct http1_call *call,
+bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *output, struct byte_buffer *answer,
                           const uint8_t *message, size_t size);
 
-void gateway_answer(struct gateway *gateway, struct http1_call *call,
+void gateway_answer(struct gateway *gateway, struct http_call *call,
                     const ProtobufCMessageDescriptor *output, const uint8_t *message, size_t size);
-void gateway_fail(struct http1_call *call, enum grpc_status status, const char *text);
+void gateway_fail(struct http_call *call, enum grpc_status status, const char *text);
 
 #endif

@@ -22,7 +22,7 @@ struct gateway_large {
     uv_work_t work;
     struct loop_part part; /* while chunks are sent; awake while the client takes more */
     uv_loop_t *loop;
-    struct http1_call *call;
+    struct http_call *call;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer answer;
     const uint8_t *message; /* in answer */
@@ -75,7 +75,7 @@ static void large_on_turn(void *context)
         size_t left = large->json.size - large->at;
         size_t size = left < CHUNK_BYTES ? left : CHUNK_BYTES;
 
-        if (http1_stream_write(large->call, large->json.data + large->at, size) != 0) {
+        if (http_stream_write(large->call, large->json.data + large->at, size) != 0) {
             loop_part_stay_awake(&large->part, false);
             return;
         }
@@ -83,11 +83,11 @@ static void large_on_turn(void *context)
     }
     if (large->at < large->json.size)
         return;
-    http1_stream_end(large->call);
+    http_stream_end(large->call);
     large_end(large);
 }
 
-static void large_on_writable(struct http1_call *call, void *context)
+static void large_on_writable(struct http_call *call, void *context)
 {
     struct gateway_large *large = context;
 
@@ -95,7 +95,7 @@ static void large_on_writable(struct http1_call *call, void *context)
     loop_part_stay_awake(&large->part, true);
 }
 
-static void large_on_gone(struct http1_call *call, void *context)
+static void large_on_gone(struct http_call *call, void *context)
 {
     struct gateway_large *large = context;
 
@@ -106,13 +106,13 @@ static void large_on_gone(struct http1_call *call, void *context)
 
 static void large_begin(struct gateway_large *large)
 {
-    static const struct http1_stream_events events = {large_on_writable, large_on_gone};
+    static const struct http_stream_events events = {large_on_writable, large_on_gone};
     static const struct loop_part_calls calls = {.turn = large_on_turn};
 
     loop_part_start(&large->part, large->loop, &calls, large);
     loop_part_stay_awake(&large->part, true);
-    http1_add_header(large->call, GATEWAY_HEADER);
-    http1_stream_begin(large->call, 200, "application/json", &events, large);
+    http_call_add_header(large->call, GATEWAY_HEADER);
+    http_stream_begin(large->call, 200, "application/json", &events, large);
 }
 
 /* ---- conversion ---- */
@@ -139,7 +139,7 @@ static void large_converted(uv_work_t *work, int status)
 {
     struct gateway_large *large = work->data;
 
-    if (!http1_resume(large->call)) {
+    if (!http_call_resume(large->call)) {
         large_free(large);
     } else if (status != 0 || large->json.failed) {
         gateway_fail(large->call, GRPC_RESOURCE_EXHAUSTED,
@@ -150,7 +150,7 @@ static void large_converted(uv_work_t *work, int status)
     }
 }
 
-bool gateway_answer_large(struct gateway *gateway, struct http1_call *call,
+bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *output, struct byte_buffer *answer,
                           const uint8_t *message, size_t size)
 {

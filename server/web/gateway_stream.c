@@ -24,25 +24,25 @@
 
 struct gateway_stream {
     struct gateway *gateway;
-    struct http1_call *call;
+    struct http_call *call;
     struct grpc_local *local;
     const ProtobufCMessageDescriptor *output;
     bool has_head;
 };
 
-static void on_writable(struct http1_call *call, void *context);
-static void on_gone(struct http1_call *call, void *context);
+static void on_writable(struct http_call *call, void *context);
+static void on_gone(struct http_call *call, void *context);
 
-static const struct http1_stream_events HTTP1_EVENTS = {on_writable, on_gone};
+static const struct http_stream_events HTTP_EVENTS = {on_writable, on_gone};
 
 static void send_head_once(struct gateway_stream *stream, enum grpc_status status)
 {
     if (stream->has_head)
         return;
     stream->has_head = true;
-    http1_add_header(stream->call, GATEWAY_HEADER);
-    http1_stream_begin(stream->call, gateway_http_status(status), "application/json", &HTTP1_EVENTS,
-                       stream);
+    http_call_add_header(stream->call, GATEWAY_HEADER);
+    http_stream_begin(stream->call, gateway_http_status(status), "application/json", &HTTP_EVENTS,
+                      stream);
 }
 
 static void put_text(struct byte_buffer *out, const char *text)
@@ -58,9 +58,9 @@ static int send_line(struct gateway_stream *stream, struct byte_buffer *line)
 
     byte_buffer_append(line, "\n", 1);
     if (line->failed)
-        http1_stream_break(stream->call);
+        http_stream_break(stream->call);
     else
-        error = http1_stream_write(stream->call, line->data, line->size);
+        error = http_stream_write(stream->call, line->data, line->size);
     byte_buffer_release(line);
     return error;
 }
@@ -95,7 +95,7 @@ static void put_error(struct byte_buffer *line, enum grpc_status status, const c
     put_text(line, numbers);
     protobuf_json_write_string(line, text);
     put_text(line, ",\"http_status\":");
-    protobuf_json_write_string(line, http1_reason(http_status));
+    protobuf_json_write_string(line, http_reason(http_status));
     snprintf(numbers, sizeof(numbers), ",\"code\":%d,\"details\":[]}}", (int)status);
     put_text(line, numbers);
 }
@@ -110,11 +110,11 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
         put_error(&line, status, text);
         (void)send_line(stream, &line); /* a client that does not read is cut off without it */
     }
-    http1_stream_end(stream->call);
+    http_stream_end(stream->call);
     free(stream);
 }
 
-static void on_writable(struct http1_call *call, void *context)
+static void on_writable(struct http_call *call, void *context)
 {
     const struct gateway_stream *stream = context;
 
@@ -122,7 +122,7 @@ static void on_writable(struct http1_call *call, void *context)
     grpc_local_writable(stream->local);
 }
 
-static void on_gone(struct http1_call *call, void *context)
+static void on_gone(struct http_call *call, void *context)
 {
     struct gateway_stream *stream = context;
 
@@ -133,7 +133,7 @@ static void on_gone(struct http1_call *call, void *context)
 
 static const struct grpc_local_events LOCAL_EVENTS = {on_message, on_ended};
 
-int gateway_stream(struct gateway *gateway, struct http1_call *call,
+int gateway_stream(struct gateway *gateway, struct http_call *call,
                    const struct grpc_local_request *request,
                    const ProtobufCMethodDescriptor *descriptor)
 {
@@ -151,7 +151,7 @@ int gateway_stream(struct gateway *gateway, struct http1_call *call,
         return error;
     }
     if (kv_auth_is_enabled(gateway->backend->ops->kv(gateway->backend)))
-        http1_wait(call, &HTTP1_EVENTS, stream);
+        http_call_wait(call, &HTTP_EVENTS, stream);
     else
         send_head_once(stream, GRPC_OK);
     return 0;

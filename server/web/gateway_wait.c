@@ -16,7 +16,7 @@
 
 struct gateway_wait {
     struct gateway *gateway;
-    struct http1_call *call;
+    struct http_call *call;
     struct grpc_local *local;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer message;
@@ -52,7 +52,7 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
     forget(wait);
 }
 
-static void on_gone(struct http1_call *call, void *context)
+static void on_gone(struct http_call *call, void *context)
 {
     struct gateway_wait *wait = context;
 
@@ -62,9 +62,9 @@ static void on_gone(struct http1_call *call, void *context)
 }
 
 static const struct grpc_local_events LOCAL_EVENTS = {on_message, on_ended};
-static const struct http1_stream_events HTTP1_EVENTS = {NULL, on_gone};
+static const struct http_stream_events HTTP_EVENTS = {NULL, on_gone};
 
-int gateway_wait(struct gateway *gateway, struct http1_call *call,
+int gateway_wait(struct gateway *gateway, struct http_call *call,
                  const struct grpc_local_request *request,
                  const ProtobufCMethodDescriptor *descriptor)
 {
@@ -86,6 +86,6 @@ int gateway_wait(struct gateway *gateway, struct http1_call *call,
         free(wait);
         return error;
     }
-    http1_wait(call, &HTTP1_EVENTS, wait);
+    http_call_wait(call, &HTTP_EVENTS, wait);
     return 0;
 }

@@ -36,7 +36,7 @@ static const char *const CHECK_NAMES[] = {
 /* One request. */
 struct examination {
     struct web *web;
-    struct http1_call *call;
+    struct http_call *call;
     enum check checks[CHECKS_MAX + 1]; /* ends with 0 */
     unsigned at;                       /* of them */
     bool as_json;                      /* /health */
@@ -92,10 +92,10 @@ static void answer_json(struct examination *examination)
     protobuf_json_write_string(&json, examination->lines);
     byte_buffer_append(&json, "}", 1);
     if (json.failed)
-        http1_fail(examination->call, 503, "out of memory");
+        http_call_fail(examination->call, 503, "out of memory");
     else
-        http1_answer(examination->call, examination->failed ? 503 : 200, "application/json",
-                     json.data, json.size);
+        http_call_answer(examination->call, examination->failed ? 503 : 200, "application/json",
+                         json.data, json.size);
     byte_buffer_release(&json);
 }
 
@@ -105,9 +105,10 @@ static void answer_text(struct examination *examination)
 
     if (!examination->failed)
         add_line(examination, "%s%s", "ok\n", "");
-    http1_add_header(examination->call, (struct http_field){"X-Content-Type-Options", "nosniff"});
-    http1_answer(examination->call, examination->failed ? 503 : 200, TEXT,
-                 show ? examination->lines : "ok\n", show ? strlen(examination->lines) : 3);
+    http_call_add_header(examination->call,
+                         (struct http_field){"X-Content-Type-Options", "nosniff"});
+    http_call_answer(examination->call, examination->failed ? 503 : 200, TEXT,
+                     show ? examination->lines : "ok\n", show ? strlen(examination->lines) : 3);
 }
 
 static void finish(struct examination *examination)
@@ -146,7 +147,7 @@ static void on_read(void *context, enum grpc_status status, const char *text,
 
     (void)message;
     (void)size;
-    if (!http1_resume(examination->call)) {
+    if (!http_call_resume(examination->call)) {
         free(examination);
         return;
     }
@@ -170,7 +171,7 @@ static bool read_as_client(struct examination *examination, bool serializable)
 
     if (grpc_local_call(examination->web->grpc, &request) != 0)
         return false;
-    http1_keep(examination->call);
+    http_call_keep(examination->call);
     return true;
 }
 
@@ -239,15 +240,15 @@ static void go_on(struct examination *examination)
 
 /* ---- requests ---- */
 
-static struct examination *begin(struct http1_call *call)
+static struct examination *begin(struct http_call *call)
 {
     struct examination *examination = calloc(1, sizeof(*examination));
 
     if (examination == NULL) {
-        http1_fail(call, 503, "out of memory");
+        http_call_fail(call, 503, "out of memory");
         return NULL;
     }
-    examination->web = http1_context(call);
+    examination->web = http_call_context(call);
     examination->call = call;
     return examination;
 }
@@ -274,7 +275,7 @@ static void finish_failed(struct examination *examination, const char *reason)
     finish(examination);
 }
 
-void health(struct http1_call *call)
+void health(struct http_call *call)
 {
     struct examination *examination = begin(call);
     struct backend_status status;
@@ -283,8 +284,8 @@ void health(struct http1_call *call)
 
     if (examination == NULL)
         return;
-    reason = alarm_reason(examination, http1_request_of(call)->query);
-    serializable = query_has(http1_request_of(call)->query, "serializable", "true");
+    reason = alarm_reason(examination, http_call_request(call)->query);
+    serializable = query_has(http_call_request(call)->query, "serializable", "true");
     examination->as_json = true;
     examination->checks[0] = serializable ? SERIALIZABLE_READ : LINEARIZABLE_READ;
     examination->web->backend->ops->status(examination->web->backend, &status);
@@ -297,9 +298,9 @@ void health(struct http1_call *call)
 }
 
 /* The checks that the path and the query leave of all. */
-static void examine(struct http1_call *call, const char *path, const enum check *all)
+static void examine(struct http_call *call, const char *path, const enum check *all)
 {
-    const struct http1_request *request = http1_request_of(call);
+    const struct http_request *request = http_call_request(call);
     const char *one = request->path[strlen(path)] == '/' ? request->path + strlen(path) + 1 : NULL;
     struct examination *examination = begin(call);
     bool found = one == NULL;
@@ -321,17 +322,17 @@ static void examine(struct http1_call *call, const char *path, const enum check 
         return;
     }
     free(examination);
-    http1_fail(call, 404, "404 page not found");
+    http_call_fail(call, 404, "404 page not found");
 }
 
-void livez(struct http1_call *call)
+void livez(struct http_call *call)
 {
     static const enum check CHECKS[] = {SERIALIZABLE_READ, 0};
 
     examine(call, "/livez", CHECKS);
 }
 
-void readyz(struct http1_call *call)
+void readyz(struct http_call *call)
 {
     static const enum check CHECKS[] = {DATA_CORRUPTION, SERIALIZABLE_READ, LINEARIZABLE_READ,
                                         NON_LEARNER, 0};

@@ -13,11 +13,11 @@
 #ifndef DECREE_SERVER_HEALTH_H
 #define DECREE_SERVER_HEALTH_H
 
-#include "http1.h"
+#include "http_call.h"
 
 /* Handlers; the context is a struct web. */
-void health(struct http1_call *call);
-void livez(struct http1_call *call);
-void readyz(struct http1_call *call);
+void health(struct http_call *call);
+void livez(struct http_call *call);
+void readyz(struct http_call *call);
 
 #endif

@@ -208,13 +208,13 @@ static void put_version_metrics(struct byte_buffer *out, uint64_t member_id)
     metrics_number(out, "etcd_server_id", label, 1);
 }
 
-void metrics(struct http1_call *call)
+void metrics(struct http_call *call)
 {
-    struct web *web = http1_context(call);
+    struct web *web = http_call_context(call);
     struct byte_buffer out = {0};
 
     if (web->calls.labels == NULL && !metrics_grpc_init(&web->calls, web->grpc)) {
-        http1_fail(call, 503, "out of memory");
+        http_call_fail(call, 503, "out of memory");
         return;
     }
     put_numbers(web, &out);
@@ -226,8 +226,8 @@ void metrics(struct http1_call *call)
     metrics_tls_put(web->client_tls, web->peer_tls, &out);
     metrics_process_put(&out);
     if (out.failed)
-        http1_fail(call, 503, "out of memory");
+        http_call_fail(call, 503, "out of memory");
     else
-        http1_answer(call, 200, METRICS_TYPE, out.data, out.size);
+        http_call_answer(call, 200, METRICS_TYPE, out.data, out.size);
     byte_buffer_release(&out);
 }

@@ -11,7 +11,7 @@
 #ifndef DECREE_SERVER_METRICS_H
 #define DECREE_SERVER_METRICS_H
 
-#include "http1.h"
+#include "http_call.h"
 
 struct grpc_server;
 
@@ -25,6 +25,6 @@ bool metrics_grpc_init(struct metrics_grpc *metrics, const struct grpc_server *g
 void metrics_grpc_release(struct metrics_grpc *metrics); /* also of one that was zeroed */
 
 /* A handler; the context is a struct web. */
-void metrics(struct http1_call *call);
+void metrics(struct http_call *call);
 
 #endif

@@ -14,30 +14,30 @@
 #define BODY_BYTES_MIN (4u << 20)
 #define BODY_OVERHEAD_BYTES ((size_t)1 << 20)
 
-static void api(struct http1_call *call)
+static void api(struct http_call *call)
 {
-    struct web *web = http1_context(call);
+    struct web *web = http_call_context(call);
 
     gateway_handle(&web->gateway, call);
 }
 
-static void version(struct http1_call *call)
+static void version(struct http_call *call)
 {
     static const char TEXT[] = "{\"etcdserver\":\"" ETCD_VERSION
                                "\",\"etcdcluster\":\"" ETCD_VERSION "\",\"storage\":\"" ETCD_VERSION
                                "\"}";
 
-    http1_answer(call, 200, "application/json", TEXT, sizeof(TEXT) - 1);
+    http_call_answer(call, 200, "application/json", TEXT, sizeof(TEXT) - 1);
 }
 
-static const struct http1_route ROUTES[] = {
+static const struct http_route ROUTES[] = {
     {NULL, "/v3/*", api},       {NULL, "/v3beta/*", api},     {"GET", "/version", version},
     {"GET", "/health", health}, {"GET", "/livez", livez},     {"GET", "/livez/*", livez},
     {"GET", "/readyz", readyz}, {"GET", "/readyz/*", readyz}, {"GET", "/metrics", metrics},
     {NULL, NULL, NULL},
 };
 
-static const struct http1_route METRICS_ROUTES[] = {
+static const struct http_route METRICS_ROUTES[] = {
     {"GET", "/health", health}, {"GET", "/livez", livez},     {"GET", "/livez/*", livez},
     {"GET", "/readyz", readyz}, {"GET", "/readyz/*", readyz}, {"GET", "/metrics", metrics},
     {NULL, NULL, NULL},
@@ -45,18 +45,18 @@ static const struct http1_route METRICS_ROUTES[] = {
 
 /* As in etcd. A browser shows its certificate for any page's request, so the gateway takes no user
  * from it. */
-static bool web_refuses_common_name(const struct web *web, struct http1_call *call)
+static bool web_refuses_common_name(const struct web *web, struct http_call *call)
 {
-    const char *path = http1_request_of(call)->path;
+    const char *path = http_call_request(call)->path;
 
     return web->auth->common_names && kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
-           http1_call_peer(call)->common_name[0] != '\0' &&
+           http_call_peer(call)->common_name[0] != '\0' &&
            (strncmp(path, "/v3/", 4) == 0 || strncmp(path, "/v3beta/", 8) == 0);
 }
 
-static unsigned web_admit(struct http1_call *call, const char **ret_text)
+static unsigned web_admit(struct http_call *call, const char **ret_text)
 {
-    const struct web *web = http1_context(call);
+    const struct web *web = http_call_context(call);
 
     if (web_refuses_common_name(web, call)) {
         *ret_text =

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* web.h -- what the client port says in HTTP/1.1, beside gRPC.
+/* web.h -- what the client port says in HTTP, beside gRPC.
  *
  *     POST /v3/...   /v3beta/...   the API as JSON            gateway.h
  *     GET  /version                what is spoken here
@@ -13,6 +13,7 @@
 
 #include "etcd_front_options.h"
 #include "gateway.h"
+#include "http1.h"
 #include "metrics.h"
 #include "web_access.h"
 

@@ -116,13 +116,13 @@ static const char *allowed_origin(const struct web_access *access, const char *o
     return NULL;
 }
 
-static void add_cors_headers(struct http1_call *call, const char *origin)
+static void add_cors_headers(struct http_call *call, const char *origin)
 {
-    http1_add_header(call, (struct http_field){"Access-Control-Allow-Methods",
-                                               "POST, GET, OPTIONS, PUT, DELETE"});
-    http1_add_header(call, (struct http_field){"Access-Control-Allow-Origin", origin});
-    http1_add_header(call, (struct http_field){"Access-Control-Allow-Headers",
-                                               "accept, content-type, authorization"});
+    http_call_add_header(call, (struct http_field){"Access-Control-Allow-Methods",
+                                                   "POST, GET, OPTIONS, PUT, DELETE"});
+    http_call_add_header(call, (struct http_field){"Access-Control-Allow-Origin", origin});
+    http_call_add_header(call, (struct http_field){"Access-Control-Allow-Headers",
+                                                   "accept, content-type, authorization"});
 }
 
 /* ---- requests ---- */
@@ -145,27 +145,27 @@ static bool host_allowed(const struct web_access *access, const char *host)
     return has_item(access->hosts, host, (size_t)(colon - host));
 }
 
-static bool wants_websocket(const struct http1_call *call)
+static bool wants_websocket(const struct http_call *call)
 {
-    const char *upgrade = http1_header(call, "upgrade");
+    const char *upgrade = http_call_header(call, "upgrade");
 
     return upgrade != NULL && strcasecmp(upgrade, "websocket") == 0;
 }
 
-unsigned web_access_admit(const struct web_access *access, struct http1_call *call,
+unsigned web_access_admit(const struct web_access *access, struct http_call *call,
                           const char **ret_text)
 {
     const char *origin;
 
-    if (!host_allowed(access, http1_header(call, "host")) && !http1_call_peer(call)->has_tls) {
+    if (!host_allowed(access, http_call_header(call, "host")) && !http_call_peer(call)->has_tls) {
         *ret_text =
             "decree: the name in the Host header is not allowed; add it to the server's --host-whitelist";
         return 421;
     }
-    origin = allowed_origin(access, http1_header(call, "origin"));
+    origin = allowed_origin(access, http_call_header(call, "origin"));
     if (origin != NULL)
         add_cors_headers(call, origin);
-    if (strcmp(http1_request_of(call)->method, "OPTIONS") == 0) {
+    if (strcmp(http_call_request(call)->method, "OPTIONS") == 0) {
         *ret_text = "";
         return 200;
     }

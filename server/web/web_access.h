@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* web_access.h -- who may ask by HTTP/1.1, as far as browsers are concerned.
+/* web_access.h -- who may ask by HTTP, as far as browsers are concerned.
  *
  *     hosts    A page of a stranger may give our address a name of his own (DNS rebinding). With a list
  *              of names, a request whose Host is none of them is answered with 421. Over TLS any name
@@ -13,7 +13,7 @@
 #ifndef DECREE_SERVER_WEB_ACCESS_H
 #define DECREE_SERVER_WEB_ACCESS_H
 
-#include "http1.h"
+#include "http_call.h"
 
 struct web_access {
     char **hosts;   /* end with NULL; NULL: all */
@@ -25,7 +25,7 @@ int web_access_open(struct web_access *access, const char *origins, const char *
 void web_access_release(struct web_access *access); /* also of one that was zeroed */
 
 /* As http1_options.admit. */
-unsigned web_access_admit(const struct web_access *access, struct http1_call *call,
+unsigned web_access_admit(const struct web_access *access, struct http_call *call,
                           const char **ret_text);
 
 #endif

@@ -11,7 +11,7 @@ struct rpc_server {
     uv_signal_t terminate;
     struct grpc_server *grpc;   /* NULL: HTTP/1.1 only */
     struct http1_server *http1; /* NULL: gRPC only */
-    struct http1_call *ticker;  /* the stream that POST /tick writes to */
+    struct http_call *ticker;   /* the stream that POST /tick writes to */
     struct grpc_call *held;     /* the latest stream of Hold */
     uint32_t grace_ms;          /* for calls under way when it is to stop */
     unsigned open;              /* streams of gRPC, now */
@@ -19,7 +19,7 @@ struct rpc_server {
     unsigned writable;          /* times that a stream had room again */
 };
 
-extern const struct http1_route rpc_server_http1_routes[];
+extern const struct http_route rpc_server_http1_routes[];
 extern const ProtobufCServiceDescriptor *const rpc_server_services[];
 extern const struct grpc_route *const rpc_server_routes[];
 extern const struct grpc_stream_route *const rpc_server_stream_routes[];

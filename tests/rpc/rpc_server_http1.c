@@ -23,46 +23,47 @@
 
 #define PIECE_BYTES 10000u
 
-static void hello(struct http1_call *call)
+static void hello(struct http_call *call)
 {
-    http1_answer(call, 200, "text/plain", "hello", 5);
+    http_call_answer(call, 200, "text/plain", "hello", 5);
 }
 
-static void describe_peer(struct http1_call *call)
+static void describe_peer(struct http_call *call)
 {
-    const struct channel_peer *peer = http1_call_peer(call);
+    const struct channel_peer *peer = http_call_peer(call);
     char text[512];
     int size = snprintf(text, sizeof(text), "%s %s %s", peer->address,
                         peer->has_tls ? "tls" : "plain", peer->common_name);
 
-    http1_answer(call, 200, "text/plain", text, (size_t)size);
+    http_call_answer(call, 200, "text/plain", text, (size_t)size);
 }
 
-static void echo(struct http1_call *call)
+static void echo(struct http_call *call)
 {
-    const struct http1_request *request = http1_request_of(call);
-    const char *type = http1_header(call, "content-type");
+    const struct http_request *request = http_call_request(call);
+    const char *type = http_call_header(call, "content-type");
 
-    http1_answer(call, 200, type != NULL ? type : "application/octet-stream", request->body,
-                 request->body_size);
+    http_call_answer(call, 200, type != NULL ? type : "application/octet-stream", request->body,
+                     request->body_size);
 }
 
-static void asked(struct http1_call *call)
+static void asked(struct http_call *call)
 {
-    const struct http1_request *request = http1_request_of(call);
-    const char *test = http1_header(call, "x-test");
+    const struct http_request *request = http_call_request(call);
+    const char *test = http_call_header(call, "x-test");
     char text[4096];
 
-    http1_answer(call, 200, "text/plain", text,
-                 (size_t)snprintf(text, sizeof(text), "%s %.1000s %.1000s %.1000s", request->method,
-                                  request->path, request->query, test != NULL ? test : "-"));
+    http_call_answer(call, 200, "text/plain", text,
+                     (size_t)snprintf(text, sizeof(text), "%s %.1000s %.1000s %.1000s",
+                                      request->method, request->path, request->query,
+                                      test != NULL ? test : "-"));
 }
 
-static void show_header(struct http1_call *call)
+static void show_header(struct http_call *call)
 {
-    const char *value = http1_header(call, http1_request_of(call)->query);
+    const char *value = http_call_header(call, http_call_request(call)->query);
 
-    http1_answer(call, 200, "text/plain", value, value != NULL ? strlen(value) : 0);
+    http_call_answer(call, 200, "text/plain", value, value != NULL ? strlen(value) : 0);
 }
 
 /* ---- later ---- */
@@ -74,26 +75,26 @@ static void free_timer(uv_handle_t *timer)
 
 static void on_time(uv_timer_t *timer)
 {
-    struct http1_call *call = timer->data;
+    struct http_call *call = timer->data;
 
-    if (http1_resume(call))
-        http1_answer(call, 200, "text/plain", "later", 5);
+    if (http_call_resume(call))
+        http_call_answer(call, 200, "text/plain", "later", 5);
     uv_close((uv_handle_t *)timer, free_timer);
 }
 
-static void later(struct http1_call *call)
+static void later(struct http_call *call)
 {
-    struct rpc_server *server = http1_context(call);
+    struct rpc_server *server = http_call_context(call);
     uv_timer_t *timer = calloc(1, sizeof(*timer));
 
     if (timer == NULL) {
-        http1_fail(call, 503, "no memory");
+        http_call_fail(call, 503, "no memory");
         return;
     }
     uv_timer_init(&server->loop, timer);
     timer->data = call;
-    http1_keep(call);
-    uv_timer_start(timer, on_time, strtoul(http1_request_of(call)->query, NULL, 10), 0);
+    http_call_keep(call);
+    uv_timer_start(timer, on_time, strtoul(http_call_request(call)->query, NULL, 10), 0);
 }
 
 /* ---- a stream that is as fast as its reader ---- */
@@ -103,19 +104,19 @@ struct flood {
     unsigned long left;
 };
 
-static void write_flood(struct http1_call *call, void *context)
+static void write_flood(struct http_call *call, void *context)
 {
     static uint8_t piece[PIECE_BYTES];
     struct flood *flood = context;
 
     for (; flood->left > 0; flood->left--)
-        if (http1_stream_write(call, piece, sizeof(piece)) != 0)
+        if (http_stream_write(call, piece, sizeof(piece)) != 0)
             return;
-    http1_stream_end(call);
+    http_stream_end(call);
     free(flood);
 }
 
-static void flood_writable(struct http1_call *call, void *context)
+static void flood_writable(struct http_call *call, void *context)
 {
     struct flood *flood = context;
 
@@ -123,7 +124,7 @@ static void flood_writable(struct http1_call *call, void *context)
     write_flood(call, context);
 }
 
-static void flood_gone(struct http1_call *call, void *context)
+static void flood_gone(struct http_call *call, void *context)
 {
     struct flood *flood = context;
 
@@ -132,24 +133,24 @@ static void flood_gone(struct http1_call *call, void *context)
     free(flood);
 }
 
-static void start_flood(struct http1_call *call)
+static void start_flood(struct http_call *call)
 {
-    static const struct http1_stream_events events = {flood_writable, flood_gone};
+    static const struct http_stream_events events = {flood_writable, flood_gone};
     struct flood *flood = calloc(1, sizeof(*flood));
 
     if (flood == NULL) {
-        http1_fail(call, 503, "no memory");
+        http_call_fail(call, 503, "no memory");
         return;
     }
-    flood->server = http1_context(call);
-    flood->left = strtoul(http1_request_of(call)->query, NULL, 10);
-    http1_stream_begin(call, 200, "application/octet-stream", &events, flood);
+    flood->server = http_call_context(call);
+    flood->left = strtoul(http_call_request(call)->query, NULL, 10);
+    http_stream_begin(call, 200, "application/octet-stream", &events, flood);
     write_flood(call, flood);
 }
 
 /* ---- a stream that somebody else writes to ---- */
 
-static void ticks_gone(struct http1_call *call, void *context)
+static void ticks_gone(struct http_call *call, void *context)
 {
     struct rpc_server *server = context;
 
@@ -158,53 +159,53 @@ static void ticks_gone(struct http1_call *call, void *context)
     server->gone++;
 }
 
-static void ticks(struct http1_call *call)
+static void ticks(struct http_call *call)
 {
-    static const struct http1_stream_events events = {NULL, ticks_gone};
-    struct rpc_server *server = http1_context(call);
+    static const struct http_stream_events events = {NULL, ticks_gone};
+    struct rpc_server *server = http_call_context(call);
 
     if (server->ticker != NULL) {
-        http1_fail(call, 503, "somebody has the ticks already");
+        http_call_fail(call, 503, "somebody has the ticks already");
         return;
     }
     server->ticker = call;
-    http1_stream_begin(call, 200, "application/json", &events, server);
+    http_stream_begin(call, 200, "application/json", &events, server);
 }
 
-static void tick(struct http1_call *call)
+static void tick(struct http_call *call)
 {
-    struct rpc_server *server = http1_context(call);
-    const struct http1_request *request = http1_request_of(call);
+    struct rpc_server *server = http_call_context(call);
+    const struct http_request *request = http_call_request(call);
 
     if (server->ticker == NULL && server->held != NULL) {
         rpc_server_let_go(server->held, (unsigned)request->body_size);
-        http1_answer(call, 204, NULL, NULL, 0);
+        http_call_answer(call, 204, NULL, NULL, 0);
         return;
     }
     if (server->ticker == NULL) {
-        http1_fail(call, 409, "nobody listens");
+        http_call_fail(call, 409, "nobody listens");
         return;
     }
     if (request->body_size == 3 && memcmp(request->body, "end", 3) == 0) {
-        http1_stream_end(server->ticker);
+        http_stream_end(server->ticker);
         server->ticker = NULL;
     } else {
-        http1_stream_write(server->ticker, request->body, request->body_size);
+        http_stream_write(server->ticker, request->body, request->body_size);
     }
-    http1_answer(call, 204, NULL, NULL, 0);
+    http_call_answer(call, 204, NULL, NULL, 0);
 }
 
-static void counters(struct http1_call *call)
+static void counters(struct http_call *call)
 {
-    const struct rpc_server *server = http1_context(call);
+    const struct rpc_server *server = http_call_context(call);
     char text[64];
 
-    http1_answer(call, 200, "text/plain", text,
-                 (size_t)snprintf(text, sizeof(text), "%u %u %u", server->gone, server->writable,
-                                  server->open));
+    http_call_answer(call, 200, "text/plain", text,
+                     (size_t)snprintf(text, sizeof(text), "%u %u %u", server->gone,
+                                      server->writable, server->open));
 }
 
-const struct http1_route rpc_server_http1_routes[] = {
+const struct http_route rpc_server_http1_routes[] = {
     {"GET", "/hello", hello},        {NULL, "/echo", echo},
     {"GET", "/asked", asked},        {"GET", "/asked/*", asked},
     {"GET", "/later", later},        {"GET", "/flood", start_flood},

@@ -22,7 +22,7 @@ struct bed {
     struct http1_server *server;
     struct http1_client *client;
     struct endpoint endpoint;
-    struct http1_call *kept;
+    struct http_call *kept;
     unsigned done, failed, handled;
     unsigned status;
     char body[64], reason[128];
@@ -31,30 +31,30 @@ struct bed {
 
 /* ---- the server ---- */
 
-static void echo(struct http1_call *call)
+static void echo(struct http_call *call)
 {
-    struct bed *bed = http1_context(call);
-    const struct http1_request *request = http1_request_of(call);
+    struct bed *bed = http_call_context(call);
+    const struct http_request *request = http_call_request(call);
 
     bed->handled++;
-    assert_string_equal(http1_header(call, "content-type"), "application/json");
-    assert_string_equal(http1_header(call, "host"), bed->endpoint.name);
-    http1_answer(call, 200, "application/json", request->body, request->body_size);
+    assert_string_equal(http_call_header(call, "content-type"), "application/json");
+    assert_string_equal(http_call_header(call, "host"), bed->endpoint.name);
+    http_call_answer(call, 200, "application/json", request->body, request->body_size);
 }
 
-static void keep(struct http1_call *call)
+static void keep(struct http_call *call)
 {
-    struct bed *bed = http1_context(call);
+    struct bed *bed = http_call_context(call);
 
     bed->kept = call;
-    http1_keep(call);
+    http_call_keep(call);
 }
 
-static void large(struct http1_call *call)
+static void large(struct http_call *call)
 {
     static const uint8_t body[5000];
 
-    http1_answer(call, 200, "text/plain", body, sizeof(body));
+    http_call_answer(call, 200, "text/plain", body, sizeof(body));
 }
 
 static void set_endpoint(struct bed *bed, uint16_t port)
@@ -66,10 +66,10 @@ static void set_endpoint(struct bed *bed, uint16_t port)
 
 static int set_up(void **state)
 {
-    static const struct http1_route routes[] = {{"POST", "/echo", echo},
-                                                {"GET", "/keep", keep},
-                                                {NULL, "/large", large},
-                                                {NULL, NULL, NULL}};
+    static const struct http_route routes[] = {{"POST", "/echo", echo},
+                                               {"GET", "/keep", keep},
+                                               {NULL, "/large", large},
+                                               {NULL, NULL, NULL}};
     static struct bed bed;
     struct http1_options options = {.context = &bed, .routes = routes};
     uint16_t port;
@@ -202,8 +202,8 @@ static void no_more_are_in_flight_than_allowed(void **state)
         uv_run(&bed->loop, UV_RUN_ONCE);
     uv_run(&bed->loop, UV_RUN_NOWAIT);
     assert_int_equal(bed->handled, 0);
-    assert_true(http1_resume(bed->kept));
-    http1_answer(bed->kept, 204, NULL, NULL, 0);
+    assert_true(http_call_resume(bed->kept));
+    http_call_answer(bed->kept, 204, NULL, NULL, 0);
     while (bed->done < 2)
         uv_run(&bed->loop, UV_RUN_ONCE);
     assert_int_equal(bed->handled, 1);
@@ -276,8 +276,8 @@ static void closed_while_looking_up_and_while_asking(void **state)
         uv_run(&bed->loop, UV_RUN_ONCE);
     assert_int_equal(bed->failed, 2);
     /* For all the server knows, the client has only said all that he has to say. */
-    assert_true(http1_resume(bed->kept));
-    http1_answer(bed->kept, 204, NULL, NULL, 0);
+    assert_true(http_call_resume(bed->kept));
+    http_call_answer(bed->kept, 204, NULL, NULL, 0);
     while (http1_connections(bed->server) > 0)
         uv_run(&bed->loop, UV_RUN_ONCE);
 }
