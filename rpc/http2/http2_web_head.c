@@ -21,24 +21,24 @@ static void append_text(struct byte_buffer *out, nghttp2_vec text)
     byte_buffer_append(out, "", 1);
 }
 
+static nghttp2_rcbuf *hold(nghttp2_rcbuf *value)
+{
+    nghttp2_rcbuf_incref(value);
+    return value;
+}
+
 static void head_add_pseudo(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value)
 {
-    nghttp2_rcbuf **place = NULL;
-
-    if (name_is(name, ":method"))
-        place = &head->method;
-    else if (name_is(name, ":path"))
-        place = &head->path;
-    else if (name_is(name, ":authority"))
-        place = &head->authority;
-    else if (name_is(name, ":scheme"))
-        return;
-    if (place == NULL || *place != NULL || head->fields.size > 0 || head->cookies.size > 0) {
-        head->fault = "a pseudo-header is unknown, repeated, or behind other headers";
-        return;
-    }
-    nghttp2_rcbuf_incref(value);
-    *place = value;
+    if (head->fields.size > 0 || head->cookies.size > 0)
+        head->fault = "pseudo-headers must come before the other headers";
+    else if (head->method == NULL && name_is(name, ":method"))
+        head->method = hold(value);
+    else if (head->path == NULL && name_is(name, ":path"))
+        head->path = hold(value);
+    else if (head->authority == NULL && name_is(name, ":authority"))
+        head->authority = hold(value);
+    else if (!name_is(name, ":scheme"))
+        head->fault = "a pseudo-header is unknown or repeated";
 }
 
 static void head_add_regular(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value)

@@ -18,7 +18,8 @@ def use_http1(port):
     outcomes = []
     with Http1(port) as connection:
         for data in (post("/echo", bytes(30000)), request("/echo", "POST", ["Transfer-Encoding: chunked"], chunked(b"a", b"b")),
-                     request("/asked?" + "x" * 3000, headers=["X-Test: a"]), request("/later?1"), request("/later?1") + request()):
+                     request("/asked?" + "x" * 3000, headers=["X-Test: a"]), request("/later?1"),
+                     request("/later?1") + request()):
             outcomes.append(ask(connection, data))
         if outcomes[-1]:
             outcomes.append(ask(connection, b""))
