@@ -35,6 +35,7 @@ static bool issue_fields(X509 *certificate, const X509 *issuer, const struct tls
 
     return X509_set_version(certificate, X509_VERSION_3) && issue_serial(certificate) &&
            issue_name_part(subject, NID_organizationName, "decree") &&
+           issue_name_part(subject, NID_organizationalUnitName, request->unit) &&
            issue_name_part(subject, NID_commonName, request->common_name) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
            ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)request->start) != NULL &&

@@ -16,8 +16,8 @@ struct tls_pair {
 };
 
 struct tls_request {
-    const char *common_name; /* may be NULL */
-    const char *hosts;       /* names and addresses, with commas; may be NULL */
+    const char *common_name, *unit; /* may be NULL */
+    const char *hosts;              /* names and addresses, with commas; may be NULL */
     bool is_ca, is_server, is_client;
     int64_t start, end; /* seconds since 1970 */
 };

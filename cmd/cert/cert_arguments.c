@@ -33,6 +33,9 @@ error_t cert_arguments_option(int key, char *argument, struct argp_state *state)
     case CERT_KEY_DAYS:
         arguments->days = (int64_t)command_line_number(argument, "--days", 1, DAYS_MAX, state);
         return 0;
+    case CERT_KEY_NO_USER:
+        arguments->holder.is_no_user = true;
+        return 0;
     case CERT_KEY_RENEW:
         arguments->renews = true;
         return 0;

@@ -13,7 +13,7 @@
     820 /* Apple's systems refuse servers' certificates of more than 825 days */
 #define CERT_CA_DAYS_MIN 3650
 
-enum cert_option_key { CERT_KEY_DIR = 0x100, CERT_KEY_DAYS, CERT_KEY_RENEW };
+enum cert_option_key { CERT_KEY_DIR = 0x100, CERT_KEY_DAYS, CERT_KEY_RENEW, CERT_KEY_NO_USER };
 
 #define CERT_OPTION_DIR                                                                           \
     {                                                                                             \

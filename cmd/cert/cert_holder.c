@@ -52,11 +52,18 @@ bool cert_hosts_add(char *hosts, size_t size, const char *host)
                                                          used > 0 ? "," : "", host) < size - used;
 }
 
+static bool holder_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
+{
+    return tls_certificate_common_name(certificate, ret_name) ||
+           X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName,
+                                     ret_name, TLS_NAME_BYTES) > 0;
+}
+
 static bool holder_owns(const char *name, const X509 *certificate)
 {
     char found[TLS_NAME_BYTES];
 
-    return tls_certificate_common_name(certificate, found) && strcasecmp(found, name) == 0;
+    return holder_name(certificate, found) && strcasecmp(found, name) == 0;
 }
 
 /* Returns false for a server.pem, which adds nothing to the peer.pem of its member. */
@@ -65,10 +72,10 @@ static bool holder_describe(X509 *certificate, struct cert_holder *holder)
     uint32_t usage = X509_get_extended_key_usage(certificate);
 
     holder->is_member = (usage & XKU_SSL_SERVER) != 0;
+    holder->is_no_user = !tls_certificate_common_name(certificate, holder->name);
     holder->start = tls_certificate_start(certificate);
     holder->end = tls_certificate_end(certificate);
-    return (usage & XKU_SSL_CLIENT) != 0 &&
-           tls_certificate_common_name(certificate, holder->name) &&
+    return (usage & XKU_SSL_CLIENT) != 0 && holder_name(certificate, holder->name) &&
            cert_name_fault(holder->name, holder->is_member) == NULL &&
            tls_certificate_hosts(certificate, holder->hosts, sizeof(holder->hosts));
 }
@@ -98,7 +105,7 @@ int cert_holders_visit(struct cert_store *store,
     char name[TLS_NAME_BYTES];
 
     for (int i = 0; error == 0 && i < sk_X509_num(record); i++)
-        if (tls_certificate_common_name(sk_X509_value(record, i), name) &&
+        if (holder_name(sk_X509_value(record, i), name) &&
             holder_locate(record, name, &holder) == i)
             error = visit(store, &holder);
     sk_X509_pop_free(record, X509_free);
@@ -161,7 +168,8 @@ static int holder_make_pair(struct cert_store *store, const struct cert_holder *
 {
     char hosts[CERT_HOSTS_BYTES + sizeof(LOCAL_HOSTS)], host[TLS_ENTRY_BYTES];
     struct tls_request request = {
-        .common_name = holder->name,
+        .common_name = holder->is_no_user ? NULL : holder->name,
+        .unit = holder->is_no_user ? holder->name : NULL,
         .hosts = hosts,
         .is_server = part->is_server,
         .is_client = part->is_client,

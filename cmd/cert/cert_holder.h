@@ -12,6 +12,7 @@
 struct cert_holder {
     char name[TLS_NAME_BYTES];
     bool is_member;
+    bool is_no_user;              /* the certificate has the name as its unit, and no common name */
     char hosts[CERT_HOSTS_BYTES]; /* of a member, with commas */
     int64_t start, end;
 };

@@ -29,11 +29,23 @@ static const char revoke_doc[] =
     "  decree cert revoke alice\n"
     "  decree cert client alice";
 
-static const struct argp_option issue_options[] = {
+static const char renew_doc[] =
+    "Replace the keys and certificates of NAME, by default for as many days as before. The old ones stay valid";
+
+static const struct argp_option member_options[] = {
     CERT_OPTION_DIR,
     CERT_OPTION_DAYS,
-    {"renew", CERT_KEY_RENEW, NULL, 0,
-     "Replace the keys and certificates of NAME, by default for as many days as before. The old ones stay valid",
+    {"renew", CERT_KEY_RENEW, NULL, 0, renew_doc, 0},
+    {0},
+};
+
+static const struct argp_option client_options[] = {
+    CERT_OPTION_DIR,
+    CERT_OPTION_DAYS,
+    {"renew", CERT_KEY_RENEW, NULL, 0, renew_doc, 0},
+    {"no-user", CERT_KEY_NO_USER, NULL, 0,
+     "Name no user: the client logs in with a password. Clients of the JSON gateway, such as curl and Patroni, need this "
+     "while authentication is on",
      0},
     {0},
 };
@@ -104,6 +116,7 @@ static int issue_inherit(struct cert_store *store, struct cert_arguments *argume
         return cert_store_refuse(store, "%s is %s", old.name,
                                  old.is_member ? "a member, not a client"
                                                : "a client, not a member");
+    holder->is_no_user = holder->is_no_user || old.is_no_user;
     if (holder->hosts[0] == '\0')
         memcpy(holder->hosts, old.hosts, sizeof(holder->hosts));
     if (arguments->days == 0)
@@ -174,7 +187,7 @@ static int revoke_run(struct cert_store *store, struct cert_arguments *arguments
 
 int cert_member(int argc, char **argv)
 {
-    static const struct argp argp = {.options = issue_options,
+    static const struct argp argp = {.options = member_options,
                                      .parser = issue_parse_member,
                                      .args_doc = "NAME HOST...",
                                      .doc = member_doc};
@@ -184,7 +197,7 @@ int cert_member(int argc, char **argv)
 
 int cert_client(int argc, char **argv)
 {
-    static const struct argp argp = {.options = issue_options,
+    static const struct argp argp = {.options = client_options,
                                      .parser = issue_parse_name,
                                      .args_doc = "NAME",
                                      .doc = client_doc};

@@ -132,6 +132,16 @@ def test_renewal_keeps_hosts_and_lifetime_even_if_the_folder_was_moved():
     assert hosts("certs/n1/peer.pem") == ["other.test"] and lasts_days("certs/n1/peer.pem", 9)
 
 
+def test_a_certificate_without_a_user_stays_so_and_can_be_revoked():
+    cert("init")
+    for line in "client web --no-user", "client web --renew", "rotate trust", "rotate reissue", "rotate drop":
+        cert(*line.split())
+        assert load("certs/web/client.pem").subject.rfc4514_string() == "OU=web,O=decree"
+        assert verifies("certs/web/client.pem", "certs/ca.pem", "-crl_check", "-CRLfile", "certs/root/crl.pem")
+    cert("revoke", "web")
+    assert not verifies("certs/web/client.pem", "certs/ca.pem", "-crl_check", "-CRLfile", "certs/root/crl.pem")
+
+
 def test_commands_at_the_same_time_lose_no_record():
     cert("init")
     processes = [subprocess.Popen([DECREE, "cert", "client", f"c{i}"]) for i in range(5)]
