@@ -261,6 +261,9 @@ bool grpc_is_awaited(const struct grpc_call *call);
  * client wants. */
 void grpc_lift_own_deadline(struct grpc_call *call);
 
+/* Starts the server's deadline again if it was lifted. */
+void grpc_restore_own_deadline(struct grpc_call *call);
+
 /* Whether the client has read enough of the answers before this one. */
 bool grpc_may_answer(const struct grpc_call *call);
 

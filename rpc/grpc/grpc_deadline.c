@@ -52,6 +52,12 @@ void grpc_lift_own_deadline(struct grpc_call *call)
         grpc_deadline_arm(call, ends_ms > now_ms ? ends_ms - now_ms : 0, false);
 }
 
+void grpc_restore_own_deadline(struct grpc_call *call)
+{
+    if (grpc_is_awaited(call))
+        grpc_deadline_arm(call, call->server->options.request_timeout_ms, true);
+}
+
 bool grpc_is_awaited(const struct grpc_call *call)
 {
     return !call->stream.answered && (call->local != NULL || call->stream.connection != NULL);

@@ -11,6 +11,7 @@
 
 /* A third of the loop's weight. With much less, logins time out on a busy machine. */
 #define NICE_STEPS 5
+#define LONG_QUEUE_JOBS 32u
 
 struct auth_thread {
     pthread_t id;
@@ -151,11 +152,33 @@ static struct auth_job *auth_workers_take(struct auth_workers *workers, struct l
     return auth_job_at(link);
 }
 
+/* Exchanges the places of the first job and of the last one of its lane. */
+static void auth_workers_prefer_newest(struct auth_workers *workers)
+{
+    struct auth_job *first = auth_job_at(workers->queue.next);
+    struct auth_job *last = auth_job_at(workers->queue.previous);
+    uint64_t round = first->round;
+
+    while (last->lane != first->lane)
+        last = auth_job_at(last->link.previous);
+    if (last == first)
+        return;
+    first->round = last->round;
+    last->round = round;
+    list_remove(&first->link);
+    list_append(&last->link, &first->link);
+    list_remove(&last->link);
+    list_append(workers->queue.next, &last->link);
+}
+
 static void auth_workers_feed(struct auth_workers *workers, struct auth_thread **place)
 {
     while (workers->queued > 0 && (*place == NULL || (*place)->job == NULL)) {
-        struct auth_job *job = auth_workers_take(workers, workers->queue.next);
+        struct auth_job *job;
 
+        if (workers->queued > LONG_QUEUE_JOBS)
+            auth_workers_prefer_newest(workers);
+        job = auth_workers_take(workers, workers->queue.next);
         workers->round = job->round;
         if (*place == NULL)
             *place = auth_thread_new(&workers->finished);

@@ -2,7 +2,8 @@
 /* auth_workers.h -- threads of low priority that hash passwords or sign tokens, and their queue.
  *
  * The queue is served in rounds, and a round has one job of each lane: a client's host is a lane. A full queue
- * drops the job that would run last, so a host that floods it loses only its own jobs.
+ * drops the job that would run last, so a host that floods it loses only its own jobs. While the queue is
+ * long, a lane's newest job takes its turn, so a client behind the same proxy need not wait for the whole flood.
  *
  * Threads start when they are first needed. All calls and callbacks except run are on the loop's thread.
  */

@@ -115,6 +115,7 @@ static enum deferred_state auth_task_step(struct deferred_call *deferred, bool s
 
 void auth_task_continue(struct auth_task *task, auth_step *next)
 {
+    grpc_restore_own_deadline(task->deferred.call);
     task->next = next;
     deferred_calls_add(call_services(task->deferred.call)->deferred_calls, &task->deferred);
 }
@@ -202,6 +203,7 @@ enum deferred_state auth_task_hash(struct auth_task *task)
     task->job.size = sizeof(task->password);
     task->job.run = password_work_run;
     task->job.may_be_abandoned = true;
+    grpc_lift_own_deadline(task->deferred.call); /* a long queue is no fault of the cluster */
     auth_workers_add(&task->auth->hashers, &task->job);
     return DEFERRED_DONE;
 }

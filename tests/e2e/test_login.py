@@ -67,7 +67,7 @@ def test_many_wrong_logins_cost_no_election(make_cluster):
     logins = [port.begin("Authenticate", name="root", password=f"guess {i}") for i in range(200)]
     port.call("Put", token, key=b"k")
     outcomes = [outcome(login) for login in logins]
-    assert set(outcomes) - {"UNAVAILABLE: etcdserver: request timed out"} == {LOGIN_FAILED}
+    assert set(outcomes) == {LOGIN_FAILED}
     assert [node.ballots() for node in cluster.nodes] == ballots
     assert 0 < leader.text_of_log().count('action="login" outcome="refused" client="127.0.0.1:') < 100
     assert "guess" not in leader.text_of_log()

@@ -109,6 +109,20 @@ static void test_a_flood_delays_and_loses_only_its_own_jobs(void **state)
     world_close();
 }
 
+static void test_a_client_at_the_host_of_a_flood_does_not_wait_for_all_of_it(void **state)
+{
+    (void)state;
+    world_open(1);
+    for (unsigned i = 0; i <= 200; i++)
+        add_job(i, 0, count_run);
+    while (world.ended <= 200)
+        uv_run(&world.loop, UV_RUN_ONCE);
+    assert_int_equal(world.jobs[200].place, 1);
+    for (unsigned i = 0; i <= 200; i++)
+        assert_int_equal(world.jobs[i].runs, 1);
+    world_close();
+}
+
 static void test_closing_does_not_wait_for_a_long_job(void **state)
 {
     (void)state;
@@ -133,6 +147,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_flood_delays_and_loses_only_its_own_jobs),
+        cmocka_unit_test(test_a_client_at_the_host_of_a_flood_does_not_wait_for_all_of_it),
         cmocka_unit_test(test_closing_does_not_wait_for_a_long_job),
     };
 
