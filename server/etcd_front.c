@@ -238,6 +238,7 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->rights = &front->rights;
     front->web.auth = &front->auth;
     auth_state_start(&front->auth);
+    front->rights.public_member_list = options->auth.public_member_list;
     rights_barrier_start(&front->rights.barrier, loop, options->backend);
     web_serve(&front->web, front->grpc, services->watch_hub);
     lock_tasks_start(&front->lock_tasks, loop, options->backend, services->watch_hub);

@@ -15,6 +15,7 @@ enum security_key {
     KEY_PEERS_PLAIN,
     KEY_AUDIT_LOG,
     KEY_ROOT_PASSWORD,
+    KEY_PUBLIC_MEMBERS,
     KEY_USER_REQUESTS,
     KEY_HEADER_BYTES,
     KEY_HEADER_COUNT,
@@ -39,6 +40,9 @@ static const struct argp_option security_options[] = {
      SECURITY_GROUP},
     {"reset-root-password", KEY_ROOT_PASSWORD, "FILE", 0,
      "Give the user root the password in this file. Remove the option before the next start",
+     SECURITY_GROUP},
+    {"public-member-list", KEY_PUBLIC_MEMBERS, NULL, 0,
+     "Let clients list the members without a user, as etcd before 3.5.28 does. Patroni 3 needs this",
      SECURITY_GROUP},
     {NULL, 0, NULL, 0, "Limits for clients:", LIMITS_GROUP},
     {"max-user-requests", KEY_USER_REQUESTS, "N", 0,
@@ -85,6 +89,9 @@ static error_t security_parse_option(int key, char *argument, struct argp_state 
         return 0;
     case KEY_ROOT_PASSWORD:
         arguments->root_password_file = take_path(argument, "--reset-root-password", state);
+        return 0;
+    case KEY_PUBLIC_MEMBERS:
+        arguments->public_member_list = true;
         return 0;
     case KEY_USER_REQUESTS:
         arguments->user_requests_max = take_count(argument, "--max-user-requests", state);

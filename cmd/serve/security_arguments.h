@@ -11,7 +11,7 @@
 
 struct security_arguments { /* NULL and 0: not given */
     const char *certs, *audit_file, *root_password_file;
-    bool clients_allow_plain, peers_allow_plain;
+    bool clients_allow_plain, peers_allow_plain, public_member_list;
     uint32_t user_requests_max, header_bytes_max, header_count_max, request_ms;
 };
 

@@ -116,6 +116,7 @@ static int read_auth_options(struct serve_options *options, const struct securit
                                           .token_seconds = (uint32_t)seconds,
                                           .bcrypt_cost = (uint32_t)cost,
                                           .common_names = options->tls.clients.client_cert_auth,
+                                          .public_member_list = own->public_member_list,
                                           .audit_file = own->audit_file,
                                           .root_password_file = own->root_password_file,
                                           .user_requests_max = own->user_requests_max};

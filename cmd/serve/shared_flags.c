@@ -79,6 +79,8 @@ void shared_flags_write(const struct serve_options *options,
         shared_append(text, " --client-allow-plaintext");
     if (options->tls.peers_allow_plain)
         shared_append(text, " --peer-allow-plaintext");
+    if (options->auth.public_member_list)
+        shared_append(text, " --public-member-list");
     if (arguments->security.certs != NULL)
         shared_append_certs(text, arguments->security.certs);
     /* A command that has lost a rule must not start. */

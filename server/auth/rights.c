@@ -10,6 +10,14 @@ static const struct rights_rule *rights_rule_of(const struct grpc_call *call)
     return rights_table_find(&call_services(call)->rights->table, call);
 }
 
+static enum rights_need rights_need_of(const struct grpc_call *call)
+{
+    enum rights_need need = rights_rule_of(call)->need;
+
+    return need == RIGHTS_LISTING && call_services(call)->rights->public_member_list ? RIGHTS_NOBODY
+                                                                                     : need;
+}
+
 /* ---- verdicts ---- */
 
 enum etcd_error rights_on_user(const struct grpc_call *call)
@@ -48,11 +56,12 @@ enum etcd_error rights_on_lease(const struct grpc_call *call, enum auth_access a
 
 enum etcd_error rights_on_method(const struct grpc_call *call)
 {
-    switch (rights_rule_of(call)->need) {
+    switch (rights_need_of(call)) {
     case RIGHTS_NOBODY:
     case RIGHTS_BY_HANDLER:
         return ETCD_OK;
     case RIGHTS_USER:
+    case RIGHTS_LISTING:
     case RIGHTS_KEYS:
         return rights_on_user(call);
     case RIGHTS_ROOT:
@@ -89,13 +98,16 @@ static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
     return rights_barrier_holds(&call_services(call)->rights->barrier, call, wait);
 }
 
-/* A call without a user waits too, if briefly: authentication may have been switched off. */
+/* A call without a user waits too, if briefly: authentication may have been switched off. Registers work
+ * without a leader, so their refusals must not depend on one. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
 {
     if (verdict == ETCD_USER_EMPTY)
         return rights_wait(call, RIGHTS_WAIT_BRIEFLY);
     if (verdict == ETCD_PERMISSION_DENIED || verdict == ETCD_USER_NOT_FOUND)
-        return rights_wait(call, RIGHTS_WAIT_READ);
+        return rights_wait(call, rights_rule_of(call)->wait == RIGHTS_WAIT_QUORUM
+                                     ? RIGHTS_WAIT_BRIEFLY
+                                     : RIGHTS_WAIT_READ);
     return false;
 }
 
@@ -125,7 +137,7 @@ bool rights_admit(struct grpc_call *call)
     const struct rights_rule *rule = rights_rule_of(call);
 
     if (kv_auth_is_enabled(call_kv(call)) &&
-        !rights_pass(call, rights_on_arrival(call, rule->need)))
+        !rights_pass(call, rights_on_arrival(call, rights_need_of(call))))
         return false;
     if (grpc_is_unopened_stream(call)) { /* each of its requests waits for itself */
         rights_barrier_reset(call);

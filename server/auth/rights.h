@@ -17,6 +17,7 @@
 #include "rights_table.h"
 
 struct rights { /* all zero before the barrier is started */
+    bool public_member_list;
     struct rights_table table;
     struct rights_barrier barrier;
 };

@@ -80,6 +80,15 @@ static bool barrier_is_level(struct rights_barrier *barrier)
     return barrier->level_ms == now_ms;
 }
 
+/* Proposers of paxoskv gather their own quorums, so its acceptors need not hear each other. */
+static bool barrier_may_vote(struct rights_barrier *barrier)
+{
+    struct backend *backend = barrier->backend;
+
+    return barrier_is_level(barrier) ||
+           (kv_auth_revision(backend->ops->kv(backend)) == 1 && !barrier_survey(backend).may_lag);
+}
+
 static bool barrier_knows_leader(const struct rights_barrier *barrier)
 {
     struct backend_status status;
@@ -110,13 +119,23 @@ static void waiter_release(struct rights_waiter *waiter, unsigned passed)
 static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
                              uint64_t waited_ms)
 {
-    if (waiter->wait == RIGHTS_WAIT_QUORUM)
+    if (waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE)
         return view->is_level;
     if (waited_ms < BRIEF_MS)
         return false;
     if (waiter->wait == RIGHTS_WAIT_OR_ALONE)
         return !view->may_lag || kv_auth_is_enabled(call_kv(waiter->call));
     return waiter->wait == RIGHTS_WAIT_BRIEFLY;
+}
+
+static void barrier_fail_unhealthy(struct grpc_call *call)
+{
+    if (strncmp(grpc_call_path(call), "/decree.", strlen("/decree.")) == 0)
+        grpc_fail(
+            call, GRPC_UNAVAILABLE,
+            "decree: this member hears no quorum, and a change needs one; start the missing members, or see `decree recover --help`");
+    else
+        etcd_fail(call, ETCD_UNHEALTHY);
 }
 
 static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct barrier_view *view,
@@ -127,7 +146,7 @@ static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct
     if (waiter->wait == RIGHTS_WAIT_QUORUM && kept_call_quorum_ms(call) == 0)
         grpc_fail(call, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT);
     else if (waiter->wait == RIGHTS_WAIT_HEALTHY && waited_ms >= BRIEF_MS && !view->hears_quorum)
-        etcd_fail(call, ETCD_UNHEALTHY);
+        barrier_fail_unhealthy(call);
     else if (waiter->wait == RIGHTS_WAIT_OR_ALONE && waited_ms >= 3 * BRIEF_MS)
         grpc_fail(call, GRPC_UNAVAILABLE,
                   "decree: this member has not caught up with the cluster; ask another member");
@@ -228,6 +247,7 @@ bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call
     assert(wait != RIGHTS_WAIT_NEVER);
     if ((call->waits & 1u << wait) != 0 ||
         (wait == RIGHTS_WAIT_QUORUM && barrier_is_level(barrier)) ||
+        (wait == RIGHTS_WAIT_VOTE && barrier_may_vote(barrier)) ||
         (wait == RIGHTS_WAIT_BRIEFLY && !barrier_knows_leader(barrier)))
         return false;
     if (!rights_barrier_has(call))

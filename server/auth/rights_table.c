@@ -26,7 +26,7 @@ static const struct rights_rule RULES[] = {
     RULE("/etcdserverpb.Lease/LeaseTimeToLive", KEYS, NEVER, CODED),
     RULE("/etcdserverpb.Lease/LeaseLeases", KEYS, NEVER, CODED),
 
-    RULE("/etcdserverpb.Cluster/MemberList", USER, NEVER, CODED),
+    RULE("/etcdserverpb.Cluster/MemberList", LISTING, NEVER, CODED),
     RULE("/etcdserverpb.Cluster/MemberAdd", ROOT, HEALTHY, CODED),
     RULE("/etcdserverpb.Cluster/MemberRemove", ROOT, HEALTHY, CODED),
     RULE("/etcdserverpb.Cluster/MemberUpdate", ROOT, HEALTHY, CODED),
@@ -84,8 +84,8 @@ static const struct rights_rule RULES[] = {
     RULE("/decree.v1.Register/Compact", KEYS, QUORUM, CODED),
 
     /* A false vote can break the agreement on a register, so no permission on keys is enough. */
-    RULE("/paxoskv.PaxosKV/Prepare", ROOT, QUORUM, CODED),
-    RULE("/paxoskv.PaxosKV/Accept", ROOT, QUORUM, CODED),
+    RULE("/paxoskv.PaxosKV/Prepare", ROOT, VOTE, CODED),
+    RULE("/paxoskv.PaxosKV/Accept", ROOT, VOTE, CODED),
 
     RULE("/grpc.health.v1.Health/Check", NOBODY, NEVER, CODED),
     RULE("/grpc.health.v1.Health/List", NOBODY, NEVER, CODED),

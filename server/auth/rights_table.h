@@ -10,15 +10,17 @@
 enum rights_need {
     RIGHTS_NOBODY = 1,
     RIGHTS_USER,
-    RIGHTS_KEYS, /* a user; the handler judges the keys and leases that the request names */
+    RIGHTS_LISTING, /* a user, unless the list of members is public */
+    RIGHTS_KEYS,    /* a user; the handler judges the keys and leases that the request names */
     RIGHTS_ROOT,
     RIGHTS_BY_HANDLER, /* the handler judges the proof too, because it refuses in its own way */
 };
 
-enum rights_wording { /* of a refusal, as in etcd */
-                      RIGHTS_CODED = 1,
-                      RIGHTS_BARE, /* see etcd_fail_bare() */
-                      RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
+/* Of a refusal, as in etcd. */
+enum rights_wording {
+    RIGHTS_CODED = 1,
+    RIGHTS_BARE, /* see etcd_fail_bare() */
+    RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
 };
 
 struct rights_rule {

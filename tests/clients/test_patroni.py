@@ -48,15 +48,14 @@ def pair(members, request):
 def secure_pair(tmp_path, request):
     """The same over https, as a user that has only Patroni's keys."""
     with contextlib.closing(Members(tmp_path).with_tls()) as members:
-        members.arguments = ["--client-cert-auth=false"]
+        members.arguments = ["--client-cert-auth=false", "--public-member-list"]  # Patroni 3 lists them before it logs in
         members.started()
         for command in ("user add root:secret", "user add patroni:elephant", "role add patroni",
                         "role grant-permission patroni readwrite /service/ --prefix", "user grant-role patroni patroni",
                         "auth enable"):
             etcdctl(members.endpoints, "--cacert", members.ca.cert, *command.split())
-        # Without use_proxies, Patroni 3.0 lists the members before it logs in.
         with patroni_pair(members, request, protocol="https", cacert=members.ca.cert, username="patroni",
-                          password="elephant", use_proxies=True) as nodes:
+                          password="elephant") as nodes:
             yield nodes
 
 

@@ -26,6 +26,7 @@ def test_registers_need_their_key_and_no_leader(make_cluster):
         Caller(node.endpoint, root.token).keys()
     leader.signal(signal.SIGSTOP)
     assert alice.attempt("Register/Set", key=b"b") == root.attempt("PaxosKV/Prepare", **PROPOSAL) == OK
+    assert alice.attempt("Register/Set", key=b"r") == DENIED
     for node in cluster.nodes:
         if node.endpoint != root.endpoint:
             node.kill()
@@ -36,7 +37,9 @@ def test_a_member_that_has_missed_the_switch_is_not_open(make_cluster):
     cluster = make_cluster(3, CHEAP).started()
     leader = cluster.wait_for_leader()
     late, other = (node for node in cluster.nodes if node is not leader)
-    late.kill()
+    Caller(late.endpoint).add_user("alice")
+    Caller(late.endpoint).keys()
+    assert late.terminate() == 0
     Caller(leader.endpoint).enable()
     for node in (leader, other):
         node.signal(signal.SIGSTOP)
@@ -50,6 +53,22 @@ def test_a_member_that_has_missed_the_switch_is_not_open(make_cluster):
     for result in map(outcome, calls):
         assert result == NO_USER or result[0] == "UNAVAILABLE"
     assert Caller(leader.endpoint).login("root").attempt("Register/Get", key=b"k")[0] == "NOT_FOUND"
+
+
+def test_without_users_an_acceptor_needs_no_other_member(make_cluster):
+    cluster = make_cluster(3).started()
+    Caller(cluster.nodes[0].endpoint).call("KV/Put", key=b"k")
+    for node in cluster.nodes:
+        assert node.terminate() == 0
+    cluster.start(cluster.nodes[0])
+    assert Caller(cluster.nodes[0].endpoint).attempt("PaxosKV/Prepare", **PROPOSAL) == OK
+
+
+def test_a_public_member_list_opens_nothing_else(make_cluster):
+    nobody = Caller(make_cluster(1, [*CHEAP, "--public-member-list"]).started().endpoints)
+    nobody.enable()
+    assert nobody.attempt("Cluster/MemberList") == nobody.attempt("Cluster/MemberList", linearizable=True) == OK
+    assert nobody.attempt("Maintenance/Status") == nobody.attempt("Members/Status") == NO_USER
 
 
 def test_all_members_refuse_a_put_that_a_revocation_has_overtaken(make_cluster):
