@@ -76,8 +76,9 @@ def test_page(page, tmp_path):
             subprocess.run(["pkill", "-KILL", "-s", str(session)], check=False)
 
 
-def test_recipes(tmp_path):
-    with open(os.path.join(SOURCE, "docs/operating.md"), encoding="utf-8") as file:
+@pytest.mark.parametrize("page", ["docs/operating.md", "docs/security.md"])
+def test_recipes(page, tmp_path):
+    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
         recipes = re.findall(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", file.read(), re.MULTILINE | re.DOTALL)
     assert len(recipes) >= 7
     script = "".join(recipe + 'test "$(decree get city --print-value-only --timeout 30s)" = Paris\n' for recipe in recipes)
