@@ -48,6 +48,7 @@ static size_t channel_decrypt(struct channel_tls *tls, char *target, size_t room
             channel_note_empty_read(tls);
             break;
         }
+        channel_wire_count_record(&tls->wire, tls->session);
         tls->is_confirmed = true;
         filled += size;
     } while (filled < room && tls->wire.input_size > 0);

@@ -2,6 +2,14 @@
 /* channel_wire.c -- see channel_wire.h. */
 #include "channel_wire.h"
 
+#define BUSY_RECORDS 256u
+
+void channel_wire_count_record(struct channel_wire *wire, SSL *session)
+{
+    if (wire->records < BUSY_RECORDS && ++wire->records == BUSY_RECORDS)
+        SSL_clear_mode(session, SSL_MODE_RELEASE_BUFFERS);
+}
+
 size_t channel_wire_take(struct channel_wire *wire, void *target, size_t room)
 {
     size_t size = wire->input_size < room ? wire->input_size : room;

@@ -15,6 +15,7 @@ struct channel_wire {
     const uint8_t *input; /* received and not taken yet; in kept, or in a shared buffer */
     size_t input_size;
     uint32_t reads_left; /* at 0 the session has to wait; a record takes two */
+    uint32_t records;    /* read and written, until the connection counts as busy */
     struct byte_buffer kept;
     struct byte_buffer *output; /* unsent, or a shared buffer */
     struct byte_buffer unsent;
@@ -28,6 +29,10 @@ bool channel_wire_attach(struct channel_wire *wire, const BIO_METHOD *method, SS
 bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t size);
 /* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */
 bool channel_wire_keep(struct channel_wire *wire);
+
+/* A session frees its two buffers of 17 KiB after each record, which takes a tenth of a small record's
+ * time. After many records it keeps them. */
+void channel_wire_count_record(struct channel_wire *wire, SSL *session);
 
 /* Moves up to room bytes of input to target, and returns their number. */
 size_t channel_wire_take(struct channel_wire *wire, void *target, size_t room);

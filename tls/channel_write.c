@@ -130,7 +130,9 @@ static bool channel_encrypt(struct channel_tls *tls, struct write_cursor *cursor
 
         if (tls->session == NULL)
             byte_buffer_append(tls->wire.output, bytes, part);
-        else if (SSL_write(tls->session, bytes, (int)part) != (int)part)
+        else if (SSL_write(tls->session, bytes, (int)part) == (int)part)
+            channel_wire_count_record(&tls->wire, tls->session);
+        else
             return false;
         size -= part;
     }
