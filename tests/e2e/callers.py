@@ -16,11 +16,13 @@ import rpc
 from wait import wait_until
 
 SECONDS = 60
+PASSWORD = "the password of all users"
 READ, WRITE, BOTH = range(3)
 OK = ("OK", "")
 DENIED = ("PERMISSION_DENIED", "etcdserver: permission denied")
 NO_USER = ("INVALID_ARGUMENT", "etcdserver: user name is empty")
 BAD_TOKEN = ("UNAUTHENTICATED", "etcdserver: invalid auth token")
+LOGIN_FAILED = ("INVALID_ARGUMENT", "etcdserver: authentication failed, invalid user ID or password")
 ENDED = ("UNAVAILABLE", "decree: the rights of this stream have changed; open it again")
 
 MODULES = [rpc.messages, rpc.locks, rpc.elections, registers.register, registers.paxoskv,
@@ -44,11 +46,15 @@ def outcome(call):
         return error.code().name, error.details()
 
 
+def audit_lines(path):
+    return [json.loads(line) for line in path.read_text(encoding="utf-8").split("\n")[:-1]]
+
+
 class Caller:
-    def __init__(self, endpoint, token=None, channel=None):
+    def __init__(self, endpoint, token=None, channel=None, header="token"):
         self.endpoint, self.token = endpoint, token
         self.channel = channel or grpc.insecure_channel(endpoint, options=[("grpc.use_local_subchannel_pool", 1)])
-        self.metadata = [("token", token)] if token else []
+        self.metadata = [(header, token)] if token else []
 
     def stream(self, method, requests, timeout=SECONDS):
         """Begins a call. On the wire every method is a stream in both directions; requests are dictionaries."""
@@ -65,11 +71,17 @@ class Caller:
     def attempt(self, method, **fields):
         return outcome(self.send(method, **fields))
 
+    def read(self):
+        return self.attempt("KV/Range", key=b"k", serializable=True)
+
     def http(self, path, body=None):
         connection = http.client.HTTPConnection(self.endpoint, timeout=SECONDS)
         headers = {"Connection": "close", **({"Authorization": self.token} if self.token else {})}
         connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), headers)
         return connection.getresponse()
+
+    def metric(self, name):
+        return int(re.search(rf"^{name} (\d+)$", self.http("/metrics").read().decode(), re.M)[1])
 
     def count(self, metric, method):
         service, name = method.split("/")
@@ -83,18 +95,22 @@ class Caller:
         wait_until(lambda: self.count(metric, method) > before, SECONDS, f"{method} arrives")
         return call
 
-    def with_token(self, token):
-        return Caller(self.endpoint, token, self.channel)
+    def with_token(self, token, header="token"):
+        return Caller(self.endpoint, token, self.channel, header)
 
-    def login(self, name):
-        return self.with_token(self.with_token(None).call("Auth/Authenticate", name=name, password="secret").token)
+    def login(self, name, password=PASSWORD):
+        return self.with_token(self.with_token(None).call("Auth/Authenticate", name=name, password=password).token)
 
     def add_user(self, name, *permissions):
-        self.call("Auth/UserAdd", name=name, password="secret")
+        self.call("Auth/UserAdd", name=name, password=PASSWORD)
         self.call("Auth/RoleAdd", name=name)
         self.call("Auth/UserGrantRole", user=name, role=name)
         for kind, key, end in permissions:
             self.call("Auth/RoleGrantPermission", name=name, perm=dict(permType=kind, key=key, range_end=end))
+
+    def add_root(self, name, **fields):
+        self.call("Auth/UserAdd", name=name, **fields)
+        self.call("Auth/UserGrantRole", user=name, role="root")
 
     def user(self, name, *permissions):
         self.add_user(name, *permissions)

@@ -3,16 +3,16 @@
 import signal
 import subprocess
 
-from logins import INVALID_TOKEN, LOGIN_FAILED, ROOT_PASSWORD, Port, audit_lines, outcome
+from callers import BAD_TOKEN, LOGIN_FAILED, OK, PASSWORD, Caller, audit_lines, outcome
 from nodes import DECREE, STEADY
 from wait import wait_until
 
 CHEAP = ["--bcrypt-cost", "4"]
 
 
-def serving(node):
-    wait_until(lambda: Port(node.endpoint).outcome("AuthStatus") == "OK", 60, f"{node.name} serves")
-    return Port(node.endpoint)
+def serving(node, token=None):
+    wait_until(lambda: Caller(node.endpoint).attempt("Auth/AuthStatus") == OK, 60, f"{node.name} serves")
+    return Caller(node.endpoint, token)
 
 
 def assert_nowhere(folder, *secrets):
@@ -26,46 +26,47 @@ def test_tokens_across_lag_restart_and_restore(make_cluster, tmp_path):
     cluster = make_cluster(3, [*CHEAP, *STEADY]).started()
     leader = cluster.wait_for_leader()
     follower = next(node for node in cluster.nodes if node is not leader)
-    port, late = serving(leader), serving(follower)
-    port.add_root("root", password=ROOT_PASSWORD)
+    nobody, late = serving(leader), serving(follower)
+    nobody.add_root("root", password=PASSWORD)
     for is_first in (True, False):  # the follower misses the switch, and then only the login
         follower.signal(signal.SIGSTOP)
         if is_first:
-            port.call("AuthEnable")
-        token = port.login()
-        put, watch = late.begin("Put", token, key=b"k"), late.begin("Watch", token, create_request=dict(key=b"k"))
+            nobody.call("Auth/AuthEnable")
+        token = nobody.login("root").token
+        late = late.with_token(token)
+        put, watch = late.send("KV/Put", key=b"k"), late.send("Watch/Watch", create_request=dict(key=b"k"))
         follower.signal(signal.SIGCONT)
-        assert outcome(put) == "OK" and not next(watch).canceled
+        assert outcome(put) == OK and not next(watch).canceled
         watch.cancel()
 
     assert follower.terminate() == 0
     cluster.start(follower)
-    assert [serving(node).read(token) for node in (follower, leader)] == [INVALID_TOKEN, "OK"]
-    fresh = serving(follower).login()
-    assert {serving(node).read(fresh) for node in cluster.nodes} == {"OK"}
+    assert [serving(node, token).read() for node in (follower, leader)] == [BAD_TOKEN, OK]
+    fresh = serving(follower).login("root").token
+    assert {serving(node, fresh).read() for node in cluster.nodes} == {OK}
 
     snapshot = tmp_path / "snapshot"
-    snapshot.write_bytes(b"".join(piece.blob for piece in port.begin("Snapshot", fresh)))
+    snapshot.write_bytes(b"".join(piece.blob for piece in nobody.with_token(fresh).send("Maintenance/Snapshot")))
     cluster.close()
     restored = make_cluster(3, CHEAP)
     for node in restored.nodes:
         subprocess.run([DECREE, "snapshot", "restore", snapshot, "--name", node.name, "--cluster", restored.spec,
                         "--data", node.data], check=True, timeout=60)
     restored.start()
-    for port in map(serving, restored.nodes):
-        assert port.call("AuthStatus").enabled and port.read(fresh) == INVALID_TOKEN
-        assert port.call("Range", port.login(), key=b"k").count == 1
+    for nobody in map(serving, restored.nodes):
+        assert nobody.call("Auth/AuthStatus").enabled and nobody.with_token(fresh).read() == BAD_TOKEN
+        assert nobody.login("root").call("KV/Range", key=b"k").count == 1
     restored.close()
-    assert_nowhere(tmp_path, ROOT_PASSWORD, token, fresh)
+    assert_nowhere(tmp_path, PASSWORD, token, fresh)
 
 
 def test_many_wrong_logins_cost_no_election(make_cluster):
     cluster = make_cluster(3, [*CHEAP, *STEADY]).started()
     leader = cluster.wait_for_leader()
-    port = serving(leader).enable()
-    token, ballots = port.login(), [node.ballots() for node in cluster.nodes]
-    logins = [port.begin("Authenticate", name="root", password=f"guess {i}") for i in range(200)]
-    port.call("Put", token, key=b"k")
+    nobody = serving(leader)
+    root, ballots = nobody.enable(), [node.ballots() for node in cluster.nodes]
+    logins = [nobody.send("Auth/Authenticate", name="root", password=f"guess {i}") for i in range(200)]
+    root.call("KV/Put", key=b"k")
     outcomes = [outcome(login) for login in logins]
     assert set(outcomes) == {LOGIN_FAILED}
     assert [node.ballots() for node in cluster.nodes] == ballots
@@ -78,9 +79,9 @@ def test_a_lost_password_and_a_rotated_audit_log(make_cluster, tmp_path):
     cluster = make_cluster(1, [*CHEAP, "--audit-log", str(audit)]).started()
     node = cluster.nodes[0]
     serving(node).add_root("root", options=dict(no_password=True))
-    serving(node).call("AuthEnable")
+    serving(node).call("Auth/AuthEnable")
     assert node.terminate() == 0
-    file.write_text(ROOT_PASSWORD + "\n")
+    file.write_text(PASSWORD + "\n")
     node.start(cluster.spec, [*cluster.arguments, "--reset-root-password", str(file)])
     wait_until(lambda: audit_lines(audit)[-1]["event"] == "root_password_reset", 60, "the reset is recorded")
     assert "warn root_password_reset" in node.text_of_log()
@@ -89,8 +90,8 @@ def test_a_lost_password_and_a_rotated_audit_log(make_cluster, tmp_path):
     audit.rename(tmp_path / "audit.1")
     node.signal(signal.SIGHUP)
     wait_until(audit.exists, 60, "the audit log is opened anew")
-    token = serving(node).login()
-    serving(node).call("RoleAdd", token, name="r")
+    root = serving(node).login("root")
+    root.call("Auth/RoleAdd", name="r")
     assert node.terminate() == 0
     assert [(line["event"], line["caller"]) for line in audit_lines(audit)] == [("role_add", "root")]
-    assert_nowhere(tmp_path, ROOT_PASSWORD, token)
+    assert_nowhere(tmp_path, PASSWORD, root.token)

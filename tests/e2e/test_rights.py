@@ -4,7 +4,7 @@ import http.client
 import json
 import signal
 
-from callers import BOTH, DENIED, ENDED, NO_USER, OK, READ, SECONDS, WRITE, Caller, outcome
+from callers import BOTH, DENIED, ENDED, NO_USER, OK, PASSWORD, READ, SECONDS, WRITE, Caller, outcome
 from certificates import Authority, client_context
 from wait import wait_until
 
@@ -82,7 +82,7 @@ def test_all_members_refuse_a_put_that_a_revocation_has_overtaken(make_cluster):
     leader.signal(signal.SIGSTOP)
     cluster.start(*others)
     nobody = Caller(others[0].endpoint)
-    wait_until(lambda: nobody.attempt("Auth/Authenticate", name="root", password="secret") == OK, SECONDS, "a new leader")
+    wait_until(lambda: nobody.attempt("Auth/Authenticate", name="root", password=PASSWORD) == OK, SECONDS, "a new leader")
     nobody.login("root").revoke("alice")
     leader.signal(signal.SIGCONT)
     assert outcome(put) in (DENIED, ("UNAVAILABLE", "etcdserver: request timed out"))

@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: MIT
 """test_auth.py -- the Auth service beside etcd's; passwords, simple tokens, limits and the audit log."""
 import base64
-import json
 import random
-import urllib.error
-import urllib.request
 
+import grpc
 import pytest
 
-from logins import INVALID_TOKEN, LOGIN_FAILED, ROOT_PASSWORD, Port, audit_lines, outcome
+from callers import BAD_TOKEN, LOGIN_FAILED, NO_USER, OK, PASSWORD, Caller, audit_lines, outcome
 from test_like_etcd import etcd  # noqa: F401 (a fixture)
 from wait import wait_until
 
 KNOWN_HASH = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga"  # of "allmine", by the bcrypt that etcd uses
+UNKNOWN_TOKEN = "0" * 48 + "." + "0" * 16
 
 
 def encoded(text):
@@ -20,20 +19,21 @@ def encoded(text):
 
 
 @pytest.fixture
-def open_port(start):
-    return lambda *options: Port(f"127.0.0.1:{start(*options).port}")
+def serve(start):
+    return lambda *options: Caller(f"127.0.0.1:{start(*options).port}")
 
 
 @pytest.fixture
-def port(open_port):
-    return open_port().enable()
+def nobody(serve):
+    return serve().enable().with_token(None)
 
 
-def answer(port, method, token, fields):
-    future = port.begin(method, token, **fields)
-    if outcome(future) != "OK":
-        return outcome(future)
-    return [(field.name, str(value)) for field, value in future.result().ListFields() if field.name not in ("header", "token")]
+def answer(caller, method, fields):
+    try:
+        response = caller.call(f"Auth/{method}", **fields)
+    except grpc.RpcError as error:
+        return error.code(), error.details()
+    return [(field.name, str(value)) for field, value in response.ListFields() if field.name not in ("header", "token")]
 
 
 def random_request(draw):
@@ -49,12 +49,11 @@ def random_request(draw):
         ("RoleRevokePermission", dict(role=role, key=key, range_end=end))])
 
 
-def test_the_answers_are_those_of_etcd(open_port, etcd):  # noqa: F811
-    ports, draw = [open_port(), Port(etcd.endpoint)], random.Random(1)
-    tokens = {None: [None, None]}
+def test_the_answers_are_those_of_etcd(serve, etcd):  # noqa: F811
+    sides, draw = {None: [serve(), Caller(etcd.endpoint)]}, random.Random(1)
 
     def both(caller, method, fields):
-        ours, theirs = (answer(port, method, token, fields) for port, token in zip(ports, tokens[caller]))
+        ours, theirs = (answer(side, method, fields) for side in sides[caller])
         assert ours == theirs, (caller, method, fields)
 
     for request in [("Authenticate", dict(name="root")), ("AuthDisable", {}), ("AuthEnable", {}),
@@ -64,7 +63,7 @@ def test_the_answers_are_those_of_etcd(open_port, etcd):  # noqa: F811
                     ("UserGrantRole", dict(user="root", role="root")), ("AuthEnable", {}),
                     ("Authenticate", dict(name="machine", password="p")), ("UserList", {}), ("AuthDisable", {})]:
         both(None, *request)
-    tokens.update({name: [port.login(name, "p") for port in ports] for name in ("root", "ann")})
+    sides.update({name: [side.login(name, "p") for side in sides[None]] for name in ("root", "ann")})
     for _ in range(300):
         both(draw.choice(["root", "root", "ann"]), *random_request(draw))
     for request in [("UserDelete", dict(name="root")), ("RoleDelete", dict(role="root")),
@@ -73,19 +72,18 @@ def test_the_answers_are_those_of_etcd(open_port, etcd):  # noqa: F811
         both("root", *request)
 
 
-def test_the_status_and_the_role_root(port):
-    status, root = port.call("AuthStatus", "no token"), port.login()
-    assert status.enabled and status.authRevision == port.metric("etcd_debugging_auth_revision") == 3
-    port.call("RoleAdd", root, name="root")
-    assert [(p.permType, p.key, p.range_end) for p in port.call("RoleGet", root, role="root").perm] == [(2, b"", b"\0")]
+def test_the_status_and_the_role_root(nobody):
+    status, root = nobody.with_token("no token").call("Auth/AuthStatus"), nobody.login("root")
+    assert status.enabled and status.authRevision == nobody.metric("etcd_debugging_auth_revision") == 4
+    assert [(p.permType, p.key, p.range_end) for p in root.call("Auth/RoleGet", role="root").perm] == [(2, b"", b"\0")]
 
 
-def test_unusable_requests_are_refused(port):
-    root = port.login()
+def test_unusable_requests_are_refused(nobody):
+    root = nobody.login("root")
     for method, fields, text in [
             ("UserAdd", dict(name="u", password="p" * 73), "72 bytes"), ("UserAdd", dict(name="u", password="p\0q"), "zero"),
-            ("Authenticate", dict(name="root", password=ROOT_PASSWORD + "\0x"), "zero"),
-            ("Authenticate", dict(name="root\0", password=ROOT_PASSWORD), "failed"), ("Authenticate", {}, "failed"),
+            ("Authenticate", dict(name="root", password=PASSWORD + "\0x"), "zero"),
+            ("Authenticate", dict(name="root\0", password=PASSWORD), "failed"), ("Authenticate", {}, "failed"),
             ("Authenticate", dict(name="u" * 300), "failed"), ("Authenticate", dict(name="u" * 40000), "too large"),
             ("UserAdd", dict(name="u\0v"), "UTF-8"), ("UserAdd", dict(name="u" * 257), "256 bytes"),
             ("UserChangePassword", dict(name="root"), "empty"), ("UserAdd", dict(name="u", hashedPassword=KNOWN_HASH), "base64"),
@@ -93,122 +91,115 @@ def test_unusable_requests_are_refused(port):
             ("UserAdd", dict(name="u", hashedPassword=encoded(KNOWN_HASH.replace("10", "15"))), "cost"),
             ("RoleGrantPermission", dict(name="r"), "permission not given"),
             ("RoleGrantPermission", dict(name="r", perm=dict(permType=3, key=b"k")), "invalid auth management")]:
-        result = port.outcome(method, root, **fields)
-        assert result.startswith("INVALID_ARGUMENT") and text in result, (method, fields)
+        code, details = root.attempt(f"Auth/{method}", **fields)
+        assert code == "INVALID_ARGUMENT" and text in details, (method, fields)
 
 
-def test_imported_empty_and_longest_passwords(port):
+def test_imported_empty_and_longest_passwords(nobody):
     for name, password, fields in [("a", "allmine", dict(hashedPassword=encoded(KNOWN_HASH))), ("b", "", {}),
                                    ("c", "é" * 36, dict(password="é" * 36))]:
-        port.call("UserAdd", port.login(), name=name, **fields)
-        assert port.login(name, password)
-        assert port.outcome("Authenticate", name=name, password=password[:-1] + "è") == LOGIN_FAILED
+        nobody.login("root").call("Auth/UserAdd", name=name, **fields)
+        assert nobody.login(name, password).token
+        assert nobody.attempt("Auth/Authenticate", name=name, password=password[:-1] + "è") == LOGIN_FAILED
 
 
-def test_only_a_repeated_correct_login_skips_hashing(port):
-    for name, password, hashed in [("root", ROOT_PASSWORD, 1), ("root", ROOT_PASSWORD, 1), ("unknown", ROOT_PASSWORD, 2),
-                                   ("root", "guess", 3), ("root", ROOT_PASSWORD, 4)]:
-        is_right = (name, password) == ("root", ROOT_PASSWORD)
-        assert port.outcome("Authenticate", name=name, password=password) == ("OK" if is_right else LOGIN_FAILED)
-        assert port.metric("decree_auth_logins_hashed_total") == hashed
-    assert port.metric("decree_auth_logins_refused_total") == 2
+def test_only_a_repeated_correct_login_skips_hashing(nobody):
+    for name, password, hashed in [("root", PASSWORD, 1), ("unknown", PASSWORD, 2), ("root", "guess", 3), ("root", PASSWORD, 4)]:
+        is_right = (name, password) == ("root", PASSWORD)
+        assert nobody.attempt("Auth/Authenticate", name=name, password=password) == (OK if is_right else LOGIN_FAILED)
+        assert nobody.metric("decree_auth_logins_hashed_total") == hashed
+    assert nobody.metric("decree_auth_logins_refused_total") == 2
 
 
-def test_a_stranger_causes_no_hash_and_an_endless_one_delays_no_stop(open_port):
-    port = open_port("cost=31")
-    port.add_root("root", hashedPassword=encoded(KNOWN_HASH))
-    port.call("AuthEnable")
-    assert "user name is empty" in port.outcome("UserAdd", name="u", password="p")
-    root = port.login("root", "allmine")
-    calls = [port.begin("UserAdd", root, name="u", password="p") for _ in range(5)]
-    wait_until(lambda: port.metric("decree_auth_passwords_waiting"), 60, "all threads are busy")
-    assert port.read(port.login("root", "allmine")) == "OK"
+def test_a_stranger_causes_no_hash_and_an_endless_one_delays_no_stop(serve):
+    nobody = serve("cost=31")
+    nobody.add_root("root", hashedPassword=encoded(KNOWN_HASH))
+    nobody.call("Auth/AuthEnable")
+    assert nobody.attempt("Auth/UserAdd", name="u", password="p") == NO_USER
+    root = nobody.login("root", "allmine")
+    calls = [root.send("Auth/UserAdd", name="u", password="p") for _ in range(5)]
+    wait_until(lambda: nobody.metric("decree_auth_passwords_waiting"), 60, "all threads are busy")
+    assert nobody.login("root", "allmine").read() == OK
     assert all(call.cancel() for call in calls)
 
 
-def test_the_forms_of_a_token(port):
-    token = port.login()
+def test_the_forms_of_a_token(nobody):
+    token = nobody.login("root").token
     forged = "01"[token[0] == "0"] + token[1:]
-    assert port.read(forged) == INVALID_TOKEN
+    assert nobody.with_token(forged).read() == BAD_TOKEN
     for header in ("token", "authorization"):
-        assert port.read(token, header=header) == port.read("Bearer " + token, header=header) == "OK"
-    for bad in (forged, token[:-1], token + "0", "abc.99999999", "x" * 5000):
-        assert port.read(bad) == port.outcome("UserList", bad) == INVALID_TOKEN
-        assert port.outcome("Authenticate", bad, name="root", password=ROOT_PASSWORD) == "OK"
+        assert nobody.with_token(token, header).read() == nobody.with_token("Bearer " + token, header).read() == OK
+    for bad in map(nobody.with_token, (forged, token[:-1], token + "0", "abc.99999999", "x" * 5000)):
+        assert bad.read() == bad.attempt("Auth/UserList") == BAD_TOKEN
+        assert bad.attempt("Auth/Authenticate", name="root", password=PASSWORD) == OK
 
 
-def test_unknown_tokens_get_their_verdict_on_streams_and_at_the_gateway(open_port):
-    port = open_port("room=1").enable()
-    unknown = "0" * 48 + "." + "0" * 16
-    assert {outcome(call) for call in [port.begin("Range", unknown, key=b"k") for _ in range(10)]} == {INVALID_TOKEN}
-    assert "invalid auth token" in next(port.begin("Watch", unknown, create_request=dict(key=b"k"))).cancel_reason
+def test_unknown_tokens_get_their_verdict_on_streams_and_at_the_gateway(serve):
+    unknown = serve("room=1").enable().with_token(UNKNOWN_TOKEN)
+    assert {outcome(call) for call in [unknown.send("KV/Range", key=b"k") for _ in range(10)]} == {BAD_TOKEN}
+    assert "invalid auth token" in next(unknown.send("Watch/Watch", create_request=dict(key=b"k"))).cancel_reason
     for path, body in [("kv/range", dict(key="aw==")), ("watch", dict(create_request=dict(key="aw==")))]:
-        request = urllib.request.Request(f"http://{port.endpoint}/v3/{path}", json.dumps(body).encode(),
-                                         {"Authorization": unknown})
-        try:
-            page = urllib.request.urlopen(request, timeout=60)
-        except urllib.error.HTTPError as error:
-            page = error
-        with page:
+        with unknown.http(f"/v3/{path}", body) as page:
             assert b"invalid auth token" in page.readline()
 
 
-def test_a_stream_does_not_wait_for_ever_for_a_verdict(open_port):
-    watch = open_port("held=1", "timeout=50").begin("Watch", "0" * 48 + "." + "0" * 16, create_request=dict(key=b"k"))
-    assert outcome(watch) == "UNAVAILABLE: etcdserver: request timed out"
+def test_a_stream_does_not_wait_for_ever_for_a_verdict(serve):
+    watch = serve("held=1", "timeout=50").with_token(UNKNOWN_TOKEN).send("Watch/Watch", create_request=dict(key=b"k"))
+    assert outcome(watch) == ("UNAVAILABLE", "etcdserver: request timed out")
 
 
-def test_the_ends_of_a_simple_token(port):
-    root = port.login()
-    port.add_root("ann", root, password="p")
-    token = port.login("ann", "p")
-    port.call("RoleAdd", root, name="other")
-    assert port.read(token) == "OK"
-    port.call("UserChangePassword", root, name="ann", password="q")
-    assert port.read(token) == INVALID_TOKEN
-    assert port.outcome("Authenticate", name="ann", password="p") == LOGIN_FAILED
-    token = port.login("ann", "q")
-    port.call("UserDelete", root, name="ann")
-    assert port.read(token) == INVALID_TOKEN
-    port.add_root("ann", root, password="q")
-    assert port.read(token) == INVALID_TOKEN
-    port.call("AuthDisable", root)
-    assert port.read(root) == port.read("no token") == "OK"
-    port.call("AuthEnable")
-    assert port.read(root) == INVALID_TOKEN
+def test_the_ends_of_a_simple_token(nobody):
+    root = nobody.login("root")
+    root.add_root("ann", password="p")
+    ann = nobody.login("ann", "p")
+    root.call("Auth/RoleAdd", name="other")
+    assert ann.read() == OK
+    root.call("Auth/UserChangePassword", name="ann", password="q")
+    assert ann.read() == BAD_TOKEN
+    assert nobody.attempt("Auth/Authenticate", name="ann", password="p") == LOGIN_FAILED
+    ann = nobody.login("ann", "q")
+    root.call("Auth/UserDelete", name="ann")
+    assert ann.read() == BAD_TOKEN
+    root.add_root("ann", password="q")
+    assert ann.read() == BAD_TOKEN
+    root.call("Auth/AuthDisable")
+    assert root.read() == nobody.with_token("no token").read() == OK
+    nobody.call("Auth/AuthEnable")
+    assert root.read() == BAD_TOKEN
 
 
-def test_open_requests_are_limited_for_each_user(open_port):
-    port = open_port("user_requests=2").enable()
-    port.add_root("ann", port.login(), password="p")
-    watches = [port.begin("Watch", port.login(), create_request=dict(key=b"k")) for _ in range(2)]
+def test_open_requests_are_limited_for_each_user(serve):
+    root = serve("user_requests=2").enable()
+    root.add_root("ann", password="p")
+    watches = [root.login("root").send("Watch/Watch", create_request=dict(key=b"k")) for _ in range(2)]
     assert all(next(watch).created for watch in watches)
-    token = port.login()
-    assert port.read(token).startswith("RESOURCE_EXHAUSTED") and "--max-user-requests" in port.read(token)
-    assert port.read(port.login("ann", "p")) == "OK"
+    code, details = root.read()
+    assert code == "RESOURCE_EXHAUSTED" and "--max-user-requests" in details
+    assert root.login("ann", "p").read() == OK
     watches[0].cancel()
-    wait_until(lambda: port.read(token) == "OK", 60, "the ended watch does not count")
+    wait_until(lambda: root.read() == OK, 60, "the ended watch does not count")
 
 
-def test_changes_need_all_members_to_know_users(open_port):
-    result = open_port("old_member=n3", "timeout=3000").outcome("RoleAdd", name="r")
-    assert result.startswith("FAILED_PRECONDITION: decree: n3 may run a release without users")
+def test_changes_need_all_members_to_know_users(serve):
+    code, details = serve("old_member=n3", "timeout=3000").attempt("Auth/RoleAdd", name="r")
+    assert code == "FAILED_PRECONDITION" and details.startswith("decree: n3 may run a release without users")
 
 
-def test_the_audit_log(open_port, tmp_path):
+def test_the_audit_log(serve, tmp_path):
     path, odd = tmp_path / "audit", 'é"\\\n\x1b\x9b'
-    port = open_port(f"audit={path}").enable()
-    port.outcome("Authenticate", name=odd, password="p")
-    port.outcome("UserDelete", name="root")
-    port.outcome("RoleGrantPermission", port.login(), name="r", perm=dict(permType=1, key=b"a", range_end=b"\xff"))
-    wait_until(lambda: len(audit_lines(path)) >= 6, 60, "all lines are written")
+    nobody = serve(f"audit={path}").enable().with_token(None)
+    nobody.attempt("Auth/Authenticate", name=odd, password="p")
+    nobody.attempt("Auth/UserDelete", name="root")
+    nobody.login("root").attempt("Auth/RoleGrantPermission", name="r", perm=dict(permType=1, key=b"a", range_end=b"\xff"))
+    wait_until(lambda: len(audit_lines(path)) >= 7, 60, "all lines are written")
     lines = audit_lines(path)
     assert all(line.pop("client").startswith("127.0.0.1:") and line.pop("time").endswith("Z") for line in lines)
     assert lines == [
         dict(event="user_add", outcome="done", user="root"),
+        dict(event="role_add", outcome="done", role="root"),
         dict(event="user_grant_role", outcome="done", user="root", role="root"),
         dict(event="auth_enable", outcome="done"),
-        dict(event="login", outcome="refused", user=odd, reason=LOGIN_FAILED.partition(": ")[2]),
+        dict(event="login", outcome="refused", user=odd, reason=LOGIN_FAILED[1]),
         dict(event="user_delete", outcome="refused", user="root", reason="etcdserver: user name is empty"),
         dict(event="role_grant_permission", outcome="refused", caller="root", role="r", access="write", key="a",
              range_end="\xff", reason="etcdserver: role name not found")]

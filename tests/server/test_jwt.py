@@ -11,10 +11,11 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
-from logins import INVALID_TOKEN, ROOT_PASSWORD, Port
+from callers import BAD_TOKEN, OK, PASSWORD, Caller
 from wait import wait_until
 
-REVISION = 3  # after Port.enable()
+REVISION = 3  # after serve()
+OLD_REVISION = ("INVALID_ARGUMENT", "etcdserver: revision of auth store is old")
 KEYS = {"RSA": rsa.generate_private_key(65537, 2048), "EdDSA": ed25519.Ed25519PrivateKey.generate(),
         "ES256": ec.generate_private_key(ec.SECP256R1()), "ES384": ec.generate_private_key(ec.SECP384R1()),
         "ES512": ec.generate_private_key(ec.SECP521R1()), "other": ec.generate_private_key(ec.SECP256R1())}
@@ -32,7 +33,14 @@ def folder(tmp_path_factory):
 
 
 def serve(start, options):
-    return Port(f"127.0.0.1:{start('token=jwt,' + options).port}").enable()
+    nobody = Caller(f"127.0.0.1:{start('token=jwt,' + options).port}")
+    nobody.add_root("root", password=PASSWORD)
+    nobody.call("Auth/AuthEnable")
+    return nobody
+
+
+def verdicts(caller, *tokens):
+    return {caller.with_token(token).read() for token in tokens}
 
 
 def signed(key=KEYS["ES256"], method="ES256", **changes):
@@ -44,40 +52,41 @@ def signed(key=KEYS["ES256"], method="ES256", **changes):
 def test_each_method_both_ways(start, folder, method):
     name = {"RS": "RSA", "PS": "RSA", "HS": "HS"}.get(method[:2], method)
     key = KEYS.get(name, SECRET)
-    port = serve(start, f"sign-method={method},priv-key={folder / name},pub-key={folder / name}.pub,ttl=1h30m")
-    before, token = time.time(), port.login()
+    nobody = serve(start, f"sign-method={method},priv-key={folder / name},pub-key={folder / name}.pub,ttl=1h30m")
+    before, token = time.time(), nobody.login("root").token
     claims = jwt.decode(token, key if name == "HS" else key.public_key(), [method])
     assert before - 1 <= claims.pop("exp") - 5400 <= time.time() + 1
     assert claims == dict(username="root", revision=REVISION)
     theirs = signed(key, method)
-    assert port.read(token) == port.read(theirs) == "OK"
+    assert verdicts(nobody, token, theirs) == {OK}
     text = theirs.rpartition(".")[0] + "."
-    assert port.read(text + token.rpartition(".")[2]) == port.read(text) == port.read(theirs[:-4]) == INVALID_TOKEN
+    assert verdicts(nobody, text + token.rpartition(".")[2], text, theirs[:-4]) == {BAD_TOKEN}
 
 
 def test_a_public_key_verifies_only_proper_tokens(start, folder):
-    port = serve(start, f"sign-method=ES256,pub-key={folder}/ES256.pub")
-    assert port.outcome("Authenticate", name="root", password=ROOT_PASSWORD).endswith("verify-only key")
-    assert port.read(signed()) == "OK"
+    nobody = serve(start, f"sign-method=ES256,pub-key={folder}/ES256.pub")
+    assert nobody.attempt("Auth/Authenticate", name="root", password=PASSWORD)[1].endswith("verify-only key")
+    assert nobody.with_token(signed()).read() == OK
     text = signed(SECRET, "HS256").rpartition(".")[0]
     mac = base64.urlsafe_b64encode(hmac.digest((folder / "ES256.pub").read_bytes(), text.encode(), "sha256"))
     for bad in [f"{text}.{mac.decode().rstrip('=')}", signed(None, "none"), signed(KEYS["other"]), signed(exp=None),
                 signed(exp=1), signed(exp=1e300), signed(nbf=int(time.time()) + 500), signed(revision=None),
                 signed(revision=REVISION + 1), signed(revision=-1), signed(username=""), signed(username=7),
                 signed(username="root\0"), signed(username="u" * 257), signed() + "==", "..", "a.b.c.d"]:
-        assert port.read(bad) == INVALID_TOKEN, bad
+        assert nobody.with_token(bad).read() == BAD_TOKEN, bad
 
 
 def test_the_ends_of_a_token(start, folder):
-    port = serve(start, f"sign-method=ES256,priv-key={folder}/ES256")
-    brief = wait_until(lambda: port.read(token := signed(exp=int(time.time()) + 1)) == "OK" and token, 60, "it is cached")
-    wait_until(lambda: port.read(brief) == INVALID_TOKEN, 60, "the cached token expires")
-    token = port.login()
-    port.call("RoleAdd", token, name="r")
-    assert "revision of auth store is old" in port.read(token)
-    port.call("UserChangePassword", token, name="root", password="new")
-    assert "revision of auth store is old" in port.outcome("UserList", token)
-    assert port.read(port.login("root", "new")) == "OK"
+    nobody = serve(start, f"sign-method=ES256,priv-key={folder}/ES256")
+    brief = wait_until(lambda: (caller := nobody.with_token(signed(exp=int(time.time()) + 1))).read() == OK and caller,
+                       60, "it is cached")
+    wait_until(lambda: brief.read() == BAD_TOKEN, 60, "the cached token expires")
+    root = nobody.login("root")
+    root.call("Auth/RoleAdd", name="r")
+    assert root.read() == OLD_REVISION
+    root.call("Auth/UserChangePassword", name="root", password="new")
+    assert root.attempt("Auth/UserList") == OLD_REVISION
+    assert nobody.login("root", "new").read() == OK
 
 
 @pytest.mark.parametrize("option, text", [

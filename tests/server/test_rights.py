@@ -10,7 +10,7 @@ import signal
 import pytest
 from google.protobuf import descriptor_pb2
 
-from callers import BAD_TOKEN, BOTH, DENIED, ENDED, NO_USER, OK, READ, SECONDS, WRITE, Caller, bare, outcome
+from callers import BAD_TOKEN, BOTH, DENIED, ENDED, NO_USER, OK, PASSWORD, READ, SECONDS, WRITE, Caller, bare, outcome
 from test_like_etcd import etcd  # noqa: F401, a fixture
 from wait import pass_time, wait_until
 
@@ -140,7 +140,7 @@ def test_every_path_of_the_gateway_refuses_strangers(stranger):
 
 def test_the_gateway_logs_in_and_streams(nobody, root):
     root.add_user("alice", (BOTH, b"k", b""))
-    token = json.load(nobody.http("/v3/auth/authenticate", {"name": "alice", "password": "secret"}))["token"]
+    token = json.load(nobody.http("/v3/auth/authenticate", {"name": "alice", "password": PASSWORD}))["token"]
     with nobody.with_token(token).http("/v3/watch", {"create_request": KEY[1]}) as lines:
         assert json.loads(lines.readline())["result"]["created"]
         assert nobody.with_token(f"Bearer {token}").http("/v3/kv/put", KEY[1]).status == 200
