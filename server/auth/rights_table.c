@@ -22,8 +22,8 @@ static const struct rights_rule RULES[] = {
 
     RULE("/etcdserverpb.Lease/LeaseGrant", USER, NEVER, CODED),
     RULE("/etcdserverpb.Lease/LeaseRevoke", KEYS, NEVER, CODED),
-    RULE("/etcdserverpb.Lease/LeaseKeepAlive", KEYS, NEVER, CODED),
-    RULE("/etcdserverpb.Lease/LeaseTimeToLive", KEYS, NEVER, CODED),
+    RULE("/etcdserverpb.Lease/LeaseKeepAlive", USER, NEVER, CODED),
+    RULE("/etcdserverpb.Lease/LeaseTimeToLive", USER, NEVER, CODED),
     RULE("/etcdserverpb.Lease/LeaseLeases", KEYS, NEVER, CODED),
 
     RULE("/etcdserverpb.Cluster/MemberList", LISTING, NEVER, CODED),

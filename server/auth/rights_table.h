@@ -11,7 +11,7 @@ enum rights_need {
     RIGHTS_NOBODY = 1,
     RIGHTS_USER,
     RIGHTS_LISTING, /* a user, unless the list of members is public */
-    RIGHTS_KEYS,    /* a user; the handler judges the keys and leases that the request names */
+    RIGHTS_KEYS,    /* a user whose JWT is not outdated; the handler judges the keys */
     RIGHTS_ROOT,
     RIGHTS_BY_HANDLER, /* the handler judges the proof too, because it refuses in its own way */
 };

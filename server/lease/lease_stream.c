@@ -5,7 +5,8 @@
  * its next requests wait too.
  *
  * A renewal needs WRITE on all keys of its lease. It is judged when it comes, and again when it is
- * done, because this member may have lagged. A refusal ends the stream, as in etcd.
+ * done, because this member may have lagged. A refusal ends the stream, as in etcd. Only a new
+ * stream needs a valid token: a short lease could end while its client logs in again.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -64,9 +65,18 @@ static enum etcd_error keep_alive_judge(struct grpc_call *call, int64_t id)
 /* Returns false if the request waits, or the stream was ended. */
 static bool keep_alive_admit(struct grpc_call *call, int64_t id)
 {
-    enum etcd_error verdict = rights_on_proof(call);
+    struct lease_stream *stream = lease_stream_of(call);
+    enum etcd_error verdict;
 
-    if (!rights_pass(call, verdict != ETCD_OK ? verdict : keep_alive_judge(call, id)))
+    /* This keeps a simple token alive, and finds the user of a stream that began without one. */
+    if (kv_auth_is_enabled(call_kv(call)) && call_proof_error(call) == ETCD_OK)
+        (void)call_check_proof(call);
+    verdict = keep_alive_judge(call, id);
+    if (verdict != ETCD_OK && stream->count > 0) { /* the earlier renewals are answered first */
+        stream->request_waits = true;
+        return false;
+    }
+    if (!rights_pass(call, verdict))
         return false;
     rights_barrier_reset(call);
     return true;

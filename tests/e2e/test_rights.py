@@ -89,6 +89,19 @@ def test_all_members_refuse_a_put_that_a_revocation_has_overtaken(make_cluster):
     assert [Caller(node.endpoint).login("root").keys() for node in cluster.nodes] == [[], [], []]
 
 
+def test_a_refused_renewal_takes_no_earlier_answer_along(make_cluster):
+    """Go's client renews all its leases on one stream, and gives up those that get no answer."""
+    cluster = make_cluster(3, CHEAP).started()
+    leader = cluster.wait_for_leader()
+    root = Caller(next(node for node in cluster.nodes if node is not leader).endpoint).enable()
+    alice = root.user("alice")
+    own, foreign = (dict(ID=root.call("Lease/LeaseGrant", TTL=600).ID) for _ in range(2))
+    root.call("KV/Put", key=b"k", lease=foreign["ID"])
+    for _ in range(20):
+        stream = alice.stream("Lease/LeaseKeepAlive", [own, own, foreign])
+        assert [outcome(stream) for _ in range(3)] == [OK, OK, DENIED]
+
+
 def test_the_server_compacts_and_ends_observers_of_members(make_cluster):
     cluster = make_cluster(1, [*CHEAP, "--auto-compaction-retention", "1s"]).started()
     nobody = Caller(cluster.endpoints)

@@ -3,6 +3,7 @@
 import base64
 import hmac
 import os
+import queue
 import subprocess
 import time
 
@@ -11,7 +12,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
-from callers import BAD_TOKEN, OK, PASSWORD, Caller
+from callers import BAD_TOKEN, OK, PASSWORD, Caller, outcome
 from wait import wait_until
 
 REVISION = 3  # after serve()
@@ -87,6 +88,20 @@ def test_the_ends_of_a_token(start, folder):
     root.call("Auth/UserChangePassword", name="root", password="new")
     assert root.attempt("Auth/UserList") == OLD_REVISION
     assert nobody.login("root", "new").read() == OK
+
+
+def test_an_outdated_token_renews_leases_until_the_password_changes(start, folder):
+    root, renewals = serve(start, f"sign-method=ES256,priv-key={folder}/ES256").login("root"), queue.Queue()
+    root.call("Lease/LeaseGrant", ID=7, TTL=600)
+    renewed = root.stream("Lease/LeaseKeepAlive", iter(renewals.get, None))
+    renewals.put(dict(ID=7))
+    assert outcome(renewed) == OK
+    root.call("Auth/RoleAdd", name="r")
+    renewals.put(dict(ID=7))
+    assert outcome(renewed) == root.attempt("Lease/LeaseKeepAlive", ID=7) == root.attempt("Lease/LeaseTimeToLive", ID=7) == OK
+    root.call("Auth/UserChangePassword", name="root", password="new")
+    renewals.put(dict(ID=7))
+    assert outcome(renewed) == OLD_REVISION
 
 
 @pytest.mark.parametrize("option, text", [

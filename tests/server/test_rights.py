@@ -333,14 +333,20 @@ def test_the_server_deletes_no_key_that_a_waiter_has_only_joined(root):
     assert root.keys(b"l/", b"l0") == [b"l/7"]
 
 
-def test_an_expired_token_ends_no_wait_but_begins_no_watch(start):
+def test_an_expired_token_ends_no_wait_and_no_lease_but_begins_no_watch(start):
     root = Caller(f"127.0.0.1:{start('token_seconds=3').port}").enable()
     held, requests = root.call("Lock/Lock", name=b"l").key, queue.Queue()
     waiter, events = root.send("Lock/Lock", name=b"l"), root.stream("Watch/Watch", iter(requests.get, None))
     requests.put(dict(create_request=dict(key=held)))
     assert not next(events).canceled
     wait_for_keys(root, 2)
+    lease, renewals = dict(ID=root.call("Lease/LeaseGrant", TTL=600).ID), queue.Queue()
+    renewed = root.stream("Lease/LeaseKeepAlive", iter(renewals.get, None))
+    renewals.put(lease)
+    assert outcome(renewed) == OK
     pass_time(3.5)  # asking whether the token has expired would renew it
+    renewals.put(lease)
+    assert outcome(renewed) == OK and root.attempt("Lease/LeaseKeepAlive", **lease) == BAD_TOKEN
     requests.put(dict(create_request=dict(key=held)))
     assert next(events).cancel_reason == "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"
     root.login("root").user("bob", (WRITE, held, b"")).call("Lock/Unlock", key=held)
