@@ -111,6 +111,14 @@ bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
     return false;
 }
 
+bool rights_postpone_local_read(struct grpc_call *call)
+{
+    struct backend *backend = call_backend(call);
+
+    return backend_role_is_learner(backend->role) && !call->is_own &&
+           rights_barrier_is_rebuilding(backend) && rights_wait(call, RIGHTS_WAIT_OR_ALONE);
+}
+
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict)
 {
     enum rights_wording wording;

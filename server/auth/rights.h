@@ -45,6 +45,10 @@ enum etcd_error rights_on_proof(struct grpc_call *call);
  * come from lagging. The request is then offered again; the handler of a stream returns FULL. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 
+/* Likewise before a serializable read. A member that rebuilds its store passes through states in which
+ * authentication was still off. */
+bool rights_postpone_local_read(struct grpc_call *call);
+
 /* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
 

@@ -44,6 +44,14 @@ static bool barrier_has_arrived(const struct kv *kv, const struct roster_member 
     return roster_added_in(self->id) == 0;
 }
 
+bool rights_barrier_is_rebuilding(struct backend *backend)
+{
+    const struct roster_member *self = backend_find_member(backend, backend->member_id);
+
+    return self == NULL || backend->ops->progress(backend, self->id).in_doubt ||
+           !barrier_has_arrived(backend->ops->kv(backend), self);
+}
+
 /* A prepare quorum has a member of every quorum that has decided a slot. */
 static struct barrier_view barrier_survey(struct backend *backend)
 {
@@ -56,7 +64,7 @@ static struct barrier_view barrier_survey(struct backend *backend)
     if (self == NULL)
         return (struct barrier_view){.may_lag = true};
     own = backend->ops->progress(backend, self->id);
-    may_lag = own.in_doubt || !barrier_has_arrived(backend->ops->kv(backend), self);
+    may_lag = rights_barrier_is_rebuilding(backend);
     for (uint32_t i = 0; i < roster->count; i++) {
         struct engine_progress other = backend->ops->progress(backend, roster->members[i].id);
         bool is_voter = (roster->members[i].flags & ROSTER_VOTER) != 0;

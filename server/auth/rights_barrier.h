@@ -39,6 +39,9 @@ void rights_barrier_start(struct rights_barrier *barrier, uv_loop_t *loop, struc
 bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
                           enum rights_wait wait);
 
+/* Whether this member is being repaired, or has not caught up since it joined. */
+bool rights_barrier_is_rebuilding(struct backend *backend);
+
 /* Whether the call waits now. A stream that resumes for another reason takes no request meanwhile. */
 bool rights_barrier_has(const struct grpc_call *call);
 

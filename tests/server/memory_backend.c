@@ -131,11 +131,12 @@ static const struct roster *get_roster(struct backend *backend)
 /* The founders run, and no other member ever starts. */
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
 {
-    bool runs = roster_added_in(member) == 0;
+    bool runs = roster_added_in(member) == 0 && (member == 1 || !memory_of(backend)->is_cut_off);
     bool is_ahead = member != 1 && is_behind(memory_of(backend));
 
     return (struct engine_progress){.heard = runs,
                                     .caught_up = runs,
+                                    .in_doubt = member == 1 && backend->role == BACKEND_IN_DOUBT,
                                     .applied = runs ? memory_of(backend)->applied + is_ahead : 0};
 }
 

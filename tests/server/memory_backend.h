@@ -30,6 +30,7 @@ struct memory_backend {
     bool held;             /* nothing is done */
     bool lags; /* the next change of users is decided but not applied, and all later work waits */
     bool leaderless;
+    bool is_cut_off;      /* no other member is heard */
     bool receiving;       /* a checkpoint */
     uint64_t leader_id;   /* 0: this member */
     struct roster roster; /* n1, which is this member, n2 and n3 at first */

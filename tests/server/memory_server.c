@@ -12,7 +12,8 @@
  * Nth allocation finds no memory; the store is spared, for it may not go on without. step: so many
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
  * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
- * name of a member that does not know users.
+ * name of a member that does not know users. cut_off: the member hears no other one. repairing,
+ * joining: it has lost its records, or is new and has not applied its own entry.
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
@@ -178,6 +179,17 @@ static struct auth_options auth_options_of(char **argv)
         .user_requests_max = (uint32_t)option(argv, "user_requests")};
 }
 
+static void set_standing(struct memory_backend *backend, char **argv)
+{
+    backend->is_cut_off = option(argv, "cut_off") != 0;
+    if (option(argv, "repairing") != 0)
+        backend->base.role = BACKEND_IN_DOUBT;
+    if (option(argv, "joining") != 0) {
+        backend->base.role = BACKEND_JOINING;
+        backend->roster.members[0].id += ROSTER_SEATS;
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct logger logger = {.level = DECREE_LOG_INFO, .write = write_line};
@@ -208,6 +220,7 @@ int main(int argc, char **argv)
     program->backend.held = option(argv, "held") != 0;
     program->backend.leaderless = option(argv, "leaderless") != 0;
     program->backend.receiving = option(argv, "receiving") != 0;
+    set_standing(&program->backend, argv);
     if (etcd_front_open(&program->front, &program->loop, &options, error_text) != 0) {
         fprintf(stderr, "%s\n", error_text);
         return 1;

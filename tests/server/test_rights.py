@@ -278,6 +278,18 @@ def test_authentication_comes_on_while_calls_wait(server, nobody):
     assert outcome(events) == outcome(leaders) == ENDED
 
 
+def test_a_member_that_rebuilds_its_store_shows_no_early_state(start):
+    """Its log passes through the time before authentication came on."""
+    behind, calls = ("UNAVAILABLE", "decree: this member has not caught up with the cluster; ask another member"), []
+    for options, wanted in [("held=1", OK), ("held=1 repairing=1", behind), ("held=1 joining=1", behind), ("joining=1", OK)]:
+        nobody = Caller(f"127.0.0.1:{start('cut_off=1', 'timeout=60000', *options.split()).port}")
+        assert nobody.http("/livez").status == 200
+        calls += [(nobody.send(method, **fields), wanted, (options, method)) for method, fields in [
+            ("Maintenance/Snapshot", {}), ("KV/Range", dict(key=b"k", serializable=True))]]
+    for call, wanted, case in calls:
+        assert outcome(call) == wanted, case
+
+
 # ---- watches, locks and elections ----
 
 def test_a_watch_needs_its_whole_range(root):
