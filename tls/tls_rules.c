@@ -64,15 +64,23 @@ static int rules_check_cipher(const char *name, char *error_text)
                          example);
 }
 
+int tls_rules_check_ciphers(const char *list, char *error_text)
+{
+    char name[TLS_ENTRY_BYTES];
+
+    while (tls_list_next(&list, name))
+        if (rules_check_cipher(name, error_text) != 0)
+            return DECREE_INVALID;
+    return 0;
+}
+
 static int rules_choose_ciphers(struct tls_rules *rules, char *error_text)
 {
     struct tls_settings *settings = &rules->settings;
-    char name[TLS_ENTRY_BYTES];
     size_t used = 0;
 
-    for (const char *list = settings->cipher_suites; tls_list_next(&list, name);)
-        if (rules_check_cipher(name, error_text) != 0)
-            return DECREE_INVALID;
+    if (tls_rules_check_ciphers(settings->cipher_suites, error_text) != 0)
+        return DECREE_INVALID;
     if (settings->version_min == TLS_VERSION_1_3)
         return sentence_fail(
             error_text, DECREE_INVALID,

@@ -22,4 +22,7 @@ struct tls_rules {
 int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings, char *error_text);
 void tls_rules_release(struct tls_rules *rules);
 
+/* INVALID: a name in the list is not one of Go's. */
+int tls_rules_check_ciphers(const char *list, char *error_text);
+
 #endif

@@ -19,7 +19,7 @@
 #define NAME_DEFAULT "n1"
 #define DATA_DEFAULT "decree.data"
 #define TOKEN_DEFAULT "decree"
-#define ETCD_LISTEN_DEFAULT "http://localhost:2379"
+#define ETCD_LISTEN_DEFAULT "localhost:2379"
 #define ETCD_PEERS_DEFAULT "http://localhost:2380"
 #define ETCD_NAME_DEFAULT "default"
 #define ETCD_TOKEN_DEFAULT "etcd-cluster"
@@ -284,6 +284,14 @@ static int read_peers(struct reading *reading)
 
 /* ---- where ---- */
 
+/* As in etcd, --cert-file leaves etcd's default address without TLS; --certs does not. */
+static const char *default_clients(const struct serve_arguments *arguments)
+{
+    if (!arguments->as_etcd)
+        return LISTEN_DEFAULT;
+    return arguments->security.certs != NULL ? ETCD_LISTEN_DEFAULT : "http://" ETCD_LISTEN_DEFAULT;
+}
+
 static int read_clients(struct reading *reading)
 {
     struct serve_addresses *clients = &reading->options->clients;
@@ -292,12 +300,11 @@ static int read_clients(struct reading *reading)
     const char *own = reading->arguments->listen;
     int error;
 
-    if (own == NULL && (reading->arguments->as_etcd || etcd_flags_given(reading->etcd, flag)))
-        error = etcd_urls_parse(label_of(reading, flag),
-                                serve_settings_choose(reading, NULL, flag, ETCD_LISTEN_DEFAULT),
-                                clients, reading->sentence);
+    if (own == NULL && etcd_flags_given(reading->etcd, flag))
+        error = read_urls(reading, flag, clients);
     else
-        error = addresses_parse(own == NULL ? LISTEN_DEFAULT : own, clients, reading->sentence);
+        error = addresses_parse(own == NULL ? default_clients(reading->arguments) : own, clients,
+                                reading->sentence);
     return error == 0 ? read_urls(reading, more, clients) : error;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "serve_tls.h"
+#include "tls_rules.h"
 
 #define YEARS_MAX 100
 
@@ -193,6 +194,19 @@ static int check_rules_apply(const struct etcd_flags *etcd, enum tls_side side,
     return 0;
 }
 
+/* Sample files spell out etcd's default, false. So only the command line can lift the demand of --certs. */
+static int check_certs_demand(const struct etcd_flags *etcd, char *error_text)
+{
+    const enum etcd_flag flag = ETCD_FLAG_CLIENT_CERT_AUTH;
+
+    if (etcd_flags_is_on(etcd, flag, true) || !(etcd->from_file || etcd->from_variable[flag]))
+        return 0;
+    return sentence_fail(
+        error_text, DECREE_INVALID,
+        "--certs demands certificates of clients, but %s is false; remove that setting, or name single files instead of --certs",
+        etcd->from_file ? "client-cert-auth in the configuration file" : "ETCD_CLIENT_CERT_AUTH");
+}
+
 static int check_peer_flags(const struct etcd_flags *etcd, const struct tls_settings *settings,
                             char *error_text)
 {
@@ -227,5 +241,9 @@ int tls_flags_read(const struct tls_flags *flags, enum tls_side side, struct tls
     }
     if (error == 0)
         error = read_tls_versions(etcd, settings, error_text);
+    if (error == 0 && settings->cipher_suites != NULL)
+        error = tls_rules_check_ciphers(settings->cipher_suites, error_text);
+    if (error == 0 && side == TLS_SIDE_CLIENTS && flags->certs != NULL)
+        error = check_certs_demand(etcd, error_text);
     return error == 0 ? check_rules_apply(etcd, side, settings, error_text) : error;
 }

@@ -68,6 +68,7 @@ static void no_rule_is_dropped_in_silence(void **state)
         {"--tls-min-version=TLS1.1", "must be TLS1.2 or TLS1.3"},
         {"--tls-min-version=TLS1.3 --tls-max-version=TLS1.2", "is above"},
         {"--tls-min-version=TLS1.3 --cipher-suites=A", "only to TLS 1.2"},
+        {"--cipher-suites=TLS_AES_128_GCM_SHA256,A", "the cipher suite A is unknown"},
         {"--auto-tls --self-signed-cert-validity=0", "must be a number from 1"},
     };
 
@@ -95,6 +96,23 @@ static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **state)
     assert_client_urls(PAIR "--listen-client-urls=http://a:1,https://a:1",
                        "https://a:1,http://a:1");
     assert_int_equal(settings.options.clients.count, 1);
+}
+
+static void defaults_of_etcd_do_not_weaken_certs(void **state)
+{
+    (void)state;
+    options_of("--certs=/");
+    arguments.as_etcd = true;
+    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), 0);
+    assert_false(settings.options.clients.list[0].has_plain);
+
+    assert_null(options_of("--certs=/ --client-cert-auth=false")->tls.clients.ca_file);
+    arguments.etcd.from_file = true;
+    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), DECREE_INVALID);
+    arguments.etcd.from_file = false;
+    arguments.etcd.from_variable[ETCD_FLAG_CLIENT_CERT_AUTH] = true;
+    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), DECREE_INVALID);
+    assert_non_null(strstr(sentence, "ETCD_CLIENT_CERT_AUTH"));
 }
 
 static void members_allow_plaintext_only_on_request(void **state)
@@ -150,6 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_rule_is_dropped_in_silence),
         cmocka_unit_test(a_certificate_gives_tls_to_addresses_without_a_scheme),
+        cmocka_unit_test(defaults_of_etcd_do_not_weaken_certs),
         cmocka_unit_test(members_allow_plaintext_only_on_request),
         cmocka_unit_test(flags_for_users_reach_the_options),
         cmocka_unit_test(a_new_member_gets_the_same_rules),
