@@ -208,10 +208,21 @@ static bool entry_asks(const struct config_entry *entry)
     return !node_is_empty(entry->value) && !node_is_word(entry->value, FALSE_WORDS);
 }
 
+/* Parts of names are enough, so a misspelt name counts too. */
+static bool name_concerns_tls(const char *name)
+{
+    static const char *const parts[] = {"cert",    "tls",     "trusted", "crl",     "cipher",
+                                        "allowed", "ca-file", "ca_file", "key-file"};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        if (strstr(name, parts[i]) != NULL)
+            return true;
+    return false;
+}
+
 static bool entry_asks_for_tls(const struct config_entry *entry)
 {
-    return entry_asks(entry) && (config_find_flag(SECTION_PEER, entry->key) != ETCD_FLAG_COUNT ||
-                                 strcmp(entry->key, "certs") == 0);
+    return entry_asks(entry) && name_concerns_tls(entry->key);
 }
 
 /* Returns true if a later entry uses the node through its anchor. */
@@ -254,7 +265,8 @@ static int config_take_unknown(struct config *config, enum config_section sectio
             &config->text, entry->mark,
             "'%s' is not a key of %s-transport-security, and the port would lack its protection; correct or remove it",
             entry->key, section == SECTION_PEER ? "peer" : "client");
-    if (entry_asks_for_tls(entry) || config_is_misspelt_section(config, entry))
+    if ((entry_asks_for_tls(entry) && !config_is_template(config, entry)) ||
+        config_is_misspelt_section(config, entry))
         return yaml_text_fail(
             &config->text, entry->mark,
             "'%s' is unknown here; settings of TLS belong in client-transport-security or peer-transport-security",
@@ -327,11 +339,33 @@ static int config_take_mapping(struct config *config, enum config_section sectio
 
 /* ---- the file ---- */
 
+static bool flag_asks_for_tls(const struct etcd_flags *flags, enum etcd_flag flag)
+{
+    const struct etcd_flag_row *row = &etcd_flag_rows[flag];
+
+    if (row->use != ETCD_FLAG_GUARDS || !name_concerns_tls(row->name))
+        return false;
+    return row->kind == ETCD_FLAG_SWITCH ? etcd_flags_is_on(flags, flag, false)
+                                         : etcd_flags_given(flags, flag);
+}
+
+static int config_check_replaced(const struct config *config, const struct etcd_flags *replaced)
+{
+    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
+        if (flag_asks_for_tls(replaced, flag) && !flag_asks_for_tls(config->flags, flag))
+            return sentence_fail(
+                config->text.error_text, DECREE_INVALID,
+                "--%s has no effect beside %.200s, and a port would lack its protection; set it in that file",
+                etcd_flag_rows[flag].name, config->text.path);
+    return 0;
+}
+
 int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const char *bytes,
                            size_t size, char *sentence)
 {
     struct config config = {.text = {path, bytes, size, sentence}, .flags = flags};
     struct etcd_flags fresh = {.from_file = true, .file_text = malloc(VALUES_BYTES_MAX)};
+    const struct etcd_flags replaced = *flags;
     const yaml_node_t *root;
     int error;
 
@@ -348,7 +382,7 @@ int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const cha
     if (root != NULL)
         error = config_take_mapping(&config, SECTION_TOP, root);
     yaml_document_delete(&config.document);
-    return error;
+    return error == 0 ? config_check_replaced(&config, &replaced) : error;
 }
 
 /* Returns NULL, or the reason of a failure. */

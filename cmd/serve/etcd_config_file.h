@@ -7,7 +7,7 @@
  *       cert-file: peer.pem          the same as --peer-cert-file
  *
  * A time may also be a number of nanoseconds. An unknown key is a warning; it is an error if it concerns TLS,
- * because a port would stay open.
+ * because a port would stay open. The same holds for a flag of the command line that the file lacks.
  */
 #ifndef DECREE_CMD_ETCD_CONFIG_FILE_H
 #define DECREE_CMD_ETCD_CONFIG_FILE_H

@@ -14,12 +14,14 @@
 #define CLIENT "client-transport-security:"
 #define PEER "peer-transport-security:"
 
-static struct etcd_flags flags;
+static struct etcd_flags flags, command_line;
 static char sentence[SENTENCE_BYTES];
 
 static int parse_bytes(const char *bytes, size_t size)
 {
     etcd_flags_release(&flags);
+    flags = command_line;
+    command_line = (struct etcd_flags){0};
     sentence[0] = '\0';
     return etcd_config_file_parse(&flags, "etcd.yml", bytes, size, sentence);
 }
@@ -38,7 +40,7 @@ static void assert_file_refused(const char *text, const char *words)
 static void a_file_has_the_flags(void **state)
 {
     (void)state;
-    flags.values[ETCD_FLAG_MAX_TXN_OPS] = "5";
+    command_line.values[ETCD_FLAG_MAX_TXN_OPS] = "5";
     if (parse_file("# This is the configuration file.\r\n"
                    "---\n"
                    "name: 'n1' # quoted\n"
@@ -96,6 +98,7 @@ static void every_form_gives_the_value(void **state)
         {PEER "\n  allowed-cn:\n  - a\n  - b", ETCD_FLAG_PEER_CERT_ALLOWED_CN, "a,b"},
         {CLIENT " &t {key-file: k}\n" PEER " *t", ETCD_FLAG_PEER_KEY_FILE, "k"},
         {"x: &t {key-file: k}\n" PEER " {key-file: own, <<: *t}", ETCD_FLAG_PEER_KEY_FILE, "own"},
+        {"x-cert: &c a.pem\n" PEER " {cert-file: *c}", ETCD_FLAG_PEER_CERT_FILE, "a.pem"},
         {"<<: [{name: a}, {name: b}]", ETCD_FLAG_NAME, "a"},
         {"trusted-ca-file: ca\n" CLIENT "\n  trusted-ca-file:", ETCD_FLAG_TRUSTED_CA_FILE, "ca"},
     };
@@ -128,6 +131,23 @@ static void unknown_keys_are_warnings_unless_they_concern_tls(void **state)
     assert_file_refused(CLIENT " &t {key-file: k}\npeer: *t", "'peer' is unknown");
     assert_file_refused(PEER "\nallowed-cn: a", "line 2: 'allowed-cn' is unknown");
     assert_file_refused("auto-tls: true\n" CLIENT " {auto-tls: false}", "check the indentation");
+    assert_file_refused("client_cert_auth: true", "'client_cert_auth' is unknown");
+    assert_file_refused("ETCD_TRUSTED_CA_FILE: a", "is unknown");
+    assert_file_refused("peer-crl: a", "is unknown");
+    assert_file_refused("peers:\n  trusted_ca_file: a", "'peers' is unknown");
+}
+
+static void a_file_drops_no_protection_of_the_command_line(void **state)
+{
+    (void)state;
+    command_line.values[ETCD_FLAG_CLIENT_CRL_FILE] = "crl";
+    assert_file_refused("name: a", "--client-crl-file has no effect beside etcd.yml");
+    command_line.values[ETCD_FLAG_CLIENT_CERT_AUTH] = "true";
+    assert_file_refused(CLIENT " {client-cert-auth: false}", "--client-cert-auth has no effect");
+    command_line.values[ETCD_FLAG_CERT_FILE] = "a";
+    command_line.values[ETCD_FLAG_AUTO_TLS] = "false";
+    command_line.values[ETCD_FLAG_AUTH_TOKEN] = "simple";
+    assert_int_equal(parse_file(CLIENT " {cert-file: b}"), 0);
 }
 
 static void mistakes_name_their_line(void **state)
@@ -168,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_file_has_the_flags),
         cmocka_unit_test(every_form_gives_the_value),
         cmocka_unit_test(unknown_keys_are_warnings_unless_they_concern_tls),
+        cmocka_unit_test(a_file_drops_no_protection_of_the_command_line),
         cmocka_unit_test(mistakes_name_their_line),
         cmocka_unit_test(anchors_and_levels_are_bounded),
     };
