@@ -11,6 +11,7 @@
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <strings.h>
 
 #include "log_service_inside.h"
 
@@ -168,6 +169,14 @@ static void begin(struct log_session *session, const struct log_line *line, uint
     gather->state = GATHER_VALUE;
 }
 
+/* A web page can make a browser send requests in the body of a POST, with the browser's certificate. This header
+ * precedes the body, whereas the first line may be skipped as too long. */
+static bool gather_is_http(const uint8_t *bytes, size_t size)
+{
+    return size >= strlen("Host:") &&
+           strncasecmp((const char *)bytes, "Host:", strlen("Host:")) == 0;
+}
+
 static void take_request(struct log_session *session, const uint8_t *bytes, size_t size)
 {
     struct log_gather *gather = &session->gather;
@@ -175,7 +184,17 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
 
     if (size == 0)
         return; /* somebody pressed the key once more */
+    if (gather_is_http(bytes, size)) {
+        log_complain(&gather->complaint, LOG_ERROR_UNKNOWN,
+                     "this port speaks the log's line protocol, not HTTP");
+        log_session_give_up(session, &gather->complaint);
+        return;
+    }
     log_line_parse(bytes, size, &line, &gather->complaint);
+    /* A stranger must not fill the engine with reads. */
+    if ((line.verb == LOG_GET || line.verb == LOG_SYNC) &&
+        log_rights_judge(session, line.verb) == KV_USER_EMPTY)
+        log_rights_complain(&gather->complaint, line.verb, KV_USER_EMPTY);
     if (line.verb == LOG_PROP && line.value.counted) {
         begin(session, &line, 1);
         take_form(session, &line.value);

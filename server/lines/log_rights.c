@@ -5,6 +5,7 @@
  * are judged whenever a part of their answer is written. Users and items change in one order, so even a
  * member that lags writes no item that was decided after a right was lost.
  */
+#include "auth_state.h"
 #include "log_service_inside.h"
 
 static bool log_rights_apply(const struct log_service *service)
@@ -99,6 +100,16 @@ bool log_rights_have_changed(struct log_service *service)
     return service->auth_revision_seen != before;
 }
 
+static void log_rights_audit_refusal(const struct log_session *session, const char *reason)
+{
+    struct channel_peer peer;
+    const struct audit_entry entry = {
+        .event = "log_login", .outcome = AUDIT_REFUSED, .reason = reason, .client = peer.address};
+
+    line_peer(session->connection, &peer);
+    audit_log_add(&session->service->auth->audit, &entry);
+}
+
 void log_rights_log_in(struct log_session *session, const char *token)
 {
     static const struct log_complaint invalid = {LOG_ERROR_DENIED,
@@ -110,6 +121,7 @@ void log_rights_log_in(struct log_session *session, const char *token)
     if (log_rights_apply(session->service) &&
         (caller_identify(session->service->auth, &proof, &caller) != ETCD_OK ||
          caller.is_outdated)) {
+        log_rights_audit_refusal(session, invalid.sentence);
         log_write_complaint(session->connection, &invalid);
         return;
     }

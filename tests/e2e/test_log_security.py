@@ -99,9 +99,11 @@ class Served:
                                                "--trusted-ca-file", self.ca.cert, "--client-cert-auth",
                                                "--client-allow-plaintext"])
         self.node, self.port, self.headers = self.cluster.nodes[0], free_ports(1)[0], {}
+        self.audit = folder / "audit"
 
     def start_first(self):
-        self.node.start(self.cluster.spec, [*self.cluster.arguments, "--log-listen", f"127.0.0.1:{self.port}"])
+        self.node.start(self.cluster.spec, [*self.cluster.arguments, "--log-listen", f"127.0.0.1:{self.port}",
+                                            "--audit-log", str(self.audit)])
 
     def start(self):
         self.start_first()
@@ -163,11 +165,24 @@ def test_requests_need_their_rights(served):
     assert not is_served(served.port, served.tls("stranger"))
 
     assert served.node.terminate() == 0
+    refusal = json.loads(served.audit.read_text().splitlines()[-1])
+    assert (refusal["event"], refusal["outcome"]) == ("log_login", "refused")
+    assert refusal["client"] == "%s:%d" % writer.socket.getsockname() and "wrong" not in str(refusal)
     served.start_first()
     reader = served.tls("reader")
     wait_until(lambda: is_served(served.port, reader), TIMEOUT, "the member is back")
     assert LineClient(served.port, tls=reader).ask("SYNC") == "SYNCED 2"
     assert LineClient(served.port).ask("GET 1").startswith(NO_USER)
+
+
+def test_a_web_page_cannot_use_the_certificate_of_its_browser(served):
+    served.enable()
+    root = served.tls("root")
+    for path in "/", "/" * 70000:
+        browser = LineClient(served.port, tls=root)
+        browser.send(f"POST {path} HTTP/1.1\r\nHost: a\r\n\r\nPROP 1 a\nQUIT\n")
+        assert browser.file.read().endswith(b"not HTTP\nBYE\n")
+    assert LineClient(served.port, tls=root).ask("SYNC") == "SYNCED 0"
 
 
 def test_a_long_answer_ends_with_the_right(served):
@@ -191,4 +206,9 @@ def test_a_member_without_a_majority_gives_no_items(served):
     observer = LineClient(served.port)
     wait_until(lambda: observer.status()["under_way"] == "1", TIMEOUT, "the GET waits")
     served.cluster.start(others[0])
-    assert client.line() == "ITEMS 1 1"
+    assert [client.line(), client.line()] == ["ITEMS 1 1", "ITEM 1 1 n1 a"]
+
+    served.enable()
+    others[0].kill()
+    for request in "GET 1", "SYNC":  # strangers take no room in the engine
+        assert client.ask(request).startswith(NO_USER)
