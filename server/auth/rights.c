@@ -111,14 +111,6 @@ bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
     return false;
 }
 
-bool rights_postpone_local_read(struct grpc_call *call)
-{
-    struct backend *backend = call_backend(call);
-
-    return backend_role_is_learner(backend->role) && !call->is_own &&
-           rights_barrier_is_rebuilding(backend) && rights_wait(call, RIGHTS_WAIT_OR_ALONE);
-}
-
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict)
 {
     enum rights_wording wording;
@@ -140,12 +132,27 @@ bool rights_pass(struct grpc_call *call, enum etcd_error verdict)
     return !rights_postpone(call, verdict) && rights_enforce(call, verdict);
 }
 
+/* A member that rebuilds its store passes through states in which authentication was still off. */
+static bool rights_postpone_until_built(struct grpc_call *call, const struct rights_rule *rule)
+{
+    struct rights *rights = call_services(call)->rights;
+    struct backend *backend = call_backend(call);
+
+    if (!rights->is_built || backend_role_is_learner(backend->role))
+        rights->is_built = !rights_barrier_is_rebuilding(backend);
+    if (rights->is_built || call->is_own || rule->wait != RIGHTS_WAIT_NEVER)
+        return false;
+    return (rule->need == RIGHTS_KEYS || rule->need == RIGHTS_BY_HANDLER) &&
+           rights_wait(call, RIGHTS_WAIT_OR_ALONE);
+}
+
 bool rights_admit(struct grpc_call *call)
 {
     const struct rights_rule *rule = rights_rule_of(call);
 
-    if (kv_auth_is_enabled(call_kv(call)) &&
-        !rights_pass(call, rights_on_arrival(call, rights_need_of(call))))
+    if (kv_auth_is_enabled(call_kv(call))
+            ? !rights_pass(call, rights_on_arrival(call, rights_need_of(call)))
+            : rights_postpone_until_built(call, rule))
         return false;
     if (grpc_is_unopened_stream(call)) { /* each of its requests waits for itself */
         rights_barrier_reset(call);

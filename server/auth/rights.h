@@ -18,6 +18,7 @@
 
 struct rights { /* all zero before the barrier is started */
     bool public_member_list;
+    bool is_built; /* this member was not rebuilding its store at the last check */
     struct rights_table table;
     struct rights_barrier barrier;
 };
@@ -44,10 +45,6 @@ enum etcd_error rights_on_proof(struct grpc_call *call);
 /* For handlers, before they have changed anything. Returns true if the verdict is a refusal that may
  * come from lagging. The request is then offered again; the handler of a stream returns FULL. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
-
-/* Likewise before a serializable read. A member that rebuilds its store passes through states in which
- * authentication was still off. */
-bool rights_postpone_local_read(struct grpc_call *call);
 
 /* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);

@@ -154,8 +154,7 @@ static int range(struct grpc_call *call, const uint8_t *message, size_t size)
         return 0;
     }
     if (request->serializable) {
-        if (!rights_postpone_local_read(call))
-            reply_range(call);
+        reply_range(call);
         return 0;
     }
     return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);

@@ -7,6 +7,7 @@
  */
 #include "auth_state.h"
 #include "log_service_inside.h"
+#include "rights_barrier.h"
 
 static bool log_rights_apply(const struct log_service *service)
 {
@@ -80,14 +81,15 @@ void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, en
                      log_rights_needed(verb, error));
 }
 
-/* With a user root, authentication may have been switched on without this member. A cluster without one
- * answers GET even if it has no majority. */
+/* With a user root, authentication may have been switched on without this member, and a member that rebuilds
+ * its store may not know root yet. Other members answer GET even if they have no majority. */
 bool log_rights_need_read(const struct log_service *service)
 {
     static const struct kv_bytes root = {(const uint8_t *)"root", 4};
     struct kv_user user;
 
-    return service->auth != NULL && kv_user(log_backend_users(service->backend), root, &user);
+    return service->auth != NULL && (kv_user(log_backend_users(service->backend), root, &user) ||
+                                     rights_barrier_is_rebuilding(service->auth->backend));
 }
 
 bool log_rights_have_changed(struct log_service *service)

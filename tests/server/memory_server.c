@@ -13,7 +13,7 @@
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
  * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
  * name of a member that does not know users. cut_off: the member hears no other one. repairing,
- * joining: it has lost its records, or is new and has not applied its own entry.
+ * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
@@ -185,7 +185,7 @@ static void set_standing(struct memory_backend *backend, char **argv)
     if (option(argv, "repairing") != 0)
         backend->base.role = BACKEND_IN_DOUBT;
     if (option(argv, "joining") != 0) {
-        backend->base.role = BACKEND_JOINING;
+        backend->base.role = option(argv, "joining") == 1 ? BACKEND_JOINING : BACKEND_VOTER;
         backend->roster.members[0].id += ROSTER_SEATS;
     }
 }
