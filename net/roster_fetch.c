@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "channel.h"
 #include "http1_client.h"
 #include "peer_links_parts.h"
 
@@ -39,7 +38,6 @@ static void fetch_on_answer(void *context, unsigned status, const uint8_t *body,
         http1_client_close(call->client, "answered");
 }
 
-/* A hang-up does not show that the peer runs: a proxy hangs up too while its member is down. */
 static void fetch_on_tls_failure(struct fetch_call *call, const char *reason)
 {
     const struct roster_fetch_options *options = &call->fetch->options;
@@ -49,7 +47,7 @@ static void fetch_on_tls_failure(struct fetch_call *call, const char *reason)
         (void)snprintf(call->tls_reason, sizeof(call->tls_reason), "%s", reason);
     if (is_first && options->tls.allows_plain && !call->peer->is_https && !call->fetch->is_late)
         fetch_begin_call(call, NULL);
-    else if (!channel_text_is_hang_up(call->tls_reason))
+    else
         options->tls_failed(options->context, call->peer->peer, call->tls_reason);
 }
 

@@ -10,7 +10,7 @@ struct roster_fetch_options { /* arguments of the callbacks are borrowed for the
     struct tls_policy tls; /* as for links; the context must have no open connection */
     /* For each answer with status 200. The bytes are untrusted. */
     void (*fetched)(void *context, const uint8_t *data, size_t size);
-    /* The peer runs, but cannot be asked because of TLS. */
+    /* The peer cannot be asked because of TLS. */
     void (*tls_failed)(void *context, decree_node_id peer, const char *reason);
     void *context;
 };

@@ -70,9 +70,6 @@ const char *channel_error_text(const struct channel *channel, int error);
  * that the server refuses its certificate; that counts too. */
 bool channel_handshake_failed(const struct channel *channel);
 
-/* For the error text of a failed handshake: returns true if the other side has only closed the connection. */
-bool channel_text_is_hang_up(const char *text);
-
 /* After UV_EOF: returns true if TLS has ended without close_notify. Many programs close that way, but a
  * third party can too, so a message must not count as whole because of this end. */
 bool channel_may_be_truncated(const struct channel *channel);

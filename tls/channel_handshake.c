@@ -129,11 +129,6 @@ static bool handshake_has_record(const struct channel_wire *wire)
            wire->input_size >= SSL3_RT_HEADER_LENGTH + size;
 }
 
-bool channel_text_is_hang_up(const char *text)
-{
-    return strcmp(text, UNANSWERED) == 0 || strcmp(text, CHANNEL_BROKEN_OFF) == 0;
-}
-
 static const char *handshake_explain_end(const struct channel_tls *tls)
 {
     if (!tls->is_server && tls->overhead_bytes == 0)

@@ -4,8 +4,8 @@
  * The node asks its peers before it listens, so founders that start together refuse each other's connections at
  * once. Safety does not depend on an answer: greetings expose an emptied folder too (engine_greet.c).
  *
- * No greeting passes between nodes that disagree on TLS. So a node that meets such a peer and gets no roster does
- * not start: several of them could found a second cluster beside the running one.
+ * For a founder, a peer with which TLS fails is like one that is down: the two exchange no vote until TLS works
+ * and they have greeted each other. Its links log the reason.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -102,14 +102,12 @@ static void inquiry_on_tls_failure(void *context, decree_node_id peer, const cha
 
 static int inquiry_refuse_for_tls(const struct inquiry *inquiry, char *error_text)
 {
-    return sentence_fail(
-        error_text, DECREE_IO,
-        "cannot fetch cluster info from peer urls: a member without data must ask whether its cluster "
-        "exists, but TLS with %s fails: %s. Correct the peer certificates of one of the two",
-        cluster_spec_name(inquiry->applicant.cluster, inquiry->tls_peer),
-        inquiry->tls.context != NULL
-            ? inquiry->tls_reason
-            : "it takes only TLS, and this member has no peer certificate");
+    return sentence_fail(error_text, DECREE_IO,
+                         "cannot fetch cluster info from peer urls: TLS with %s fails: %s",
+                         cluster_spec_name(inquiry->applicant.cluster, inquiry->tls_peer),
+                         inquiry->tls.context != NULL
+                             ? inquiry->tls_reason
+                             : "it takes only TLS, and this member has no peer certificate");
 }
 
 /* As admission_decide(). */
@@ -135,7 +133,7 @@ static int inquiry_ask(struct inquiry *inquiry, uint32_t timeout_ms, decree_node
                              decree_error_text(error));
     if (inquiry->latest.count != 0)
         return admission_decide(&inquiry->applicant, &inquiry->latest, ret_id, error_text);
-    if (inquiry->tls_peer != 0)
+    if (inquiry->applicant.join && inquiry->tls_peer != 0)
         return inquiry_refuse_for_tls(inquiry, error_text);
     if (inquiry->applicant.join)
         return sentence_fail(

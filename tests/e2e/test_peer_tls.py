@@ -87,28 +87,31 @@ def test_a_member_joins_with_the_right_certificate_and_gets_a_checkpoint(make_cl
     spec = command[command.index("--cluster") + 1]
     assert spec == f"n1=https://{first.peer},n2=https://{new.peer}" and command.count("--certs") == 1
 
-    new.start(spec, peer_flags(cluster.peer_ca, Authority(tmp_path, "other").issue("n2")))
+    new.start(spec, ["--join", *peer_flags(cluster.peer_ca, Authority(tmp_path, "other").issue("n2"))])
     assert new.wait() != 0 and "TLS with n1 fails" in new.text_of_log()
     new.start(spec, ["--join"])
     wait_until(lambda: "checkpoint_received" in new.text_of_log(), 60, "the checkpoint arrives")
     assert new.client.range(b"big", serializable=True).kvs[0].value == value
 
 
-def test_a_founder_starts_beside_a_proxy_whose_member_is_down(make_cluster):
-    cluster = make_cluster(2).with_tls()
-    first, second = cluster.nodes
-    with socket.create_server(("127.0.0.1", second.peer_port)) as proxy:
-        proxy.settimeout(60)
-        cluster.start(first)
-        while " started " not in first.text_of_log():
-            proxy.accept()[0].close()
+def test_founders_start_beside_a_wrong_certificate_until_it_is_mended(make_cluster, tmp_path):
+    cluster = make_cluster(3).with_tls()
+    first, second, wrong = cluster.nodes
+    Authority(tmp_path, "other").issue("peer", folder=wrong.certs)
+    cluster.start(wrong)
+    wait_until(lambda: " started " in wrong.text_of_log(), 60, "n3 listens")
+    cluster.start(first, second)
+    wait_until(lambda: "unknown CA 'other'" in first.text_of_log(), 60, "n1 logs the reason")
+    brought_up_to_date(first)
+    cluster.certify(wrong)
+    brought_up_to_date(wrong)
 
 
 def test_a_new_member_joins_a_plain_cluster_only_if_plaintext_is_allowed(single, tmp_path):
     new, ca = single.spare(), Authority(tmp_path)
     spec, flags = f"{single.spec},n2={new.peer}", peer_flags(ca, ca.issue("n2"))
     succeed("member", "add", f"n2={new.peer}", "--endpoints", single.endpoints)
-    new.start(spec, flags)
+    new.start(spec, [*flags, "--join"])
     assert new.wait() != 0 and "does not speak TLS" in new.text_of_log()
     new.start(spec, [*flags, "--join", "--peer-allow-plaintext"])
     brought_up_to_date(new)

@@ -40,6 +40,7 @@ static void wrong_options_are_explained(void **state)
     expect_refusal(options, without_ca, DECREE_INVALID, "CA");
     expect_refusal(options, (struct decree_tls_options){.certs_dir = ""}, DECREE_INVALID, "CA");
     expect_refusal(options, lost_crl, DECREE_IO, "list.crl");
+    options.members.join = true;
     expect_refusal(options, none, DECREE_IO, "takes only TLS");
     options.cluster = "n1=https://127.0.0.1:1,n3=127.0.0.1:2";
     expect_refusal(options, none, DECREE_INVALID, "no peer certificate");
