@@ -9,6 +9,10 @@
 
 #include "tls_session_inside.h"
 
+/* The words that users of etcd search their logs for. */
+#define ETCD_WRONG_NAME "client certificate authentication failed"
+#define ETCD_BAD_CERTIFICATE "remote error: tls: bad certificate"
+
 struct explanation {
     const SSL *session;
     const struct tls_session *state;
@@ -71,8 +75,10 @@ static void explain_name(struct explanation *why, const X509 *certificate)
             "has no subject alternative name (SAN), and a common name is no host name: issue it with a SAN for %s",
             expected);
     else if (why->is_accepting)
-        explain_add(why, "is for %s, which is no allowed host name: expected one of %s", hosts.text,
-                    expected);
+        explain_add(why,
+                    "is for %s, which is no allowed host name: expected one of %s (" ETCD_WRONG_NAME
+                    ")",
+                    hosts.text, expected);
     else
         explain_add(
             why, "is for %s, not for %s: connect to one of its hosts, or issue it for this one too",
@@ -154,6 +160,8 @@ static void explain_own_certificate(struct explanation *why, X509 *own, int aler
     else
         explain_add(why, "must trust the CA '%s' and connect to one of %s",
                     tls_words_issuer(own).text, tls_words_hosts(own).text);
+    if (alert == SSL_AD_BAD_CERTIFICATE)
+        explain_add(why, " (" ETCD_BAD_CERTIFICATE ")");
 }
 
 static bool alert_is_about_certificate(int alert)

@@ -174,7 +174,7 @@ static void test_allowed_names(void **state)
     trial->server_settings.allowed_hostnames = "alice,127.0.0.2";
     trial_open(trial);
     assert_refused(trial, "is for localhost,127.0.0.1,::1, which is no allowed host",
-                   "refused our");
+                   "(remote error: tls: bad certificate)");
 }
 
 static void test_a_zero_byte_or_two_common_names_name_nobody(void **state)
