@@ -23,6 +23,7 @@ static bool admit_all(struct grpc_call *call)
 static int open_http1(struct call_transport *transport)
 {
     struct http1_limits limits = {.connections_max = CONNECTIONS_MAX,
+                                  .request_ms = REQUEST_MS,
                                   .idle_ms = IDLE_MS,
                                   .body_bytes_max = transport->links.config.message_bytes_max,
                                   .request_bytes_max = REQUESTS_BYTES_MAX};
