@@ -338,6 +338,8 @@ void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *
     gateway->backend = backend;
     gateway->loop = loop;
     gateway->grpc = grpc;
+    gateway->large_converting = 0;
+    list_init(&gateway->large_waiting);
     arena_init(&gateway->arena, GATEWAY_MESSAGE_BYTES_MAX);
 }
 

@@ -23,14 +23,16 @@
 
 struct gateway {
     uv_loop_t *loop;
-    struct grpc_server *grpc; /* borrowed */
-    struct backend *backend;  /* borrowed */
-    struct arena arena;       /* of messages that are translated */
+    struct grpc_server *grpc;       /* borrowed */
+    struct backend *backend;        /* borrowed */
+    struct arena arena;             /* of messages that are translated */
+    struct list_link large_waiting; /* large answers before their conversion, oldest first */
+    uint32_t large_converting;
 };
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,
                   struct backend *backend);
-void gateway_release(struct gateway *gateway);
+void gateway_release(struct gateway *gateway); /* after the loop has ended */
 
 /* Answers a request for "/v3/..." or "/v3beta/...", now or later. */
 void gateway_handle(struct gateway *gateway, struct http_call *call);

@@ -17,11 +17,14 @@
 
 #define CHUNK_BYTES ((size_t)64 * 1024)
 #define CHUNKS_PER_TURN 16u
+#define CONVERSIONS_MAX \
+    2u /* half of the pool: the handshakes of members must not queue behind them */
 
 struct gateway_large {
     uv_work_t work;
     struct loop_part part; /* while chunks are sent; awake while the client takes more */
-    uv_loop_t *loop;
+    struct gateway *gateway;
+    struct list_link link; /* in its large_waiting */
     struct http_call *call;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer answer;
@@ -52,7 +55,7 @@ static void large_released(uv_work_t *work, int status)
 static void large_free(void *context)
 {
     struct gateway_large *large = context;
-    int error = uv_queue_work(large->loop, &large->work, large_release, large_released);
+    int error = uv_queue_work(large->gateway->loop, &large->work, large_release, large_released);
 
     assert(error == 0); /* it refuses only calls without a function */
     (void)error;
@@ -109,13 +112,15 @@ static void large_begin(struct gateway_large *large)
     static const struct http_stream_events events = {large_on_writable, large_on_gone};
     static const struct loop_part_calls calls = {.turn = large_on_turn};
 
-    loop_part_start(&large->part, large->loop, &calls, large);
+    loop_part_start(&large->part, large->gateway->loop, &calls, large);
     loop_part_stay_awake(&large->part, true);
     http_call_add_header(large->call, GATEWAY_HEADER);
     http_stream_begin(large->call, 200, "application/json", &events, large);
 }
 
 /* ---- conversion ---- */
+
+static void large_convert_next(struct gateway *gateway);
 
 /* In a thread. */
 static void large_convert(uv_work_t *work)
@@ -139,6 +144,8 @@ static void large_converted(uv_work_t *work, int status)
 {
     struct gateway_large *large = work->data;
 
+    large->gateway->large_converting--;
+    large_convert_next(large->gateway);
     if (!http_call_resume(large->call)) {
         large_free(large);
     } else if (status != 0 || large->json.failed) {
@@ -150,25 +157,39 @@ static void large_converted(uv_work_t *work, int status)
     }
 }
 
+static void large_convert_next(struct gateway *gateway)
+{
+    struct gateway_large *large;
+    int error;
+
+    if (gateway->large_converting == CONVERSIONS_MAX || list_alone(&gateway->large_waiting))
+        return;
+    large = list_owner(gateway->large_waiting.next, struct gateway_large, link);
+    list_remove(&large->link);
+    gateway->large_converting++;
+    error = uv_queue_work(gateway->loop, &large->work, large_convert, large_converted);
+    assert(error == 0); /* it refuses only calls without a function */
+    (void)error;
+}
+
 bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *output, struct byte_buffer *answer,
                           const uint8_t *message, size_t size)
 {
     struct gateway_large *large = calloc(1, sizeof(*large));
-    int error;
 
     if (large == NULL)
         return false;
     *large = (struct gateway_large){.work = {.data = large},
-                                    .loop = gateway->loop,
+                                    .gateway = gateway,
                                     .call = call,
                                     .output = output,
                                     .answer = *answer,
                                     .message = message,
                                     .message_size = size};
     *answer = (struct byte_buffer){0};
-    error = uv_queue_work(gateway->loop, &large->work, large_convert, large_converted);
-    assert(error == 0); /* it refuses only calls without a function */
-    (void)error;
+    list_init(&large->link);
+    list_append(&gateway->large_waiting, &large->link);
+    large_convert_next(gateway);
     return true;
 }
