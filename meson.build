@@ -47,8 +47,9 @@ install_headers('include/decree/broadcast.h', 'include/decree/error.h', 'include
   subdir: 'decree')
 decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, store_lib, proto_lib, loop_lib, tls_lib, rpc_lib, net_lib, engine_lib, node_lib]
 decree_needs = [uv_dep, ssl_dep, crypto_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep, thread_dep]
+# nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.
 decree_shared = shared_library('decree', link_whole: decree_parts, dependencies: decree_needs,
-  link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'decree.map', link_depends: 'decree.map',
+  link_args: ['-Wl,-z,nodelete', '-Wl,--version-script=' + meson.current_source_dir() / 'decree.map'], link_depends: 'decree.map',
   soversion: '0', version: meson.project_version(), install: true)
 decree_archive = custom_target('libdecree.a', output: 'libdecree.a', depends: decree_parts,
   command: [files('scripts/archive'), cc.cmd_array()[-1], find_program('objcopy'), find_program('ar'), '@OUTPUT@', decree_parts],

@@ -155,7 +155,7 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* The pool's threads outlive OpenSSL's clean-up at exit, so they keep none of its state. */
+/* The pool's threads may outlive a program's clean-up of OpenSSL, so they keep none of its state. */
 static void job_on_work(uv_work_t *work)
 {
     struct channel_job *job = (struct channel_job *)work;

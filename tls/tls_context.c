@@ -130,6 +130,8 @@ static int context_load(struct tls_context *context, char *error_text)
 {
     struct tls_check check;
 
+    /* Nodes and libuv's pool may still work while the program exits. A failure shows in the check. */
+    (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     context->shared.label = context->rules.settings.label;
     context->shared.logger = context->rules.settings.logger;
     tls_context_begin_check(context, time(NULL), true, &check);

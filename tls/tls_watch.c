@@ -37,6 +37,7 @@ static void watch_work(uv_work_t *work)
     struct tls_watch *watch = work->data;
 
     tls_check_run(&watch->check);
+    OPENSSL_thread_stop(); /* as after a handshake, see channel_group.c */
 }
 
 static void watch_work_done(uv_work_t *work, int status)

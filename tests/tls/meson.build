@@ -14,3 +14,6 @@ foreach name : ['files', 'reload', 'session']
   test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', 'tls_trial.c',
     dependencies: [tls_fixture_dep, cmocka_dep]), suite: name == 'reload' ? ['tls', 'threads'] : 'tls', timeout: 60)
 endforeach
+
+test('tls-exit', executable('test_tls_exit', 'test_exit.c', dependencies: tls_fixture_dep), suite: 'tls', timeout: 60)
+test('tls-unload', executable('test_tls_unload', 'test_unload.c'), args: decree_shared, suite: ['tls', 'unsanitized'], timeout: 60)
