@@ -63,6 +63,7 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
                       const char **ret_reason)
 {
     static const char plain[] = "http://", secure[] = "https://";
+    char name[ENDPOINT_NAME_BYTES];
     bool is_ipv6;
 
     *endpoint = (struct endpoint){.tls = NULL};
@@ -82,10 +83,10 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
         return DECREE_INVALID;
     }
     is_ipv6 = strchr(endpoint->host, ':') != NULL;
-    snprintf(endpoint->name, sizeof(endpoint->name), is_ipv6 ? "[%s]:%s" : "%s:%s", endpoint->host,
-             endpoint->port);
+    snprintf(name, sizeof(name), is_ipv6 ? "[%s]:%s" : "%s:%s", endpoint->host, endpoint->port);
+    memcpy(endpoint->name, name, strlen(name) + 1);
     snprintf(endpoint->url, sizeof(endpoint->url), "%s%s",
-             endpoint->scheme == ENDPOINT_HTTPS ? secure : "", endpoint->name);
+             endpoint->scheme == ENDPOINT_HTTPS ? secure : "", name);
     return 0;
 }
 
