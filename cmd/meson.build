@@ -19,7 +19,7 @@ cmd_sources = files(
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/snapshot_status.c',
-  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c',
+  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',

@@ -26,6 +26,7 @@
 #include "data_files.h"
 #include "etcd_front.h"
 #include "failpoint_port.h"
+#include "kv_auth.h"
 #include "kv_backend.h"
 #include "log_service.h"
 #include "loop_part.h"
@@ -33,6 +34,7 @@
 #include "notify.h"
 #include "publisher.h"
 #include "serve_listen.h"
+#include "serve_warnings.h"
 #include "snapshot_file.h"
 
 #define GRACE_MS 2000u
@@ -62,6 +64,7 @@ struct member {
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
     bool stopping, has_signal;
+    bool has_seen_auth;
     bool front_is_closing, front_is_closed;
     enum engine_fate fate;
     char fate_text[SENTENCE_BYTES];
@@ -244,6 +247,14 @@ static void tidy_store(void *context)
     loop_part_stay_awake(&member->part, kv_backend_tidy(&member->backend));
 }
 
+static void member_notice_auth(struct member *member)
+{
+    if (member->has_seen_auth || !kv_auth_is_enabled(member->backend.stores.kv))
+        return;
+    member->has_seen_auth = true;
+    serve_warn_of_plain_auth(member->options);
+}
+
 static void after_node_turn(void *context)
 {
     struct member *member = context;
@@ -257,6 +268,7 @@ static void after_node_turn(void *context)
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
+    member_notice_auth(member);
 }
 
 static int init_loop(struct member *member, char *error_text)
@@ -504,6 +516,8 @@ static int member_run(struct member *member, char *error_text)
         start_signals(member);
         if (member->begins_with_base && data_files_have_checkpoint(member->options->data_dir))
             (void)snapshot_base_shrink(member->options->data_dir);
+        serve_warn_of_hosts(member->options, &member->tls);
+        member_notice_auth(member);
         member_print_ready(member);
         notify_service_manager(member, "READY=1");
         if (member->has_status)

@@ -33,7 +33,8 @@ struct serve_options { /* borrowed until serve_run() returns; 0 takes the defaul
     struct serve_addresses clients; /* one at least */
     /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
     const char *client_urls;
-    struct serve_addresses metrics; /* where only metrics and health are served, if anywhere */
+    struct serve_addresses advertised; /* the same, parsed */
+    struct serve_addresses metrics;    /* where only metrics and health are served, if anywhere */
     /* Where the other members come; count 0: at the address that the cluster has of this one. */
     struct serve_addresses peers; /* one at most */
     enum peer_network network;    /* between the members; default tcp */

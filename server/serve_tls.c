@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "sentence.h"
+#include "tls_fitness.h"
 
 static void warn_of_side(const struct tls_settings *settings, const struct tls_policy *policy,
                          const struct logger *logger)
@@ -79,6 +80,7 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
             return error;
         }
         warn_of_side(&settings[side], policies[side], logger);
+        tls_fitness_check(policies[side]->context, policies[side] == &tls->peers);
     }
     warn_of_peers(tls, &options->peers, logger);
     return 0;

@@ -43,6 +43,8 @@ static const char doc[] =
     "To pick the best survivor, start all that are left, and run `decree status` with their endpoints; it needs no "
     "quorum. Take the one with the highest SLOT, and among equals the last leader. Avoid a member that is "
     "repairing itself. Then stop all of them, and recover only this one.\n\n"
+    "A login with a password does need a quorum. While authentication is on, use root's certificate, or read the slot "
+    "from etcd_server_proposals_committed_total in each member's /metrics, which needs no login.\n\n"
     "Examples:\n"
     "  decree status --endpoints 10.0.0.1:2379,10.0.0.2:2379\n"
     "  decree recover --data /var/lib/decree\n\n"
@@ -190,8 +192,11 @@ static void recover_print_steps(const struct recover *recover)
             printf("%s%s", i > 0 ? ", " : ": ", recover->former[i]->name);
         printf(".\n");
     }
-    printf("- Start %s with its old flags, or add its --listen and other settings to:\n    %s\n",
-           recover->self->name, recover->start_command);
+    printf(
+        "- Start %s with its old flags, or add them to the command below. Keep --certs or the flags\n"
+        "  for TLS (--cert-file, --peer-cert-file, ...): without them its ports have no TLS. Also keep\n"
+        "  --listen, --audit-log and the limits:\n    %s\n",
+        recover->self->name, recover->start_command);
     printf("- Grow the cluster again:\n    %s\n", recover->grow_command);
 }
 

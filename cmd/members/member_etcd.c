@@ -5,6 +5,7 @@
 
 #include "commands.h"
 #include "member_commands.h"
+#include "member_hints.h"
 #include "member_print.h"
 #include "message_fields.h"
 #include "short_text.h"
@@ -153,8 +154,10 @@ static int add_print_report(const struct member_arguments *arguments, struct cli
     status = add_print(arguments, &response);
     fflush(stdout);
     if (added != NULL && added->start_command[0] != '\0' &&
-        arguments->settings.format == OUTPUT_DEFAULT)
-        fprintf(stderr, "\nStart it on its machine:\n  %s\n", added->start_command);
+        arguments->settings.format == OUTPUT_DEFAULT) {
+        fputc('\n', stderr);
+        member_hint_start(stderr, added);
+    }
     etcdserverpb__member_list_response__free_unpacked(list, NULL);
     return status;
 }
@@ -207,6 +210,12 @@ int member_run_add(struct member_arguments *arguments, struct client *client)
     if (code != GRPC_OK)
         return client_failure(client, code);
     status = add_print(arguments, response);
+    if (status == EXIT_OK && arguments->settings.format == OUTPUT_DEFAULT &&
+        member_url_is_https(arguments->urls[0])) {
+        fflush(stdout);
+        fputc('\n', stderr);
+        member_hint_certificates(stderr, arguments->member, arguments->urls[0]);
+    }
     etcdserverpb__member_add_response__free_unpacked(response, NULL);
     return status;
 }
@@ -231,8 +240,9 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
-/* Only a name needs the latest members. etcd has no report, and takes ids alone. */
-static int member_resolve(struct client *client, const char *text, uint64_t *ret_id)
+/* Only a name needs the latest members. etcd has no report, and takes ids alone. The caller frees the report. */
+static int member_look_up(struct client *client, const char *text, uint64_t *ret_id,
+                          Decree__V1__MembersReport **ret_report)
 {
     Decree__V1__MembersReport *report = NULL;
     uint64_t id;
@@ -245,6 +255,15 @@ static int member_resolve(struct client *client, const char *text, uint64_t *ret
         status = EXIT_OK;
     else
         status = client_failure(client, code);
+    *ret_report = report;
+    return status;
+}
+
+static int member_resolve(struct client *client, const char *text, uint64_t *ret_id)
+{
+    Decree__V1__MembersReport *report;
+    int status = member_look_up(client, text, ret_id, &report);
+
     report_free(report);
     return status;
 }
@@ -261,20 +280,33 @@ static int member_print_changed(const struct member_arguments *arguments, uint64
     return EXIT_OK;
 }
 
-int member_run_remove(struct member_arguments *arguments, struct client *client)
+static int member_remove_id(const struct member_arguments *arguments, struct client *client,
+                            uint64_t id)
 {
     Etcdserverpb__MemberRemoveRequest request = ETCDSERVERPB__MEMBER_REMOVE_REQUEST__INIT;
     Etcdserverpb__MemberRemoveResponse *response;
-    int status = member_resolve(client, arguments->member, &request.id);
     enum grpc_status code;
 
-    if (status != EXIT_OK)
-        return status;
+    request.id = id;
     code = client_member_remove(client, &request, &response);
     if (code != GRPC_OK)
         return client_failure(client, code);
     return member_print_changed(arguments, request.id, "removed from", response->header,
                                 &response->base);
+}
+
+int member_run_remove(struct member_arguments *arguments, struct client *client)
+{
+    Decree__V1__MembersReport *report;
+    uint64_t id = 0;
+    int status = member_look_up(client, arguments->member, &id, &report);
+
+    if (status == EXIT_OK)
+        status = member_remove_id(arguments, client, id);
+    if (status == EXIT_OK && report != NULL && arguments->settings.format == OUTPUT_DEFAULT)
+        member_hint_revoke(report, id);
+    report_free(report);
+    return status;
 }
 
 int member_run_update(struct member_arguments *arguments, struct client *client)

@@ -15,6 +15,7 @@
 
 #include "commands.h"
 #include "member_commands.h"
+#include "member_hints.h"
 #include "member_print.h"
 #include "output_finish.h"
 
@@ -219,8 +220,10 @@ static int follow_end_stable(const struct follow *follow)
             "decree member: the change was called off, or another one took its place; see `decree member status`\n");
         return EXIT_FAILED;
     }
-    if (follow->in_words)
+    if (follow->in_words) {
         member_print_done(follow->latest);
+        member_hint_revoke_leaving(follow->plan);
+    }
     return EXIT_OK;
 }
 

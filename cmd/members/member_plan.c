@@ -5,6 +5,7 @@
 
 #include "commands.h"
 #include "member_commands.h"
+#include "member_hints.h"
 #include "member_print.h"
 
 #define PROBE_TIMEOUT_MS 2000u
@@ -17,6 +18,7 @@ static int plan_show(const struct member_arguments *arguments, const struct clie
     if (!output_answer(arguments->settings.format, &plan->base)) {
         member_print_news(NULL, plan);
         member_print_pending(stdout, plan);
+        member_hint_revoke_leaving(plan);
     }
     return EXIT_OK;
 }

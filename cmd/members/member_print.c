@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "commands.h"
+#include "member_hints.h"
 #include "roster.h"
 #include "table.h"
 
@@ -73,6 +74,12 @@ static bool takes_over_folder(const Decree__V1__MembersReport *report,
     return old != NULL && member_is(old, "replaced");
 }
 
+static void print_unstarted(const Decree__V1__MemberReport *member)
+{
+    printf("%s is not started yet. ", member_label(member));
+    member_hint_start(stdout, member);
+}
+
 /* Prints nothing for a member that needs no attention. */
 static void print_advice(const Decree__V1__MembersReport *report,
                          const Decree__V1__MemberReport *member)
@@ -83,11 +90,11 @@ static void print_advice(const Decree__V1__MembersReport *report,
         return;
     if (member_is(member, "unstarted") && takes_over_folder(report, member))
         printf(
-            "%s can be started now: with its old flags, on an empty folder. If they name no running member:\n  %s\n",
+            "%s can be started now: with its old flags, on an empty folder. If they name no running member, "
+            "add its own options, such as --audit-log, to:\n  %s\n",
             name, member->start_command);
     else if (member_is(member, "unstarted"))
-        printf("%s is not started yet. Start it on its machine:\n  %s\n", name,
-               member->start_command);
+        print_unstarted(member);
     else if (member_is(member, "emptied") || member_is(member, "replaced"))
         printf(
             "%s has lost its data, and cannot vote. Check its --data and its mounts. If the data are gone, "
@@ -100,9 +107,14 @@ static void print_advice(const Decree__V1__MembersReport *report,
             name);
     else if (member_is(member, "unreachable"))
         printf(
-            "%s does not answer at %s. Start it; if its data are lost and a quorum runs, first run:\n"
+            "%s does not answer at %s. %s it; if its data are lost and a quorum runs, first run:\n"
             "  decree member replace %s\n",
-            name, member->address, name);
+            name, member->address,
+            report_has_tls(report)
+                ? "If it runs, a certificate may be refused: look for link_tls_failed and "
+                  "tls_refused in the members' logs. Otherwise start"
+                : "Start",
+            name);
 }
 
 int member_print_status(const Decree__V1__MembersReport *report, bool simple)

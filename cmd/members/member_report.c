@@ -58,6 +58,25 @@ bool report_is(const Decree__V1__MembersReport *report, const char *stage)
     return strcmp(report->stage, stage) == 0;
 }
 
+bool member_url_is_https(const char *url)
+{
+    return strncmp(url, "https://", strlen("https://")) == 0;
+}
+
+bool report_has_tls(const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members; i++) {
+        const Decree__V1__MemberReport *member = report->members[i];
+
+        if (member_url_is_https(member->address))
+            return true;
+        for (size_t k = 0; k < member->n_client_urls; k++)
+            if (member_url_is_https(member->client_urls[k]))
+                return true;
+    }
+    return false;
+}
+
 const Decree__V1__MemberReport *report_find_id(const Decree__V1__MembersReport *report, uint64_t id)
 {
     for (size_t i = 0; i < report->n_members; i++)

@@ -22,6 +22,10 @@ bool member_id_parse(const char *text, uint64_t *ret_id);
 
 bool report_is(const Decree__V1__MembersReport *report, const char *stage);
 
+/* A cluster that has changed to TLS may keep its peer addresses, so those for clients count too. */
+bool report_has_tls(const Decree__V1__MembersReport *report);
+bool member_url_is_https(const char *url);
+
 /* NULL: no such member. A text is a name or an id; of two members with one name, the older is found. */
 const Decree__V1__MemberReport *report_find_id(const Decree__V1__MembersReport *report,
                                                uint64_t id);

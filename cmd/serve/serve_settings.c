@@ -321,6 +321,7 @@ static int read_advertised_clients(struct reading *reading)
     if (error != 0 || advertised.count == 0)
         return error;
     serve_urls_print(&advertised, reading->settings->client_urls);
+    reading->options->advertised = advertised;
     reading->options->client_urls = reading->settings->client_urls;
     return 0;
 }

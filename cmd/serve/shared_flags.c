@@ -29,7 +29,7 @@ static void shared_append_word(char *text, const char *word, size_t size)
                       word[i]);
 }
 
-/* The settings that must be the same on all members, and are not in the roster. */
+/* The limits, and the settings that must be the same on all members and are not in the roster. */
 static void shared_append_protocol(char *text, const struct serve_options *options)
 {
     const struct {
@@ -39,7 +39,14 @@ static void shared_append_protocol(char *text, const struct serve_options *optio
                  {"election-ms", options->election_ms},
                  {"register-versions", (int64_t)options->register_versions},
                  {"quota-backend-bytes", options->quota_bytes},
-                 {"max-request-bytes", (int64_t)options->request_bytes_max}};
+                 {"max-request-bytes", (int64_t)options->request_bytes_max},
+                 {"max-txn-ops", (int64_t)options->txn_ops_max},
+                 {"max-concurrent-streams", options->connection_streams_max},
+                 {"max-user-requests", options->auth.user_requests_max},
+                 {"max-header-bytes", options->header_bytes_max},
+                 {"max-headers", options->header_count_max},
+                 {"request-read-ms", options->request_ms},
+                 {"max-learners", options->learners_max}};
 
     if (options->network == PEER_NETWORK_HTTP || options->network == PEER_NETWORK_GRPC)
         shared_append(text, " --transport %s",

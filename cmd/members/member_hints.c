@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/* member_hints.c -- see member_hints.h. */
+#include "member_hints.h"
+
+#include <string.h>
+
+void member_hint_certificates(FILE *stream, const char *name, const char *address)
+{
+    char error_text[SENTENCE_BYTES];
+    struct cluster_member entry;
+
+    fprintf(
+        stream,
+        "The member needs certificates for its host. For --certs, make its folder (with --renew if that exists) "
+        "and copy it there:\n  decree cert member %s %s\n",
+        cluster_name_is_valid(name) ? name : "NAME",
+        cluster_member_parse_address(&entry, address, error_text) == 0 ? entry.host : "HOST");
+}
+
+void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)
+{
+    if (strstr(member->start_command, " --certs ") != NULL)
+        member_hint_certificates(stream, member->name, member->address);
+    fprintf(stream,
+            "Start it on its machine, and add its own options, such as --audit-log, --log-listen, "
+            "--listen-metrics-urls or --auto-compaction-retention:\n  %s\n",
+            member->start_command);
+}
+
+void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id)
+{
+    const Decree__V1__MemberReport *member = report_find_id(report, id);
+
+    if (member == NULL || !cluster_name_is_valid(member->name) || !report_has_tls(report))
+        return;
+    /* A revocation would also lock out a successor of the same name. */
+    for (size_t i = 0; i < report->n_members; i++)
+        if (report->members[i] != member && strcmp(report->members[i]->name, member->name) == 0)
+            return;
+    fflush(stdout);
+    fprintf(stderr,
+            "When %s has left, revoke its certificates. For --certs:\n  decree cert revoke %s\n",
+            member->name, member->name);
+}
+
+void member_hint_revoke_leaving(const Decree__V1__MembersReport *plan)
+{
+    for (size_t i = 0; i < plan->n_members; i++)
+        if (member_will_leave(plan->members[i]))
+            member_hint_revoke(plan, plan->members[i]->id);
+}

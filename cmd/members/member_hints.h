@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* member_hints.h -- the operator's steps for members that come or go: options and certificates. */
+#ifndef DECREE_CMD_MEMBER_HINTS_H
+#define DECREE_CMD_MEMBER_HINTS_H
+
+#include <stdio.h>
+
+#include "member_report.h"
+
+void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member);
+void member_hint_certificates(FILE *stream, const char *name, const char *address);
+
+/* These two write to stderr, and only for a cluster with TLS. The report is from before the removal. */
+void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id);
+void member_hint_revoke_leaving(const Decree__V1__MembersReport *plan);
+
+#endif

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_fitness.h -- logs certificate_unfit if the other side would refuse a context's own certificate.
+ * Self-signed pairs are not judged. */
+#ifndef DECREE_TLS_TLS_FITNESS_H
+#define DECREE_TLS_TLS_FITNESS_H
+
+#include "tls_context.h"
+
+/* Checks the extended key usage, and that a SAN exists. is_peer: the context also connects to its like. */
+void tls_fitness_check(struct tls_context *context, bool is_peer);
+
+/* Checks that an existing SAN has the host. A wildcard address passes. */
+void tls_fitness_check_host(struct tls_context *context, const char *host);
+
+#endif
