@@ -115,6 +115,13 @@ const char *client_endpoint(const struct client *client)
     return client->endpoints.items[client->about].url;
 }
 
+bool client_failed_in(const struct client *client, const char *method)
+{
+    const char *slash = client->path != NULL ? strrchr(client->path, '/') : NULL;
+
+    return slash != NULL && strcmp(slash + 1, method) == 0;
+}
+
 bool client_uses_tls(const struct client *client)
 {
     return client->endpoints.items[client->about].tls != NULL;
@@ -155,6 +162,7 @@ static void on_ready(void *context)
 
     client->connection_is_ready = true;
     client->has_connected = true;
+    memset(client->refuses_certificate, 0, sizeof(client->refuses_certificate));
 }
 
 static void on_closed(void *context, const char *reason)
@@ -164,6 +172,8 @@ static void on_closed(void *context, const char *reason)
     if (!client->connection_is_ready)
         snprintf(client->text, sizeof(client->text), "cannot connect: %s", reason);
     client->handshake_failed = grpc_client_handshake_failed(client->connection);
+    client->refuses_certificate[client->at] = client->handshake_failed &&
+                                              strstr(reason, "refused our certificate") != NULL;
     client->connection = NULL;
     client->connection_is_ready = false;
 }
@@ -201,8 +211,15 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     return false;
 }
 
-/* Returns the rest of a timeout, and at least 1. */
-static uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms)
+static bool client_is_shut_out(const struct client *client)
+{
+    for (size_t i = 0; i < client->endpoints.count; i++)
+        if (!client->refuses_certificate[i])
+            return false;
+    return client->has_connected;
+}
+
+uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms)
 {
     uint64_t spent_ms = (uv_hrtime() - start_ns) / 1000000u;
 
@@ -215,9 +232,12 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
 
     reply_init(&call->reply);
     call->surely_not_done = true;
+    client->path = call->path;
     client->reached = connect_within(client, timeout_ms);
     if (!client->reached) {
-        reply_fail(&call->reply, GRPC_UNAVAILABLE, client->text);
+        reply_fail(&call->reply,
+                   client_is_shut_out(client) ? GRPC_UNAUTHENTICATED : GRPC_UNAVAILABLE,
+                   client->text);
         return false;
     }
     if (!client_find_token(client, client_left_ms(start_ns, timeout_ms), &call->reply))
@@ -296,6 +316,7 @@ struct failure {
     enum grpc_status code; /* OK: there was none */
     char text[REPLY_TEXT_BYTES];
     size_t about;
+    const char *path;
 };
 
 static void note_failure(const struct client *client, const struct grpc_client_call *call,
@@ -304,6 +325,7 @@ static void note_failure(const struct client *client, const struct grpc_client_c
     if (!client->reached && !(client->handshake_failed && failure->code == GRPC_OK))
         return;
     failure->code = call->reply.code;
+    failure->path = client->path;
     failure->about = client->at;
     snprintf(failure->text, sizeof(failure->text), "%s", call->reply.text);
 }
@@ -312,10 +334,11 @@ static void tell_failure(struct client *client, struct grpc_client_call *call,
                          const struct failure *failure)
 {
     client->about = client->at;
-    if (client->reached || failure->code == GRPC_OK)
+    if (client->reached || failure->code == GRPC_OK || client_is_shut_out(client))
         return;
     reply_fail(&call->reply, failure->code, failure->text);
     client->about = failure->about;
+    client->path = failure->path;
 }
 
 /* Tries one endpoint after the other, each once, as long as there is time. The outcome is in

@@ -6,6 +6,8 @@
  * sent again: a read may always be; a write only when the server surely did not see it. A read
  * shares its time among the servers not yet tried, so that a stopped one does not eat it all.
  *
+ * If a client was once connected and all servers now refuse its certificate, calls fail as UNAUTHENTICATED.
+ *
  * A client belongs to one thread.
  */
 #ifndef DECREE_CLIENT_CLIENT_H
@@ -80,6 +82,12 @@ enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, cli
  * call. */
 const char *client_error_text(const struct client *client);
 const char *client_endpoint(const struct client *client);
+
+/* Returns true if the last error is from this method, such as "Put". A failed login is from "Authenticate". */
+bool client_failed_in(const struct client *client, const char *method);
+
+/* Returns the user whose token the calls carry, or NULL. */
+const char *client_user(const struct client *client);
 
 /* Of the last call: whether a server gave its outcome. False: it could not be reached, or did not speak gRPC. */
 bool client_was_answered(const struct client *client);

@@ -26,11 +26,13 @@ struct client {
     bool was_answered; /* of the last call, as the next */
     size_t request_bytes;
     struct tls_context *own_tls; /* may be NULL */
+    const char *path;            /* of the last call, or of its login if that has failed */
     bool has_connected;
-    bool handshake_failed;          /* of the last connection */
-    struct client_login *login;     /* NULL: there is no user */
-    char token[CLIENT_TOKEN_BYTES]; /* of this client's calls; may be empty */
-    bool needs_no_token;            /* the last login found authentication off */
+    bool refuses_certificate[ENDPOINTS_MAX]; /* since the last connection */
+    bool handshake_failed;                   /* of the last connection */
+    struct client_login *login;              /* NULL: there is no user */
+    char token[CLIENT_TOKEN_BYTES];          /* of this client's calls; may be empty */
+    bool needs_no_token;                     /* the last login found authentication off */
 };
 
 /* One row per method: where it is, what it answers, and whether to do it twice is the same as
@@ -47,7 +49,8 @@ enum grpc_status client_call(struct client *client, const struct method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response);
 
 /* A call whose answer is a stream: each message is handed on as it comes, borrowed; false from take ends
- * it, with GRPC_CANCELLED. timeout_ms is how long there may be silence. One endpoint is asked, once. */
+ * it, with GRPC_CANCELLED. timeout_ms is how long there may be silence. Connecting, logins and repeats
+ * count as silence before the first message. One endpoint is asked. */
 enum grpc_status client_stream(struct client *client, const char *path,
                                const ProtobufCMessage *request, uint64_t timeout_ms,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
@@ -74,6 +77,9 @@ void client_set_error(struct client *client, const char *text);
 
 /* Returns the message after its 5-byte head, for free(); NULL when out of memory. */
 uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);
+
+/* Returns the rest of a timeout, and at least 1. */
+uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms);
 
 /* Runs the loop until *flag is set, the connection has closed, or the time is up. */
 void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_ms);

@@ -17,6 +17,11 @@ void client_login_init(struct client_login *login, const char *user, const char 
     pthread_mutex_init(&login->mutex, NULL);
 }
 
+const char *client_user(const struct client *client)
+{
+    return client->login != NULL && !client->needs_no_token ? client->login->user : NULL;
+}
+
 /* A token must fit into a header field. */
 static bool login_token_is_usable(const char *token)
 {
@@ -91,6 +96,8 @@ static bool login_ask(struct client *client, uint64_t timeout_ms, struct reply *
     explicit_bzero(body, call.body_size);
     free(body);
     may_call = login_take_reply(client, &call.reply, failure);
+    if (!may_call)
+        client->path = call.path;
     reply_release(&call.reply);
     return may_call;
 }

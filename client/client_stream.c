@@ -54,15 +54,16 @@ static bool ask_into_silence(struct client *client, struct stream *stream)
     return error == 0;
 }
 
-static void run_stream(struct client *client, struct stream *stream, uint64_t timeout_ms)
+static void run_stream(struct client *client, struct stream *stream, uint64_t first_ms,
+                       uint64_t silence_ms)
 {
     client->call_is_done = false;
     grpc_client_start(client->connection, &stream->call);
     if (!client->call_is_done && stream->ask == NULL)
         grpc_client_half_close(client->connection, &stream->call);
-    while (!client->call_is_done) {
+    for (uint64_t wait_ms = first_ms; !client->call_is_done; wait_ms = silence_ms) {
         stream->stirred = false;
-        client_wait_for(client, &stream->stirred, timeout_ms);
+        client_wait_for(client, &stream->stirred, wait_ms);
         if (stream->stirred || client->call_is_done || ask_into_silence(client, stream))
             continue;
         grpc_client_cancel(client->connection, &stream->call, GRPC_DEADLINE_EXCEEDED,
@@ -74,10 +75,11 @@ static void run_stream(struct client *client, struct stream *stream, uint64_t ti
 static void stream_attempt(struct client *client, struct stream *stream, uint64_t timeout_ms)
 {
     struct reply *reply = &stream->call.reply;
+    uint64_t start_ns = uv_hrtime();
     unsigned repeats = 0;
 
-    while (client_prepare(client, &stream->call, timeout_ms)) {
-        run_stream(client, stream, timeout_ms);
+    while (client_prepare(client, &stream->call, client_left_ms(start_ns, timeout_ms))) {
+        run_stream(client, stream, client_left_ms(start_ns, timeout_ms), timeout_ms);
         if (reply->code == GRPC_OK || stream->has_delivered ||
             !client_should_log_in_again(client, reply->text, &repeats))
             return;

@@ -35,9 +35,19 @@ struct watch {
     char reason[256];
 };
 
-static enum grpc_status end_of(const Etcdserverpb__WatchResponse *response)
+/* A refusal has its status in its text, as Go prints it. Returns that status, and skips it in the text. */
+static enum grpc_status watch_take_status(const char **reason)
 {
-    return response->compact_revision != 0 ? GRPC_OUT_OF_RANGE : GRPC_UNKNOWN;
+    for (enum grpc_status code = GRPC_UNKNOWN; code <= GRPC_UNAUTHENTICATED; code++) {
+        char prefix[64];
+
+        snprintf(prefix, sizeof(prefix), "rpc error: code = %s desc = ", grpc_status_name(code));
+        if (strncmp(*reason, prefix, strlen(prefix)) == 0) {
+            *reason += strlen(prefix);
+            return code;
+        }
+    }
+    return GRPC_UNKNOWN;
 }
 
 static void note_revision(struct watch *watch, const Etcdserverpb__WatchResponse *response)
@@ -60,9 +70,11 @@ static bool is_whole(const Etcdserverpb__WatchResponse *response)
     return true;
 }
 
-static void explain_end(struct watch *watch, const Etcdserverpb__WatchResponse *response)
+static enum grpc_status explain_end(struct watch *watch,
+                                    const Etcdserverpb__WatchResponse *response)
 {
     const char *reason = response->cancel_reason;
+    enum grpc_status code = watch_take_status(&reason);
 
     if (response->compact_revision != 0)
         snprintf(watch->reason, sizeof(watch->reason),
@@ -71,6 +83,7 @@ static void explain_end(struct watch *watch, const Etcdserverpb__WatchResponse *
     else
         snprintf(watch->reason, sizeof(watch->reason), "%s",
                  reason[0] != '\0' ? reason : "the server has canceled the watch");
+    return response->compact_revision != 0 ? GRPC_OUT_OF_RANGE : code;
 }
 
 /* etcd 3.4 reports an invalid token as a denial, so the first denial leads to a login too. */
@@ -110,9 +123,7 @@ static bool on_response(struct watch *watch, const Etcdserverpb__WatchResponse *
     if (shown && !watch->sink->take(watch->sink->context, response))
         watch->end = GRPC_CANCELLED;
     else if (response->canceled)
-        watch->end = end_of(response);
-    if (response->canceled)
-        explain_end(watch, response);
+        watch->end = explain_end(watch, response);
     return watch->end == GRPC_OK;
 }
 

@@ -23,8 +23,9 @@ struct client_watch_sink {
 };
 
 /* Watches until it is not wanted any more (CANCELLED), the server has canceled it (OUT_OF_RANGE: the
- * revision is compacted; else UNKNOWN), or refused it. While it never stood, each of the servers is
- * tried once, and then the code is UNAVAILABLE; once it stood it goes on for ever. */
+ * revision is compacted; else the status in its reason, or UNKNOWN), or refused it. While it never stood, each of the servers is
+ * tried once, and then the code is UNAVAILABLE; once it stood it goes on until all servers refuse
+ * the certificate. */
 enum grpc_status client_watch(struct client *client,
                               const Etcdserverpb__WatchCreateRequest *request,
                               const struct client_watch_sink *sink);

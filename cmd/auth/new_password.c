@@ -127,6 +127,9 @@ const char *new_password_read(struct new_password *password, const char *user)
 
     if (password->is_none || password->hash[0] != '\0')
         return NULL;
+    if (!password->has_text && !password->from_input && strchr(user, ':') != NULL)
+        return "expected NAME, not NAME:PASSWORD; the password comes from the terminal, standard input or "
+               "--new-user-password. If the colon is part of the name, add --interactive=false";
     if (!password->has_text)
         reason = password->from_input || !isatty(STDIN_FILENO)
                      ? password_input_line(STDIN_FILENO, password->text)

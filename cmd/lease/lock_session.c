@@ -3,20 +3,18 @@
 #include "lock_session.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "client_connection.h"
-#include "client_hints.h"
 #include "client_session.h"
 #include "commands.h"
 #include "output.h"
 #include "output_finish.h"
 
 #define AGAIN_MS 100u
-#define NS_PER_S 1000000000u
 
 static uint64_t now_ms(void)
 {
@@ -41,13 +39,23 @@ static void lock_session_on_signal(struct lock_session *session, int number)
                         atomic_load(&session->held) ? EXIT_OK : EXIT_FAILED);
 }
 
+/* A login with a password that has changed fails as INVALID_ARGUMENT. */
+static bool lock_session_is_denied(enum grpc_status code)
+{
+    return code == GRPC_PERMISSION_DENIED || code == GRPC_UNAUTHENTICATED ||
+           code == GRPC_INVALID_ARGUMENT;
+}
+
 /* Whoever runs under a lock that is lost must not go on. */
-static void on_lost(struct lock_session *session)
+static void on_lost(struct lock_session *session, enum grpc_status code)
 {
     int program = atomic_load(&session->program);
 
-    fprintf(stderr, "%s: the lease has ended: no server renewed it in time\n", session->command);
-    (void)client_hint_print(session->client);
+    fprintf(stderr, "%s: %s\n", session->command,
+            lock_session_is_denied(code) ? "the lease's renewal was refused"
+                                         : "the lease has ended: no server renewed it in time");
+    if (code != GRPC_OK)
+        (void)client_print_error(session->client, code);
     if (program > 0)
         (void)kill(program, SIGTERM);
     fflush(stdout);
@@ -55,39 +63,50 @@ static void on_lost(struct lock_session *session)
         _Exit(EXIT_FAILED);
 }
 
-/* False: it is lost. until_ms: then it has certainly ended. */
-static bool renew(struct lock_session *session, uint64_t *until_ms)
+/* Takes signals until the given time. */
+static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
 {
-    uint64_t begun_ms = now_ms();
-    uint64_t timeout_ms = (uint64_t)session->seconds * 1000 / 3;
-    int64_t seconds = 0;
-    enum grpc_status code = client_lease_keep_alive(session->client, session->lease, timeout_ms,
-                                                    &seconds);
+    for (uint64_t at_ms = now_ms(); at_ms < until_ms; at_ms = now_ms()) {
+        uint64_t left_ms = until_ms - at_ms;
+        const struct timespec pause = {.tv_sec = (time_t)(left_ms / 1000),
+                                       .tv_nsec = (long)(left_ms % 1000) * 1000000L};
+        int number = sigtimedwait(&session->signals, NULL, &pause);
 
-    if (code == GRPC_OK && seconds > 0)
-        *until_ms = begun_ms + (uint64_t)seconds * 1000;
-    return (code != GRPC_OK || seconds > 0) && now_ms() < *until_ms;
+        if (number > 0)
+            lock_session_on_signal(session, number);
+    }
+}
+
+/* Renews the lease until it is lost, and returns the last attempt's outcome. No attempt outlasts the lease. */
+static enum grpc_status lock_session_renew(struct lock_session *session)
+{
+    uint64_t third_ms = (uint64_t)session->seconds * 1000 / 3;
+    uint64_t until_ms = now_ms() + (uint64_t)session->seconds * 1000;
+    enum grpc_status code = GRPC_OK;
+
+    while (!lock_session_is_denied(code)) {
+        uint64_t begun_ms = now_ms() + (code == GRPC_OK ? third_ms : AGAIN_MS);
+        int64_t seconds = 0;
+
+        lock_session_pause(session, MIN(begun_ms, until_ms));
+        begun_ms = now_ms();
+        if (begun_ms >= until_ms)
+            break;
+        code = client_lease_keep_alive(session->client, session->lease,
+                                       MIN(third_ms, until_ms - begun_ms), &seconds);
+        if (code == GRPC_OK)
+            until_ms = begun_ms + (uint64_t)MAX(seconds, 0) * 1000;
+    }
+    return code;
 }
 
 static void lock_session_keep(void *argument)
 {
     struct lock_session *session = argument;
-    uint64_t until_ms = now_ms() + (uint64_t)session->seconds * 1000;
-    uint64_t pause_ns = (uint64_t)session->seconds * NS_PER_S / 3;
-    struct timespec pause = {.tv_sec = (time_t)(pause_ns / NS_PER_S),
-                             .tv_nsec = (long)(pause_ns % NS_PER_S)};
-    bool lost = false;
 
-    for (;;) {
-        int number = sigtimedwait(&session->signals, NULL, &pause);
-
-        if (number > 0)
-            lock_session_on_signal(session, number);
-        else if (errno == EAGAIN && !lost && !renew(session, &until_ms)) {
-            lost = true;
-            on_lost(session);
-        }
-    }
+    on_lost(session, lock_session_renew(session));
+    for (;;)
+        lock_session_pause(session, now_ms() + LOCK_WAIT_MS);
 }
 
 /* Before anything else: the threads that libuv makes are to leave the signals alone, too. One that

@@ -31,6 +31,7 @@ struct healths {
     struct health items[ENDPOINTS_MAX];
     size_t count;
     const char *hint; /* for the first failure that has one */
+    char hint_buffer[CLIENT_HINT_BYTES];
 };
 
 static const char doc[] =
@@ -111,7 +112,7 @@ static int endpoint_health_ask(void *context, struct client *client, const char 
         snprintf(health->error, ERROR_BYTES, "%s: %s", grpc_status_name(code),
                  client_error_text(client));
     if (code != GRPC_OK && healths->hint == NULL)
-        healths->hint = client_hint_find(client);
+        healths->hint = client_hint_find(client, healths->hint_buffer);
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         return EXIT_UNAVAILABLE;
     return health->error[0] == '\0' ? EXIT_OK : EXIT_FAILED;

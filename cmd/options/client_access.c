@@ -10,6 +10,7 @@
 #include "password_input.h"
 #include "sentence.h"
 #include "tls_folder.h"
+#include "tls_items.h"
 
 #define ACCESS_KEY_BASE 0x180
 
@@ -74,6 +75,7 @@ static const char doc[] =
 static struct {
     struct access_value values[ACCESS_COUNT];
     struct tls_folder folder;
+    const char *cert_file, *key_file;
     char user[PASSWORD_INPUT_BYTES], password[PASSWORD_INPUT_BYTES];
     struct client_login login;
 } given;
@@ -149,11 +151,30 @@ static void access_settle_tls(struct client_access *settled, struct argp_state *
         argp_error(state, "the certificate %s needs its key: add --key", tls->cert_file);
     if (tls->cert_file == NULL && tls->key_file != NULL)
         argp_error(state, "--key needs its certificate: add --cert");
+    given.cert_file = tls->cert_file;
+    given.key_file = tls->key_file;
     settled->wants_tls = !access_bool(ACCESS_INSECURE_TRANSPORT, true, state) || tls->skip_verify ||
                          tls->ca_file != NULL || tls->cert_file != NULL;
 }
 
 /* ---- the user ---- */
+
+bool client_access_common_name(char ret_name[static TLS_NAME_BYTES])
+{
+    struct tls_items chain = {0}, keys = {0};
+    char error_text[SENTENCE_BYTES];
+    int index = -1;
+
+    if (given.cert_file != NULL &&
+        tls_items_load(&chain, given.cert_file, TLS_ITEM_CERTIFICATE, error_text) == 0 &&
+        tls_items_load(&keys, given.key_file, TLS_ITEM_KEY, error_text) == 0)
+        index = tls_items_find(&chain, keys.keys[0]);
+    if (index >= 0)
+        (void)tls_certificate_common_name(sk_X509_value(chain.certificates, index), ret_name);
+    tls_items_release(&chain);
+    tls_items_release(&keys);
+    return index >= 0;
+}
 
 /* Cuts a password off the user's name. A password from a weaker source does not turn NAME:PASSWORD into a name,
  * which servers would log. */

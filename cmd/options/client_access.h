@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "client_login.h"
+#include "tls_certificate.h"
 #include "tls_context.h"
 
 struct client_access {
@@ -27,6 +28,9 @@ struct client_access {
 
 /* Its input is a struct client_access. */
 extern const struct argp client_access_argp;
+
+/* Reads the common name of the given certificate, which may be empty. Returns false if none can be read. */
+bool client_access_common_name(char ret_name[static TLS_NAME_BYTES]);
 
 void client_access_print_help(FILE *stream);
 

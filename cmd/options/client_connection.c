@@ -137,19 +137,24 @@ static bool is_too_large(const struct client *client, enum grpc_status code)
            (code == GRPC_RESOURCE_EXHAUSTED && strstr(text, of_grpc) != NULL);
 }
 
-int client_failure(const struct client *client, enum grpc_status code)
+bool client_print_error(const struct client *client, enum grpc_status code)
 {
     assert(code != GRPC_OK);
     fprintf(stderr, "decree: %s: %s: %s\n", client_endpoint(client), grpc_status_name(code),
             client_error_text(client));
-    if (!client_hint_print(client) && code == GRPC_UNAVAILABLE &&
+    return client_hint_print(client);
+}
+
+int client_failure(const struct client *client, enum grpc_status code)
+{
+    if (!client_print_error(client, code) && code == GRPC_UNAVAILABLE &&
         strcmp(client_endpoint(client), CLIENT_ENDPOINTS_DEFAULT) == 0 &&
         strstr(client_error_text(client), "cannot connect") != NULL)
         fprintf(
             stderr,
             "Is a server running? `decree serve` starts one. --endpoints or DECREE_ENDPOINTS names "
             "servers elsewhere.\n");
-    if (code == GRPC_DEADLINE_EXCEEDED)
+    if (code == GRPC_DEADLINE_EXCEEDED && !client_failed_in(client, "Authenticate"))
         explain_silence(client);
     if (is_too_large(client, code))
         fprintf(stderr,

@@ -18,6 +18,9 @@ const char *client_choose_url(const struct client_settings *settings, char *cons
 /* Makes a client of these servers. Returns 0, or an exit status after an error text on stderr. */
 int client_connect(const struct client_settings *settings, struct client **ret_client);
 
+/* Prints the error and its hint to stderr, and asks no server. Returns false if there is no hint. */
+bool client_print_error(const struct client *client, enum grpc_status code);
+
 /* Prints to stderr why a call failed, and returns the exit status for it. */
 int client_failure(const struct client *client, enum grpc_status code);
 

@@ -5,8 +5,10 @@
 
 #include "client.h"
 
-/* Returns a static line of advice for the client's last error, or NULL. */
-const char *client_hint_find(const struct client *client);
+#define CLIENT_HINT_BYTES 640u
+
+/* Returns a line of advice for the client's last error, or NULL. The line is static, or in the buffer. */
+const char *client_hint_find(const struct client *client, char buffer[static CLIENT_HINT_BYTES]);
 
 /* Prints that line to stderr. Returns false if there is none. */
 bool client_hint_print(const struct client *client);

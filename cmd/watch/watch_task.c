@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <uv.h>
+
 #include "client_connection.h"
 #include "client_watch.h"
 #include "command_line.h"
@@ -151,10 +153,20 @@ static int watch_print(const struct watch_task *task, const Etcdserverpb__WatchR
 
 /* ---- the watch ---- */
 
+#define NOTICES_MAX 32u
+#define NOTICE_BYTES 1024u
+#define NOTICE_QUIET_NS UINT64_C(60000000000)
+
+struct notice {
+    char text[NOTICE_BYTES];
+    uint64_t quiet_until_ns;
+};
+
 struct work {
     const struct watch_task *task;
     struct client *client;
     int status; /* of what was printed and run */
+    struct notice notices[NOTICES_MAX];
 };
 
 static pthread_mutex_t output = PTHREAD_MUTEX_INITIALIZER;
@@ -175,12 +187,34 @@ static bool on_response(void *context, const Etcdserverpb__WatchResponse *respon
     return work->status == EXIT_OK;
 }
 
+/* Returns true for each text once a minute, while there is room to remember it. */
+static bool watch_admit_notice(struct work *work, const char *text)
+{
+    uint64_t now_ns = uv_hrtime();
+    struct notice *unused = NULL;
+
+    for (size_t i = 0; i < NOTICES_MAX; i++) {
+        if (work->notices[i].quiet_until_ns <= now_ns)
+            unused = &work->notices[i];
+        else if (strcmp(work->notices[i].text, text) == 0)
+            return false;
+    }
+    if (unused == NULL)
+        return false;
+    snprintf(unused->text, sizeof(unused->text), "%s", text);
+    unused->quiet_until_ns = now_ns + NOTICE_QUIET_NS;
+    return true;
+}
+
 static void on_moved(void *context)
 {
-    const struct work *work = context;
+    struct work *work = context;
+    char text[NOTICE_BYTES];
 
-    fprintf(stderr, "decree watch: %s: %s; the watch continues at the next server\n",
-            client_endpoint(work->client), client_error_text(work->client));
+    snprintf(text, sizeof(text), "%s: %s", client_endpoint(work->client),
+             client_error_text(work->client));
+    if (watch_admit_notice(work, text))
+        fprintf(stderr, "decree watch: %s; the watch continues at the next server\n", text);
 }
 
 static int watch(struct work *work)

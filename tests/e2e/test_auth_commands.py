@@ -157,3 +157,20 @@ def test_a_new_password_is_typed_twice(root, decree):
             command.expect(output)
             assert command.wait() == status and "hush" not in command.screen
     decree("auth", "token", "--user", "ann:hush")
+
+
+def test_a_hint_suits_its_command(root):
+    assert root("user", "delete", "root", expect=1).endswith("must stay.\n")
+    assert "management\nA range" in root("role", "grant-permission", "root", "read", "z", "a", expect=1)
+
+
+def test_passwd_takes_no_password_after_a_colon(root):
+    error = root("user", "passwd", "alice:secret", expect=64)
+    assert "NAME:PASSWORD" in error and "secret" not in error
+    root("user", "add", "a:b", "--new-user-password=pw")
+    root("user", "passwd", "a:b", "--interactive=false", stdin=b"new")
+    root("user", "delete", "a:b")
+
+
+def test_the_help_of_snapshot_names_users():
+    assert "users, roles" in Commands()("snapshot", "--help")

@@ -5,10 +5,13 @@ import contextlib
 import json
 import re
 import shutil
+import signal
+import socket
 
 import grpc
 import pytest
 
+from certificates import Pair
 from client_commands import Commands
 from nodes import STEADY, Cluster
 from rpc import messages
@@ -123,6 +126,63 @@ def test_a_change_of_members_is_followed(secure):
     assert '"stable"' in as_root(secure)("member", "set", ",".join(members), "--prepare-quorum=3", "--vote-quorum=2", "--json")
 
 
+def test_a_denial_names_the_user(secure):
+    bob = secure.ca.issue("bob")
+    decree = Commands("--endpoints", secure.endpoints, "--cacert", secure.ca.cert, "--cert", bob.cert, "--key", bob.key)
+    for command in ("get", "watch"):
+        assert re.search(r"\d: PermissionDenied: etcdserver: permission denied\n.*certificate.*'bob'.*user get bob",
+                         decree(command, "k", expect=1))
+    as_root(secure)("user", "add", "carol:pw")
+    assert "user get carol" in decree("get", "k", "--user", "carol:pw", expect=1)
+
+
+def test_a_lock_ends_with_its_denial(secure):
+    root = as_root(secure)
+    root("user", "add", "dave:pw")
+    root("user", "grant-role", "dave", "root")
+    with root.start("lock", "--user=dave:pw", "--ttl=6", "denied") as holder:
+        holder.expect("denied/")
+        root("user", "revoke-role", "dave", "root")
+        holder.expect("user get")
+        assert holder.wait() == 1 and "permission denied" in holder.screen and "in time" not in holder.screen
+
+
+def test_long_commands_end_when_all_servers_refuse_the_certificate(make_cluster):
+    cluster = make_cluster(1).with_tls()
+    cluster.arguments = ["--client-crl-file", cluster.ca.crl("clients")]
+    node = cluster.started().nodes[0]
+    decree = Commands("--endpoints", f"{node.endpoint},https://{node.endpoint}", *cluster.tls_flags)
+    lease = decree("lease", "grant", "6").split()[1]
+    with contextlib.ExitStack() as stack:
+        commands = []
+        for line, output in ((f"lease keep-alive {lease}", "keepalived"), ("lock --ttl=6 l", "l/"),
+                             ("elect l waiter", ""), ("watch l/ --prefix --rev=1", "waiter")):
+            commands.append(stack.enter_context(decree.start(*line.split())))
+            commands[-1].expect(output)
+        cluster.ca.crl("clients", [cluster.root])
+        node.process.send_signal(signal.SIGHUP)
+        for command in commands:
+            assert command.wait() == 1
+            command.expect("Unauthenticated: cannot connect")
+            command.expect("is revoked\n--certs")
+
+
+def test_a_watch_reports_a_lasting_failure_once(single):
+    decree = Commands("--endpoints", single.endpoints)
+    decree("put", "k", "v")
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        other.settimeout(40)
+        with decree.start("watch", "k", "--rev=1", f"--endpoints={single.endpoints},127.0.0.1:{other.getsockname()[1]}") as watch:
+            watch.expect("PUT")
+            single.close()
+            for _ in range(4):
+                other.accept()[0].close()
+            watch.expect("connection refused")
+            while watch.read(0):
+                pass
+            assert watch.screen.count("connection refused") == 1
+
+
 class Mock(grpc.GenericRpcHandler):
     """Numbers its tokens, records each other call's token, and refuses calls with the given texts first."""
 
@@ -194,3 +254,44 @@ def test_a_server_that_would_ignore_a_hash_gets_none():
     with mock.serving() as decree:
         assert "needs a decree" in decree("user", "add", "u", "--password-hash", "$2a$04$" + "a" * 53, expect=1)
     assert len(mock.tokens) == 1
+
+
+class SlowLogins(Mock):
+    def answer(self, path, call):
+        if path.endswith("Authenticate"):
+            self.seconds_left = call.time_remaining()
+            wait_until(lambda: call.time_remaining() < 59.5, 60, "the login has used a part of its minute")
+        return super().answer(path, call)
+
+
+def test_logins_and_repeats_of_a_stream_share_one_deadline(tmp_path):
+    mock = SlowLogins(["invalid auth token", "permission denied"])
+    with mock.serving() as decree:
+        decree("snapshot", "save", f"{tmp_path}/s", "--command-timeout=60s", expect=1)
+    assert mock.logins == 2 and mock.seconds_left < 59.9
+
+
+class NoQuorum(Mock):
+    def answer(self, path, call):
+        call.abort(grpc.StatusCode.UNAVAILABLE, "etcdserver: request timed out")
+
+
+def test_a_login_without_a_quorum_is_explained(tmp_path):
+    with NoQuorum().serving() as decree:
+        for line in ("status", f"snapshot save {tmp_path}/s", "auth token"):
+            assert re.search("request timed out\nThe login.*quorum.*certificate", decree(*line.split(), expect=69))
+        assert "login" not in decree("status", "--user=", expect=69)
+
+
+def test_an_ignored_certificate_is_explained(secure):
+    with Mock(["user name is empty"] * 2).serving(secure.ca.issue("mock")) as decree:
+        error = decree("get", "k", "--user=", "--certs", secure.guest, expect=1)
+        assert "--client-cert-auth" in error and "--certs" not in error
+        pair = secure.ca.issue("nameless", common_name="")
+        assert "names no user" in decree("get", "k", "--user=", "--certs", secure.guest, "--cert", pair.cert,
+                                         "--key", pair.key, expect=1)
+
+
+def test_a_self_signed_server_is_explained(tmp_path):
+    with Mock().serving(Pair(str(tmp_path), "alone")) as decree:
+        assert "--insecure-skip-tls-verify" in decree("get", "k", "--insecure-transport=false", expect=69)
