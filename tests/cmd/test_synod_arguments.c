@@ -230,7 +230,7 @@ static void nodes_that_disagree_are_explained_once(void **state)
         "-self=:5001 -kind=tcp", events,
         "peer_is_another peer=2 port=1\n"
         "a node may have other settings; all nodes need the same addresses in "
-        "-self and -others together, the same -kind (here tcp), -prepareNum (1) and -voteNum (1)\n"
+        "-self and -others together, the same -kind (here tcp), -prepareNum (1) and -voteNum (1); all or none need -certs\n"
         "connection_refused remote=a:1 reason=\"another cluster, or the same\"\n");
     check_warnings("-self=:5001 -quiet", events, "");
 }
