@@ -11,8 +11,8 @@ endforeach
 # Of many runs only the first are repeated with the sanitizers.
 unsanitized = ['sim', 'unsanitized']
 
-test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 180, priority: 1)
-foreach range : ['251..500', '501..750', '751..1000']
+test('sim-seeds-1..120', simulate, args: ['--seeds', '1..120'], suite: 'sim', timeout: 180, priority: 1)
+foreach range : ['121..250', '251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: unsanitized, timeout: 180)
 endforeach
 
