@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "memory_hub.h"
+#include "peer_links_parts.h"
 
 #define TIMEOUT_NS (30 * UINT64_C(1000000000))
 #define NAP_MS 5
@@ -258,47 +259,40 @@ void bed_flush(struct bed *bed, decree_node_id id)
     transport->ops->flush(transport);
 }
 
-static bool all_have_met(struct bed *bed, void *argument)
+/* Only the kinds with links have a port. */
+static bool all_links_are_up(struct bed *bed, void *argument)
 {
-    uint64_t *round = argument;
-    bool heard[BED_NODES_MAX + 1][BED_NODES_MAX + 1] = {{false}};
-    bool all = true;
-
-    ++*round;
+    (void)argument;
     for (decree_node_id id = 1; id <= bed->count; id++) {
-        for (size_t i = 0; i < bed->nodes[id].received_count; i++)
-            heard[id][bed->nodes[id].received[i].u.paxos.from] = true;
+        const struct peer_links *links = (const struct peer_links *)bed->nodes[id].transport;
+
+        for (uint32_t i = 0; bed->nodes[id].port != 0 && i < links->pair_count; i++)
+            if (links->pairs[i].urgent->state != PEER_LINK_UP ||
+                links->pairs[i].ordinary->state != PEER_LINK_UP)
+                return false;
     }
+    return true;
+}
+
+/* Each node sends each peer exactly one message, so none is under way afterwards. */
+void bed_acquaint(struct bed *bed)
+{
+    bed_until(bed, all_links_are_up, NULL);
     for (decree_node_id from = 1; from <= bed->count; from++) {
         for (decree_node_id to = 1; to <= bed->count; to++) {
-            struct decree_message beat = message_beat(from, to, *round);
+            struct decree_message beat = message_beat(from, to, 1);
 
-            if (from == to || heard[to][from])
-                continue;
-            all = false;
-            bed_send(bed, &beat);
+            if (from != to)
+                bed_send(bed, &beat);
         }
         bed_flush(bed, from);
     }
-    return all;
-}
-
-void bed_acquaint(struct bed *bed)
-{
-    uint64_t round = 0;
-    size_t before, after = 0;
-
-    bed_until(bed, all_have_met, &round);
-    do { /* until no message is on its way */
-        before = after;
-        after = 0;
-        for (int i = 0; i < 3; i++)
-            bed_turn(bed);
-        for (decree_node_id id = 1; id <= bed->count; id++)
-            after += bed->nodes[id].received_count;
-    } while (after != before);
-    for (decree_node_id id = 1; id <= bed->count; id++)
+    for (decree_node_id id = 1; id <= bed->count; id++) {
+        bed_until_received(bed, id, bed->count - 1);
         bed_forget(&bed->nodes[id]);
+    }
+    for (int i = 0; i < 6; i++) /* the answers to calls return; no other thread takes part */
+        bed_turn(bed);
 }
 
 void bed_forget(struct bed_node *node)
