@@ -106,7 +106,7 @@ enum etcd_error {
 enum grpc_status etcd_error_status(enum etcd_error error);
 const char *etcd_error_text(enum etcd_error error);
 
-/* What the store says, in etcd's words. */
+/* Returns etcd's error for an error of the store. */
 enum etcd_error etcd_error_of_kv(enum kv_error error);
 
 /* Answers the call with the error, which is not ETCD_OK. */

@@ -34,7 +34,7 @@ struct http_route {
     http_handle *handle;
 };
 
-/* What was asked. Borrowed until the call is answered. */
+/* The request. Borrowed until the call is answered. */
 struct http_request {
     const char *method;
     const char *path;  /* as it came, up to the question mark; escapes are not decoded */
