@@ -59,6 +59,7 @@ struct decree_registers {
     struct prng prng;
     uint64_t hash_seed;
     uint64_t retry_after_ns;
+    uint64_t trip_ns; /* the mean time of recent rounds in which a quorum has synced */
     uint32_t requests_max, value_bytes_max;
 
     struct rewrite rewrite;

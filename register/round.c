@@ -8,8 +8,10 @@
 #include "run.h"
 
 #define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a question */
-#define PAUSE_PARTS 16u       /* the first pause lasts at most retry_after_ns / PAUSE_PARTS */
-#define PAUSE_DOUBLINGS 6u    /* of that bound, by further refusals */
+#define PAUSE_PARTS 16u       /* the first pause lasts up to retry_after_ns / PAUSE_PARTS, ... */
+#define PAUSE_TRIPS 3u        /* ... or up to the time of a rival's rounds, if that is longer */
+#define PAUSE_RETRIES_MAX 4u  /* further refusals double that, up to this many retry_after_ns */
+#define TRIP_WEIGHT 4u        /* a new measurement is this part of the mean time of a round */
 #define ANNOUNCE_PARTS 16u    /* an announcement waits for retry_after_ns / ANNOUNCE_PARTS */
 #define UNSUPPORTED_PARTS \
     16u /* a helper without support waits for retry_after_ns / UNSUPPORTED_PARTS */
@@ -230,6 +232,7 @@ static void round_begin(struct decree_registers *registers, struct cell *cell, s
     round->answered = round->sendings = 0;
     round->stale = round->unsupported = false;
     round->trips++;
+    round->began_ns = registers->now_ns;
     round_ask(registers, cell, round);
 }
 
@@ -343,12 +346,34 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
-void round_pause(struct decree_registers *registers, struct round *round)
+/* A quorum has synced for the round. An answer to a repeated question has no known time. */
+static void round_measure(struct decree_registers *registers, const struct round *round)
+{
+    uint64_t trip_ns = registers->now_ns - round->began_ns;
+
+    if (round->sendings == 1)
+        registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
+}
+
+/* The rival needs a prepare, the completion of an open vote, and its own accept. A shorter pause would
+ * end with a ballot that interrupts it, and then neither proposer has gained anything. */
+static uint64_t round_longest_pause(const struct decree_registers *registers,
+                                    const struct round *round)
 {
     uint64_t longest_ns = registers->retry_after_ns / PAUSE_PARTS + 1;
+    uint64_t limit_ns = PAUSE_RETRIES_MAX * registers->retry_after_ns;
 
-    for (uint32_t i = 1; i < round->refusals && i <= PAUSE_DOUBLINGS; i++)
+    if (longest_ns < PAUSE_TRIPS * registers->trip_ns)
+        longest_ns = PAUSE_TRIPS * registers->trip_ns;
+    for (uint32_t i = 1; i < round->refusals && longest_ns < limit_ns; i++)
         longest_ns *= 2;
+    return longest_ns < limit_ns ? longest_ns : limit_ns;
+}
+
+void round_pause(struct decree_registers *registers, struct round *round)
+{
+    uint64_t longest_ns = round_longest_pause(registers, round);
+
     round_leave_table(registers, round);
     round->phase = ROUND_PAUSE;
     timer_set(&registers->timers, &round->timer,
@@ -613,6 +638,8 @@ static enum round_outcome round_gather(struct decree_registers *registers, struc
     round_merge_vote(round, bit, message);
     if (!round_has_prepare_quorum(registers, round))
         return ROUND_GOES_ON;
+    if (round->phase == ROUND_PREPARE)
+        round_measure(registers, round);
     return round_conclude(registers, cell, round);
 }
 
@@ -625,6 +652,7 @@ static enum round_outcome round_count_vote(struct decree_registers *registers, s
     round->agreed |= bit;
     if (!round_has_vote_quorum(registers, round))
         return ROUND_GOES_ON;
+    round_measure(registers, round);
     return round_choose(registers, cell, round);
 }
 

@@ -19,8 +19,8 @@
  * Every round has a number, so that answers to earlier rounds are ignored. The number contains the
  * incarnation, so answers to an earlier run are ignored too. The question goes again to the members
  * that have not answered, after retry_after_ns and then at growing intervals. A refusal ends the
- * round. The operation pauses for a random time, which grows with each refusal, and then begins
- * another round.
+ * round. The operation pauses for a random time, which grows with each refusal and with the time
+ * that rounds take, and then begins another round.
  */
 #ifndef DECREE_REGISTER_ROUND_H
 #define DECREE_REGISTER_ROUND_H
@@ -71,6 +71,7 @@ struct round {
     uint64_t next;   /* the lowest next version that was reported; 0: none */
     struct decree_ballot
         below; /* accept: the ballot that the version below was chosen in, or bottom */
+    uint64_t began_ns;
     uint32_t sendings, refusals;
     uint32_t trips;   /* round trips begun, in all rounds of the operation */
     bool stale;       /* no answer counts: the round begins again when its timer expires */

@@ -178,6 +178,23 @@ static void test_sets_of_many_versions_take_turns(void **state)
     }
 }
 
+/* Each node sets the key again and again. A pause that is short beside a round trip would only make
+ * its node interrupt the rival that has refused it. */
+static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **state)
+{
+    struct story *story = *state;
+    struct bed *bed = begin(story, 0x7);
+    uint64_t until_ns = bed->now_ns + HOP_NS * HOPS_MAX * 4, names[NODES + 1];
+
+    for (uint32_t i = 0; i < MANY; i++) {
+        for (decree_node_id id = 1; id <= NODES; id++)
+            names[id] = bed_set(bed, id, "k", "v", 0);
+        for (decree_node_id id = 1; id <= NODES; id++)
+            expect_answer(bed, id, names[id], until_ns);
+    }
+    assert_in_range(story->prepares, 2 * MANY, 8 * MANY); /* short pauses need 10 for each turn */
+}
+
 /* Adds a set whose pause after many refusals has just ended. */
 static uint64_t set_after_refusals(struct bed *bed, uint64_t version, bool repairs,
                                    uint64_t deadline_ns)
@@ -233,6 +250,7 @@ int main(void)
         STORY(test_two_new_voters_resolve_runs_as_a_whole),
         STORY(test_a_repair_skips_the_orphans_below_one),
         STORY(test_sets_of_many_versions_take_turns),
+        STORY(test_a_refused_set_leaves_its_rival_time_for_slow_rounds),
         STORY(test_a_contender_that_is_given_up_makes_way),
         STORY(test_a_round_that_needs_all_voters_blocks_no_client),
     };

@@ -56,7 +56,7 @@ foreach range : ['41..270', '271..500']
   test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: unsanitized, timeout: 180)
 endforeach
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
-foreach seed : ['60019960', '60027071', '60039009', '60035383']
+foreach seed : ['60019960', '60027071', '60039009', '70026872', '60035383']
   test('register-seed-' + seed, simulate, args: ['--registers', '--seed', seed], suite: unsanitized, timeout: 180)
 endforeach
 test('register-seed-with-tiny-pages', simulate, args: ['--registers', '--seed', '871', '--nodes', '5', '--keys', '1', '--keep-versions', '0',
