@@ -63,6 +63,9 @@ struct journal_ops {
     /* All members know checkpoints, so the journal may ask for them. May be called again. */
     void (*permit_checkpoints)(struct journal *journal);
 
+    /* A checkpoint would have about so many bytes now; 0: unknown. May be NULL in any journal. */
+    void (*note_state_size)(struct journal *journal, uint64_t bytes);
+
     /* Returns true if a checkpoint is due: the journal has grown so much, or the latest checkpoint is
      * damaged, or is_smaller: the state is now much smaller than that. */
     bool (*wants_checkpoint)(struct journal *journal, bool is_smaller);

@@ -4,10 +4,22 @@
 
 #include <assert.h>
 #include <decree/error.h>
+#include <stdatomic.h>
 
 #include "thread_util.h"
 
 #define REST_MAX_NS UINT64_C(20000000)
+#define JOURNAL_IDLE_NS UINT64_C(100000000)
+
+static bool maker_has_idle_journal(struct checkpoint_maker *maker, uint64_t now_ns)
+{
+    uint64_t bytes = atomic_load_explicit(maker->journal_bytes, memory_order_relaxed);
+
+    if (bytes != maker->journal_bytes_seen)
+        maker->journal_wrote_ns = now_ns;
+    maker->journal_bytes_seen = bytes;
+    return now_ns - maker->journal_wrote_ns >= JOURNAL_IDLE_NS;
+}
 
 /* Between two pieces: rests for as long as the last one took. Returns false to give up. */
 static bool maker_pace(void *context)
@@ -18,8 +30,10 @@ static bool maker_pace(void *context)
 
     if (rest_ns > REST_MAX_NS)
         rest_ns = REST_MAX_NS;
+    if (maker_has_idle_journal(maker, now_ns))
+        rest_ns = 0;
     pthread_mutex_lock(&maker->mutex);
-    while (!maker->stopping && !maker->cancelled &&
+    while (rest_ns > 0 && !maker->stopping && !maker->cancelled &&
            thread_wait(&maker->changed, &maker->mutex, now_ns + rest_ns))
         continue;
     goes_on = !maker->stopping && !maker->cancelled;
@@ -89,12 +103,14 @@ static void *maker_run(void *argument)
 }
 
 int checkpoint_maker_start(struct checkpoint_maker *maker, const struct checkpoint_place *place,
-                           void (*done)(void *context), void *done_context)
+                           const _Atomic uint64_t *journal_bytes, void (*done)(void *context),
+                           void *done_context)
 {
     *maker = (struct checkpoint_maker){.place = *place,
                                        .done = done,
                                        .done_context = done_context,
                                        .state = CHECKPOINT_MAKER_IDLE};
+    maker->journal_bytes = journal_bytes;
     maker->place.pace = maker_pace;
     maker->place.pace_context = maker;
     pthread_mutex_init(&maker->mutex, NULL);

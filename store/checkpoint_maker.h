@@ -5,7 +5,7 @@
  *                                                              when it is carried out
  *
  * It writes a little, syncs it and rests for as long as that took, so that the batches of the journal
- * do not queue behind it. After an error, or when it is cancelled, the unfinished file is deleted,
+ * do not queue behind it. Beside an idle journal it does not rest. After an error, or when it is cancelled, the unfinished file is deleted,
  * and further orders fail until the first piece of another one.
  */
 #ifndef DECREE_STORE_CHECKPOINT_MAKER_H
@@ -39,19 +39,22 @@ struct checkpoint_maker {
     struct checkpoint_place place;
     void (*done)(void *context); /* an order is carried out; called on the maker's thread */
     void *done_context;
+    const _Atomic uint64_t *journal_bytes; /* changes whenever the journal writes */
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     pthread_t thread;
     enum checkpoint_maker_state state;
     bool stopping, cancelled;
     struct checkpoint_report report;
-    struct checkpoint_writer writer; /* the thread's own, as the time below */
+    struct checkpoint_writer writer; /* the thread's own, as the fields below */
     uint64_t piece_began_ns;
+    uint64_t journal_bytes_seen, journal_wrote_ns;
 };
 
 /* Starts the thread. place is copied, without its pace. Error: IO. */
 int checkpoint_maker_start(struct checkpoint_maker *maker, const struct checkpoint_place *place,
-                           void (*done)(void *context), void *done_context);
+                           const _Atomic uint64_t *journal_bytes, void (*done)(void *context),
+                           void *done_context);
 
 /* Hands over an order; only when idle. */
 void checkpoint_maker_give(struct checkpoint_maker *maker, const struct checkpoint_order *order);

@@ -466,6 +466,11 @@ decree_lsn disk_journal_written_lsn(const struct disk_journal *journal)
     return journal->written_lsn;
 }
 
+uint64_t disk_journal_frame_bytes(const struct disk_journal *journal)
+{
+    return journal->frame.bytes;
+}
+
 decree_lsn disk_journal_synced_lsn(const struct disk_journal *journal)
 {
     return journal->synced_lsn;

@@ -116,6 +116,9 @@ void disk_journal_seal(struct disk_journal *journal);
 decree_lsn disk_journal_written_lsn(const struct disk_journal *journal);
 decree_lsn disk_journal_synced_lsn(const struct disk_journal *journal);
 
+/* The size of the frame that disk_journal_write() has just written. */
+uint64_t disk_journal_frame_bytes(const struct disk_journal *journal);
+
 /* Bytes of a torn tail that recover() dropped, for the log; 0: the journal ended cleanly. */
 uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 

@@ -19,9 +19,9 @@
  * follow. A checksum is XXH3, 64 bits, with a seed. A position is segment number << 32 | byte in
  * the segment's file.
  *
- * SEGMENT. Its whole length is written, as zeros behind a header, and synced before it gets its
- * name, so that a write to it later changes no metadata and a file that is too short is known to be
- * damaged. The next segment is made before this one is full. Three parts:
+ * SEGMENT. It has its whole length, as zeros behind a header, and is synced before it gets its name,
+ * so that a file that is too short is known to be damaged. The next segment is made before this one
+ * is full. Three parts:
  *
  *     byte 0      header, never written again
  *                   0  8  "decreeJ\n"

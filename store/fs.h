@@ -46,8 +46,8 @@ struct fs_ops {
     ssize_t (*write)(struct fs *fs, int file, const struct iovec *pieces, int count,
                      uint64_t offset);
 
-    /* Claims space for that many bytes in one go where the file system can. Contents stay undefined
-     * until written. -EOPNOTSUPP is no failure. */
+    /* Claims space for that many bytes in one go where the file system can. If that makes the file
+     * longer, the new bytes are zeros. -EOPNOTSUPP is no failure. */
     int (*reserve)(struct fs *fs, int file, uint64_t bytes);
 
     /* Contents and size are on stable storage when this returns 0. After a failure nothing that was

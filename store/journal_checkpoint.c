@@ -40,9 +40,31 @@ void journal_permit_checkpoints(struct journal *journal)
     pthread_cond_signal(&thread->work);
 }
 
-static bool is_due(const struct journal_thread *thread, bool is_smaller)
+void journal_note_state_size(struct journal *journal, uint64_t bytes)
+{
+    thread_of(journal)->state_bytes = bytes;
+}
+
+/* A size that the operator has chosen holds in a burst too. */
+static bool journal_has_grown_enough(struct journal_thread *thread)
 {
     uint64_t due = thread->checkpoint_bytes / DUE_PART;
+    struct burst_sizes sizes = {
+        .checkpoint = thread->checkpoint_bytes,
+        .grown = atomic_load_explicit(&thread->grown_bytes, memory_order_relaxed),
+        .state = thread->state_bytes,
+        .due = due < DUE_BYTES_MIN   ? DUE_BYTES_MIN
+               : due > DUE_BYTES_MAX ? DUE_BYTES_MAX
+                                     : due};
+
+    if (thread->options.checkpoint_bytes != 0)
+        return sizes.grown > thread->options.checkpoint_bytes;
+    return sizes.grown > sizes.due &&
+           !burst_holds_checkpoint(&thread->burst, &sizes, thread_now_ns());
+}
+
+static bool is_due(struct journal_thread *thread, bool is_smaller)
+{
     bool is_urgent;
 
     if (atomic_load(&thread->cutting))
@@ -50,12 +72,7 @@ static bool is_due(const struct journal_thread *thread, bool is_smaller)
     is_urgent = is_smaller || atomic_load(&thread->damaged) || atomic_load(&thread->replays_damage);
     if (atomic_load(&thread->replay_bytes) <= thread->checkpoint_after)
         return is_urgent && thread_now_ns() >= thread->checkpoint_after_ns;
-    if (is_urgent)
-        return true;
-    due = due < DUE_BYTES_MIN ? DUE_BYTES_MIN : due > DUE_BYTES_MAX ? DUE_BYTES_MAX : due;
-    if (thread->options.checkpoint_bytes != 0)
-        due = thread->options.checkpoint_bytes;
-    return atomic_load_explicit(&thread->grown_bytes, memory_order_relaxed) > due;
+    return is_urgent || journal_has_grown_enough(thread);
 }
 
 /* The operator sees a journal that grows, and should know why. */
@@ -104,7 +121,8 @@ static bool maker_runs(struct journal_thread *thread)
         return true;
     disk_journal_checkpoint_place(thread->disk, &place);
     place.read = &thread->sending_number;
-    if (checkpoint_maker_start(&thread->checkpoints, &place, maker_done, thread) != 0)
+    if (checkpoint_maker_start(&thread->checkpoints, &place, &thread->replay_bytes, maker_done,
+                               thread) != 0)
         return false;
     pthread_mutex_lock(&thread->mutex);
     thread->makes_checkpoints = true;
@@ -140,6 +158,7 @@ static void order_cut(struct journal_thread *thread, const struct checkpoint_hea
 {
     thread->checkpoint_bytes = header->bytes;
     thread->checkpoint_after = 0;
+    thread->burst = (struct burst){.is_over = false};
     thread->needed_lsn = header->first_lsn;
     atomic_store(&thread->cutting, true);
     atomic_store(&thread->damaged, false);

@@ -177,6 +177,7 @@ static const struct journal_ops journal_thread_ops = {
     .fetch = port_fetch,
     .close = port_close,
     .permit_checkpoints = journal_permit_checkpoints,
+    .note_state_size = journal_note_state_size,
     .wants_checkpoint = journal_wants_checkpoint,
     .write_checkpoint = journal_write_checkpoint,
     .finish_checkpoint = journal_finish_checkpoint,

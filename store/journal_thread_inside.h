@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "burst.h"
 #include "checkpoint_maker.h"
 #include "journal_thread.h"
 #include "segment_maker.h"
@@ -78,6 +79,8 @@ struct journal_thread {
     uint64_t checkpoint_bytes;  /* of the last checkpoint */
     uint64_t checkpoint_after;  /* after a failure: wait until the journal has grown to this size */
     uint64_t checkpoint_after_ns; /* or, with an urgent one, until this time */
+    uint64_t state_bytes;         /* of a checkpoint that began now; 0: unknown */
+    struct burst burst;
 
     /* Shared. */
     pthread_mutex_t mutex;
@@ -155,6 +158,7 @@ void journal_poll_direct(struct journal_thread *thread, bool wait);
 
 /* journal_checkpoint.c: the functions of the port, what a poll delivers, and the end. */
 void journal_permit_checkpoints(struct journal *journal);
+void journal_note_state_size(struct journal *journal, uint64_t bytes);
 bool journal_wants_checkpoint(struct journal *journal, bool is_smaller);
 void journal_write_checkpoint(struct journal *journal, struct decree_value *piece, bool first);
 void journal_finish_checkpoint(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes);

@@ -187,6 +187,8 @@ static int write_some(struct journal_thread *thread, struct store_error *error)
     if (result != 0)
         return result;
     thread->writing_done += written;
+    if (thread->ordered)
+        segment_maker_count(&thread->maker, disk_journal_frame_bytes(thread->disk));
     return 0;
 }
 

@@ -74,7 +74,44 @@ static int segment_reserve(const struct segment_order *order, int file, const ch
     return 0;
 }
 
-/* Writes the header and all the zeros, and syncs. */
+/* Reserved space reads as zeros too. But the first write to each of its blocks changes metadata, so its
+ * sync takes longer. */
+static bool segment_is_reserved(struct fs *fs, int file, uint64_t bytes)
+{
+    uint64_t size;
+
+    return fs->ops->size(fs, file, &size) == 0 && size == bytes;
+}
+
+static int segment_write_zeros(const struct segment_order *order, int file, const char *path,
+                               uint64_t bytes, struct store_error *error)
+{
+    struct fs *fs = order->fs;
+    bool is_reserved = order->pace != NULL && segment_is_reserved(fs, file, bytes);
+
+    for (uint64_t at = 0; at < bytes; at += PIECE_BYTES) {
+        uint64_t size = bytes - at < PIECE_BYTES ? bytes - at : PIECE_BYTES;
+        enum segment_pace pace;
+        int result = order->is_direct ? fs->ops->direct->fill(fs, file, size, at)
+                                      : fs_write_zeros(fs, file, size, at);
+
+        if (result != 0)
+            return segment_fail(error, result, "write zeros to", path);
+        if (order->pace == NULL)
+            continue;
+        if ((result = fs->ops->sync(fs, file)) != 0)
+            return segment_fail(error, result, "sync", path);
+        pace = order->pace(order->pace_context, at + size);
+        if (pace == SEGMENT_PACE_CANCEL)
+            return store_error_set(error, DECREE_CLOSED, 0, "the creation of %s was cancelled",
+                                   path);
+        if (pace == SEGMENT_PACE_HURRY && is_reserved)
+            break;
+    }
+    return 0;
+}
+
+/* Writes the zeros and the header, and syncs. */
 static int segment_fill(const struct segment_order *order, int file, const char *path,
                         struct store_error *error)
 {
@@ -84,23 +121,10 @@ static int segment_fill(const struct segment_order *order, int file, const char 
     uint8_t data[SEGMENT_HEADER_BYTES];
     int result = segment_reserve(order, file, path, &header.bytes, error);
 
+    if (result == 0)
+        result = segment_write_zeros(order, file, path, header.bytes, error);
     if (result != 0)
         return result;
-    for (uint64_t at = 0; at < header.bytes; at += PIECE_BYTES) {
-        uint64_t size = header.bytes - at < PIECE_BYTES ? header.bytes - at : PIECE_BYTES;
-
-        result = order->is_direct ? fs->ops->direct->fill(fs, file, size, at)
-                                  : fs_write_zeros(fs, file, size, at);
-        if (result != 0)
-            return segment_fail(error, result, "write zeros to", path);
-        if (order->pace == NULL)
-            continue;
-        if ((result = fs->ops->sync(fs, file)) != 0)
-            return segment_fail(error, result, "sync", path);
-        if (!order->pace(order->pace_context))
-            return store_error_set(error, DECREE_CLOSED, 0, "the creation of %s was cancelled",
-                                   path);
-    }
     segment_header_encode(&header, data);
     if ((result = fs_write_all(fs, file, data, sizeof(data), 0)) != 0)
         return segment_fail(error, result, "write", path);

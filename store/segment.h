@@ -8,6 +8,12 @@
 #include "fs.h"
 #include "store_error.h"
 
+enum segment_pace {
+    SEGMENT_PACE_FILL = 1,
+    SEGMENT_PACE_HURRY, /* the rest is only reserved, if the file system can do that */
+    SEGMENT_PACE_CANCEL
+};
+
 struct segment_order {
     struct fs *fs;
     const char *directory; /* borrowed from the journal */
@@ -17,9 +23,9 @@ struct segment_order {
     uint64_t
         bytes_min;  /* if the disk is too full for more, halves of what is wanted down to this */
     bool is_direct; /* the zeros go past the page cache; the fs has such writes */
-    /* Called between pieces of the work, each then synced, so that a background thread can leave
-     * the disk to others; false: give up. NULL: as fast as possible. */
-    bool (*pace)(void *context);
+    /* Called after each piece of zeros, which is then synced, so that a background thread can leave
+     * the disk to others. filled: the bytes so far. NULL: all zeros, as fast as possible. */
+    enum segment_pace (*pace)(void *context, uint64_t filled);
     void *pace_context;
 };
 

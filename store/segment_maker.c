@@ -9,24 +9,34 @@
 
 #define REST_MIN_NS UINT64_C(1000000)
 #define REST_MAX_NS UINT64_C(20000000)
+#define COMPARED_BYTES_MIN (UINT64_C(2) << 20) /* of zeros; a single large batch proves nothing */
+#define BUSY_PART 4u /* a busy journal writes more than this part of what the maker does */
 
-/* Between two pieces: rests for as long as the last piece took, unless there is a hurry. False:
- * give up. */
-static bool maker_pace(void *context)
+/* Under the mutex. */
+static bool maker_has_busy_journal(const struct segment_maker *maker, uint64_t filled)
+{
+    return filled >= COMPARED_BYTES_MIN && maker->journal_bytes > filled / BUSY_PART;
+}
+
+/* Between two pieces: rests for as long as the last piece took, unless there is a hurry. */
+static enum segment_pace maker_pace(void *context, uint64_t filled)
 {
     struct segment_maker *maker = context;
     uint64_t now_ns = thread_now_ns(), rest_ns = now_ns - maker->piece_began_ns;
-    bool go_on;
+    enum segment_pace pace = SEGMENT_PACE_FILL;
 
     rest_ns = rest_ns < REST_MIN_NS ? REST_MIN_NS : rest_ns > REST_MAX_NS ? REST_MAX_NS : rest_ns;
     pthread_mutex_lock(&maker->mutex);
     while (!maker->hurry && !maker->stopping &&
            thread_wait(&maker->changed, &maker->mutex, now_ns + rest_ns))
         continue;
-    go_on = !maker->stopping;
+    if (maker->stopping)
+        pace = SEGMENT_PACE_CANCEL;
+    else if (maker->hurry || maker_has_busy_journal(maker, filled))
+        pace = SEGMENT_PACE_HURRY;
     pthread_mutex_unlock(&maker->mutex);
     maker->piece_began_ns = thread_now_ns();
-    return go_on;
+    return pace;
 }
 
 static void *maker_run(void *argument)
@@ -71,7 +81,15 @@ void segment_maker_give(struct segment_maker *maker, const struct segment_order 
     maker->order.pace_context = maker;
     maker->state = SEGMENT_MAKER_BUSY;
     maker->hurry = false;
+    maker->journal_bytes = 0;
     pthread_cond_broadcast(&maker->changed);
+    pthread_mutex_unlock(&maker->mutex);
+}
+
+void segment_maker_count(struct segment_maker *maker, uint64_t bytes)
+{
+    pthread_mutex_lock(&maker->mutex);
+    maker->journal_bytes += bytes;
     pthread_mutex_unlock(&maker->mutex);
 }
 

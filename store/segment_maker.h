@@ -2,7 +2,11 @@
 /* segment_maker.h -- a thread that makes the next segment while the journal thread goes on writing.
  *
  * It writes a piece, syncs it and rests for as long as that took, so that the batches of the
- * journal thread do not queue behind it; in a hurry it does not rest.
+ * journal thread do not queue behind it.
+ *
+ * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is
+ * only reserved if the journal waits for it, or if it writes at a quarter of the maker's speed: then
+ * clients wait for the disk's bandwidth, and not for single syncs.
  */
 #ifndef DECREE_STORE_SEGMENT_MAKER_H
 #define DECREE_STORE_SEGMENT_MAKER_H
@@ -24,6 +28,7 @@ struct segment_maker {
     enum segment_maker_state state;
     bool hurry, stopping;
     struct segment_order order;
+    uint64_t journal_bytes;  /* written since the order */
     uint64_t piece_began_ns; /* the thread's own */
     int result;
     struct store_error error;
@@ -34,6 +39,9 @@ int segment_maker_start(struct segment_maker *maker);
 
 /* Hands over an order; only when idle. */
 void segment_maker_give(struct segment_maker *maker, const struct segment_order *order);
+
+/* The journal has written so many more bytes. */
+void segment_maker_count(struct segment_maker *maker, uint64_t bytes);
 
 /* True if an order was done with since the last call; the maker is then idle again. wait: if it is
  * busy, wait until it is done, without rests. result and error as of segment_prepare(). */

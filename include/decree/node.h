@@ -79,7 +79,8 @@ struct decree_machine {
 
     /* May be NULL: returns about how many bytes a saved state would have now, or 0 if it is just
      * changing. When the state has become much smaller, the node saves it anew, so deleted data give
-     * their disk space back also if nothing is written after that. Must be quick. */
+     * their disk space back also if nothing is written after that. While it grows as fast as the
+     * journal, the node waits for the end of a burst of commands before it saves. Must be quick. */
     uint64_t (*save_size)(void *context);
 };
 

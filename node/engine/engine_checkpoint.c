@@ -15,7 +15,8 @@
 #define PIECE_BYTES (128u << 10) /* as in the file, so the journal need not copy it */
 #define PAUSE_NS UINT64_C(200000)
 #define RETRY_NS UINT64_C(1000000000)
-#define SIZE_NS UINT64_C(1000000000) /* between two questions for the state's size */
+#define QUIET_NS UINT64_C(250000000) /* without a command; then no writer is left to disturb */
+#define SIZE_NS UINT64_C(100000000)  /* between two questions for the state's size */
 #define RECORD_BYTES 64u             /* of a record in the journal, beside its value; at most */
 #define REFUSALS_MAX 60u             /* one each second */
 #define SMALLER_BYTES (UINT64_C(32) << 20) /* less is not worth a checkpoint */
@@ -50,9 +51,19 @@ static bool state_is_smaller(struct engine *engine)
         return false;
     engine->sized_ns = engine->now_ns;
     bytes = engine->machine.save_size(engine->machine.context);
+    if (engine->journal->ops->note_state_size != NULL)
+        engine->journal->ops->note_state_size(engine->journal, bytes);
     if (engine->saved_bytes == 0)
         engine->saved_bytes = bytes;
     return bytes != 0 && engine->saved_bytes / 2 > bytes + SMALLER_BYTES;
+}
+
+/* Under load, checkpoints take at most half of the time. But after a bulk load the rest would only leave
+ * a long journal for a restart. */
+static bool checkpoint_rests(const struct engine *engine)
+{
+    return engine->now_ns < engine->rests_until_ns &&
+           engine->now_ns - engine->command_ns < QUIET_NS;
 }
 
 /* The journal is cut only when all members can catch up by a checkpoint. It remembers the permission, so
@@ -64,7 +75,8 @@ static bool checkpoint_is_wanted(struct engine *engine)
 
     if (engine->machine.save_begin == NULL || journal->ops->wants_checkpoint == NULL ||
         engine->checkpoint.writing || engine->transfer.from != 0 ||
-        engine->applied < engine->machine_slot || engine->now_ns < engine->checkpoint.next_ns)
+        engine->applied < engine->machine_slot || engine->now_ns < engine->checkpoint.next_ns ||
+        checkpoint_rests(engine))
         return false;
     if (engine->loading_peers == engine->peers || engine->needs_checkpoint)
         journal->ops->permit_checkpoints(journal);
@@ -121,6 +133,8 @@ void engine_checkpoint_count(struct engine *engine, const struct decree_value *v
 {
     if (engine->checkpoint.appends_again)
         engine->checkpoint.again_bytes += RECORD_BYTES + (value == NULL ? 0 : value->size);
+    else if (value != NULL)
+        engine->command_ns = engine->now_ns;
 }
 
 void engine_checkpoint_appended(struct engine *engine)
@@ -150,6 +164,7 @@ static void checkpoint_give_piece(struct engine *engine)
         return;
     }
     checkpoint->writing = true;
+    checkpoint->given_ns = engine->now_ns;
     engine->journal->ops->write_checkpoint(engine->journal, piece, checkpoint->first);
     checkpoint->first = false;
     decree_value_unref(piece);
@@ -269,12 +284,14 @@ void engine_checkpoint_written(struct engine *engine, uint64_t bytes, int error,
         engine_checkpoint_abandon(engine);
         return;
     }
+    /* On an idle loop the pause would last until a timer fires, which takes a millisecond. */
+    if (checkpoint->state == ENGINE_CHECKPOINT_SAVING && engine->command_ns < checkpoint->given_ns)
+        checkpoint->next_ns = engine->now_ns;
     if (checkpoint->state != ENGINE_CHECKPOINT_FINISHING)
         return;
     checkpoint->state = ENGINE_CHECKPOINT_NONE;
     engine->saved_bytes = checkpoint->state_bytes;
-    checkpoint->next_ns = engine->now_ns +
-                          (engine->now_ns - checkpoint->began_ns); /* half of the time */
+    engine->rests_until_ns = engine->now_ns + (engine->now_ns - checkpoint->began_ns);
     engine->counters.checkpoints++;
     engine->has_checkpoint = true;
     engine->needs_checkpoint = false;

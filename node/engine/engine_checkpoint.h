@@ -38,6 +38,7 @@ struct engine_checkpoint {
     bool appends_again; /* records that must outlive the cut are still being appended ... */
     uint64_t again_bytes; /* ... of about this size */
     uint64_t next_ns;     /* time of the next slice */
+    uint64_t given_ns;    /* of the last piece */
     uint64_t began_ns;
 };
 

@@ -50,9 +50,11 @@ struct engine {
     struct engine_members *members;        /* NULL: they cannot change */
     bool has_checkpoint, needs_checkpoint; /* needs: a newcomer waits for the first one */
     struct engine_checkpoint checkpoint;
-    uint64_t saved_bytes;   /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;      /* when save_size() was last asked */
-    uint32_t save_refusals; /* of save_begin(), in a row */
+    uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
+    uint64_t sized_ns;       /* when save_size() was last asked */
+    uint64_t rests_until_ns; /* after a checkpoint */
+    uint64_t command_ns;     /* when a record with a value was last appended */
+    uint32_t save_refusals;  /* of save_begin(), in a row */
     struct engine_loader loader;
     struct engine_transfer transfer;
     decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */

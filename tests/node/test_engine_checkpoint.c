@@ -25,6 +25,7 @@ struct bed {
     uint64_t now_ns;
     decree_lsn appended;
     bool wants_checkpoint;
+    decree_slot proposed;
     unsigned saves, loads, pieces, finishes;
 };
 
@@ -65,14 +66,14 @@ static bool wanted(struct journal *journal, bool is_smaller)
 static void write_piece(struct journal *journal, struct decree_value *piece, bool first)
 {
     assert_true(piece->size > 0);
-    assert_int_equal(first, ((struct bed *)journal)->pieces == 0);
+    assert_true(first); /* the state is small */
     ((struct bed *)journal)->pieces++;
 }
 
 static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes)
 {
     (void)again_bytes;
-    assert_int_equal(first_lsn, 0);
+    assert_int_equal(first_lsn == 0, ((struct bed *)journal)->loads > 0);
     ((struct bed *)journal)->finishes++;
 }
 
@@ -251,6 +252,50 @@ static void test_a_state_is_saved_when_the_journal_wants_it(void **state)
     close_bed(bed);
 }
 
+/* A leader sends ten commands in each second. */
+static void run_under_load(struct bed *bed, unsigned seconds)
+{
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_value *value = decree_value_copy("c", 1);
+
+    for (unsigned i = 0; i < 10 * seconds; i++) {
+        decree_slot slot = ++bed->proposed;
+        struct decree_pvalue pvalue = {
+            .slot = slot, .ballot = {100, 2}, .command = {2, 1, slot, value}};
+        struct decree_message message = {.type = DECREE_P2A,
+                                         .from = 2,
+                                         .to = 1,
+                                         .ballot = pvalue.ballot,
+                                         .slot = slot,
+                                         .decided = slot - 1,
+                                         .pvalue_count = 1,
+                                         .pvalues = &pvalue};
+        struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
+
+        sink->message(sink->context, &wrapped);
+        run(bed, SECOND / 10);
+    }
+    decree_value_unref(value);
+}
+
+static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    bed->wants_checkpoint = true;
+    run_under_load(bed, 10);
+    report(bed, 0);
+    assert_int_equal(bed->finishes, 1);
+    run_under_load(bed, 1);
+    report(bed, 0);
+    run_under_load(bed, 5);
+    assert_int_equal(bed->saves, 1);
+    run(bed, SECOND / 2);
+    assert_int_equal(bed->saves, 2);
+    close_bed(bed);
+}
+
 /* The machine has a peer's state, but the disk was full, so the core has not followed. A checkpoint of
  * both would have the machine perform the slots in between twice after a restart. */
 static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
@@ -275,6 +320,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_state_is_saved_when_the_journal_wants_it),
+        cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
     };
 

@@ -2,9 +2,10 @@
 store_test_lib = static_library('store_test', 'checkpoint_fixture.c', 'fake_direct.c', 'fake_disk.c', 'gated_fs.c',
   'journal_fixture.c',
   dependencies: [store_dep, cmocka_dep])
-foreach name : ['checkpoint', 'cut', 'cut_tables', 'faults', 'fetch', 'format', 'fs_direct', 'identity', 'journal_checkpoints',
-    'journal_direct', 'journal_thread', 'members_file', 'recovery', 'salvage']
+foreach name : ['burst', 'checkpoint', 'cut', 'cut_tables', 'faults', 'fetch', 'format', 'fs_direct', 'identity',
+    'journal_checkpoints', 'journal_direct', 'journal_thread', 'members_file', 'recovery', 'salvage', 'segment_maker']
   exe = executable('test_store_' + name, 'test_' + name + '.c', link_with: store_test_lib,
     dependencies: [store_dep, cmocka_dep])
-  test(name, exe, suite: name.startswith('journal_') ? ['store', 'threads'] : 'store', timeout: 60, priority: name == 'recovery' ? 1 : 0)
+  has_threads = name.startswith('journal_') or name == 'segment_maker'
+  test(name, exe, suite: has_threads ? ['store', 'threads'] : 'store', timeout: 60, priority: name == 'recovery' ? 1 : 0)
 endforeach

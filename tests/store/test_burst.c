@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* test_burst.c -- when a checkpoint that is due begins, under loads of several kinds. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "burst.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define TICK_NS UINT64_C(10000000)
+#define DUE (64 * MIB)
+
+struct load {
+    struct burst burst;
+    struct burst_sizes sizes;
+    uint64_t now_ns;
+};
+
+static struct load load_when_due(void)
+{
+    return (struct load){
+        .sizes = {.checkpoint = 100 * MIB, .grown = DUE + 1, .state = 100 * MIB + DUE, .due = DUE}};
+}
+
+/* In each tick the journal and the state grow. Returns the number of ticks that the checkpoint waits. */
+static unsigned run(struct load *load, uint64_t journal_bytes, uint64_t state_bytes,
+                    unsigned ticks_max)
+{
+    unsigned ticks = 0;
+
+    while (ticks < ticks_max && burst_holds_checkpoint(&load->burst, &load->sizes, load->now_ns)) {
+        load->sizes.grown += journal_bytes;
+        load->sizes.state += state_bytes;
+        load->now_ns += TICK_NS;
+        ticks++;
+    }
+    return ticks;
+}
+
+static void test_it_begins_soon_after_a_bulk_load(void **state)
+{
+    struct load load = load_when_due();
+
+    (void)state;
+    assert_int_equal(run(&load, MIB, MIB, 310), 310);
+    assert_in_range(run(&load, 0, 0, 1000), 1, 2 * BURST_CHECK_NS / TICK_NS);
+}
+
+static void test_a_steady_load_delays_it_by_one_check(void **state)
+{
+    struct load load = load_when_due();
+
+    (void)state;
+    assert_int_equal(run(&load, MIB / 20, MIB / 20, 1000), BURST_CHECK_NS / TICK_NS);
+}
+
+static void test_an_endless_burst_cannot_make_a_restart_longer_and_longer(void **state)
+{
+    struct load load = load_when_due();
+
+    (void)state;
+    assert_true(run(&load, MIB, MIB, 1000) < 1000);
+    assert_in_range(load.sizes.grown, BURST_GROWN_BYTES_MAX, BURST_GROWN_BYTES_MAX + MIB);
+}
+
+static void test_it_begins_as_soon_as_it_frees_space(void **state)
+{
+    struct load load = load_when_due();
+
+    (void)state;
+    assert_int_equal(run(&load, MIB, 0, 1000), DUE / MIB);
+}
+
+static void test_a_state_of_unknown_size_never_waits(void **state)
+{
+    struct load load = load_when_due();
+
+    (void)state;
+    load.sizes.state = 0;
+    assert_int_equal(run(&load, MIB, 0, 1000), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_it_begins_soon_after_a_bulk_load),
+        cmocka_unit_test(test_a_steady_load_delays_it_by_one_check),
+        cmocka_unit_test(test_an_endless_burst_cannot_make_a_restart_longer_and_longer),
+        cmocka_unit_test(test_it_begins_as_soon_as_it_frees_space),
+        cmocka_unit_test(test_a_state_of_unknown_size_never_waits),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
