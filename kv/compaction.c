@@ -161,7 +161,9 @@ static void trim_some(struct kv *kv)
             return;
         }
         kv->trimmed = record.revision.main;
-        wastes_left -= trim_key(kv, record.key, wastes_left);
+        /* A key's first version replaces nothing, and the tombstone before it has its own turn. */
+        if (record.tombstone || record.version > 1)
+            wastes_left -= trim_key(kv, record.key, wastes_left);
     }
     if (wastes_left > 0) /* else the last key may have more obsolete records */
         kv->trim_at = next;

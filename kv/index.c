@@ -11,6 +11,7 @@
 #include <stddef.h>
 
 #define PREFETCH_KEYS 8u
+#define CACHED_LEVELS 2u /* from the root; their few nodes stay in the processor's cache */
 
 void index_init(struct index *index, struct allocator *allocator, const struct store *store)
 {
@@ -62,6 +63,8 @@ static uint32_t find_leaf(const struct index *index, struct kv_bytes key,
         ret_cursor->path[level].at = at;
         node = inner->children[at];
         known = known_bytes(inner, at);
+        if (level >= CACHED_LEVELS - 1 && level + 1 < index->height)
+            inner_prefetch(node);
     }
     leaf_prefetch(node);
     ret_cursor->leaf = node;

@@ -11,6 +11,7 @@
 #include "index_leaf.h"
 
 #define HINT_BYTES 8u
+#define WORDS_PER_CACHE_LINE 8u
 
 struct separator {
     size_t size;
@@ -90,6 +91,15 @@ static bool separator_follows(const struct inner *inner, unsigned at, struct kv_
     if (inner->hints[at] != hint)
         return inner->hints[at] > hint;
     return key_compare(separator_key(inner->separators[at]), key) > 0;
+}
+
+void inner_prefetch(const struct inner *inner)
+{
+    __builtin_prefetch(&inner->separators[1]);
+    for (unsigned i = 0; i < INNER_CHILDREN_MAX; i += WORDS_PER_CACHE_LINE) {
+        __builtin_prefetch(&inner->hints[i]);
+        __builtin_prefetch(&inner->children[i]);
+    }
 }
 
 unsigned inner_search(const struct inner *inner, struct kv_bytes key)

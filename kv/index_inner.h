@@ -5,8 +5,7 @@
  * Child i holds the keys from separator i on (child 0: from anywhere on) up to before separator i +
  * 1. A separator is the shortest key that does this, in memory of its own; as in leaves, the length
  * of the prefix that all share and a hint, here of eight bytes, answer most comparisons. There is
- * one separator for every 40 or so keys, so that these nodes together stay in the processor's cache
- * and their size hardly counts.
+ * one separator for every 40 or so keys, so the size of these nodes hardly counts.
  */
 #ifndef DECREE_KV_INDEX_INNER_H
 #define DECREE_KV_INDEX_INNER_H
@@ -40,6 +39,9 @@ void inner_free(struct inner *inner, struct allocator *allocator);
 
 /* The separator before a child, which is not the first. */
 struct kv_bytes inner_separator(const struct inner *inner, unsigned at);
+
+/* Asks the processor for the parts of a node that a search will read. */
+void inner_prefetch(const struct inner *inner);
 
 /* The child where the key is, if anywhere. */
 unsigned inner_search(const struct inner *inner, struct kv_bytes key);
