@@ -10,6 +10,7 @@ import statistics
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, TypeVar
 
 from harness.bench import Bench
@@ -18,6 +19,7 @@ from harness.workspace import Failure
 
 HEARTBEAT_MS, ELECTION_MS = 100, 1000
 QUOTA_BYTES = 8 << 30
+CHECKPOINT_DUE_BYTES = 64 << 20
 TXN_OPS_MAX = 1000  # large txns load keys faster
 LOOPBACK = "127.0.0.1"
 T = TypeVar("T")
@@ -174,14 +176,21 @@ class Cluster:
         self.check_alive()
         return sum(time.clock_gettime(~process.pid << 3 | 2) for process in self.processes.values())
 
-    def settle(self, timeout_s: float = 3) -> None:
+    def calm_s(self) -> float:
+        """Members that were calm for so long begin no further background work."""
+        return 0
+
+    def settle(self, timeout_s: float = 10) -> None:
         """Waits for the members' background work, which would otherwise slow down the next turn of another system."""
         interval_s, deadline = 0.04, time.monotonic() + timeout_s
+        calm_s, busy_at = self.calm_s(), time.monotonic()
         while time.monotonic() < deadline:
             before = self.cpu_seconds()
             os.sync()
             time.sleep(interval_s)
-            if self.cpu_seconds() - before < interval_s / 5:
+            if self.cpu_seconds() - before >= interval_s / 5:
+                busy_at = time.monotonic()
+            elif time.monotonic() - busy_at >= calm_s:
                 return
 
     def memory(self, name: str = "VmRSS", members: Sequence[int] = ()) -> float:
@@ -195,6 +204,14 @@ class Cluster:
 
 class Decree(Cluster):
     name = "decree"
+
+    def calm_s(self) -> float:
+        """A checkpoint that has waited for the end of a burst begins within 0.6 s. A small journal needs none."""
+        journal_bytes = 0
+        for path in Path(self.data_folder(0)).glob("*.journal"):
+            with contextlib.suppress(FileNotFoundError):
+                journal_bytes += path.stat().st_size
+        return 0.7 if journal_bytes >= CHECKPOINT_DUE_BYTES else 0
 
     def command(self, i: int) -> list[object]:
         cluster = ",".join(f"n{j}={self.peer_endpoint(j)}" for j in self.members)
