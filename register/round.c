@@ -346,13 +346,14 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
-/* A quorum has synced for the round. An answer to a repeated question has no known time. */
+/* A quorum has synced for the round. A round with a loss may take any time, so it counts as one interval. */
 static void round_measure(struct decree_registers *registers, const struct round *round)
 {
     uint64_t trip_ns = registers->now_ns - round->began_ns;
 
-    if (round->sendings == 1)
-        registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
+    if (trip_ns > registers->retry_after_ns)
+        trip_ns = registers->retry_after_ns;
+    registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
 }
 
 /* The rival needs a prepare, the completion of an open vote, and its own accept. A shorter pause would

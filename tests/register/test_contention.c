@@ -22,7 +22,8 @@ enum { NODES = 3, MANY = 60, RUNS = 4, HOPS_MAX = 2000 };
 
 struct story {
     struct bed bed;
-    uint32_t prepares; /* messages between nodes */
+    uint32_t prepares;  /* messages between nodes */
+    bool repeats_early; /* each question is repeated before its answer comes */
 };
 
 static void count_prepares(void *context, decree_node_id node,
@@ -52,7 +53,8 @@ static int close_story(void **state)
 
 static struct bed *begin(struct story *story, uint32_t voters)
 {
-    static const struct decree_registers_config config = {.seed = 1, .retry_after_ns = 2 * HOP_NS};
+    struct decree_registers_config config = {
+        .seed = 1, .retry_after_ns = story->repeats_early ? HOP_NS : 2 * HOP_NS};
     struct bed *bed = &story->bed;
 
     bed_init(bed, NODES, &config);
@@ -195,6 +197,18 @@ static void test_a_refused_set_leaves_its_rival_time_for_slow_rounds(void **stat
     assert_in_range(story->prepares, 2 * MANY, 8 * MANY); /* short pauses need 10 for each turn */
 }
 
+static void test_also_for_rounds_that_outlast_the_retransmission_interval(void **state)
+{
+    struct story *story = *state;
+    struct bed *bed;
+
+    story->repeats_early = true;
+    bed = begin(story, 0x7);
+    for (uint32_t i = 0; i < 10; i++)
+        expect_answer(bed, 1, bed_set(bed, 1, "k", "v", 0), bed->now_ns + 10 * HOP_NS);
+    assert_in_range(bed->nodes[1].registers->trip_ns, HOP_NS / 2, HOP_NS);
+}
+
 /* Adds a set whose pause after many refusals has just ended. */
 static uint64_t set_after_refusals(struct bed *bed, uint64_t version, bool repairs,
                                    uint64_t deadline_ns)
@@ -251,6 +265,7 @@ int main(void)
         STORY(test_a_repair_skips_the_orphans_below_one),
         STORY(test_sets_of_many_versions_take_turns),
         STORY(test_a_refused_set_leaves_its_rival_time_for_slow_rounds),
+        STORY(test_also_for_rounds_that_outlast_the_retransmission_interval),
         STORY(test_a_contender_that_is_given_up_makes_way),
         STORY(test_a_round_that_needs_all_voters_blocks_no_client),
     };
