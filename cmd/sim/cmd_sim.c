@@ -38,6 +38,8 @@ struct sim_totals {
 static char replay[sizeof(SIM_COMMAND) + SIM_CHOICE_TEXT_BYTES] = SIM_COMMAND;
 static char *const replay_options = replay + sizeof(SIM_COMMAND) - 1;
 static bool opens_in_lab;
+static char fatal_json
+    [160]; /* the object of a fatal signal, up to its checker's name; empty without --json */
 static const struct sim_arguments *running_arguments;
 static const struct sim_svg *running_svg; /* NULL between runs, and without --svg */
 
@@ -160,6 +162,11 @@ static void choose_options(const struct sim_arguments *arguments,
     ret_options->wire_ops = &sim_proto_wire;
     sim_choice_print(&choice, replay_options);
     opens_in_lab = ret_options->wire == 0;
+    if (arguments->json)
+        (void)snprintf(fatal_json, sizeof(fatal_json),
+                       "{\"ok\":false,\"seed\":%" PRIu64 "%s%.64s%s,\"checker\":\"", seed,
+                       scenario != NULL ? ",\"scenario\":\"" : "",
+                       scenario != NULL ? scenario->name : "", scenario != NULL ? "\"" : "");
 }
 
 static void write_drawing(const struct sim_arguments *arguments, const struct sim_svg *svg)
@@ -179,11 +186,15 @@ static void write_drawing(const struct sim_arguments *arguments, const struct si
  * another signal ends the process at once. */
 static void on_fatal_signal(int number)
 {
-    write_unbuffered("FAILED in the code under test\n  checker:  ");
-    write_unbuffered(number == SIGABRT   ? FINDING_ASSERTION "\n"
-                     : number == SIGPROF ? FINDING_HANG "\n"
-                                         : FINDING_CRASH "\n");
-    write_commands();
+    bool is_json = fatal_json[0] != '\0';
+
+    write_unbuffered(is_json ? fatal_json : "FAILED in the code under test\n  checker:  ");
+    write_unbuffered(number == SIGABRT   ? FINDING_ASSERTION
+                     : number == SIGPROF ? FINDING_HANG
+                                         : FINDING_CRASH);
+    write_unbuffered(is_json ? "\"}\n" : "\n");
+    if (!is_json)
+        write_commands();
     if (running_svg != NULL)
         write_drawing(running_arguments, running_svg);
     if (number == SIGPROF)
@@ -343,6 +354,8 @@ static const char *replay_comparison(const struct finding *kept, const struct si
 {
     struct finding now;
 
+    if (!verdict->failed && strcmp(kept->checker, FINDING_HANG) == 0)
+        return "The run passes now. If the soak had a lower --cpu-limit, the run may only be slow.";
     if (!verdict->failed)
         return "The run passes now. Either the fault is fixed, or a change has given the seed another course.";
     finding_init(&now, choice, verdict->checker, verdict->text);

@@ -143,11 +143,12 @@ static int finding_read_choice(const struct finding *finding, const char *path, 
     memcpy(text, finding->options, sizeof(text));
     problem = finding_split_options(text, words);
     if (problem == NULL && (word = sim_choice_parse(choice, words)) != NULL)
-        return sentence_fail(
-            error_text, DECREE_INVALID,
-            "%.512s: the option %.64s is unknown or has a wrong value; the file is "
-            "from decree %s, and this is " DECREE_VERSION_STRING,
-            path, word, finding->version);
+        return sentence_fail(error_text, DECREE_INVALID,
+                             "%.512s: the option %.64s is unknown or has a wrong value%s", path,
+                             word,
+                             strcmp(finding->version, DECREE_VERSION_STRING) == 0
+                                 ? ""
+                                 : "; the file is from another version of decree");
     if (problem == NULL)
         problem = sim_choice_options(choice, &options);
     if (problem != NULL)

@@ -4,6 +4,7 @@
 
 #include <argp.h>
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,8 +82,12 @@ static uint64_t parse_seed(const char *text, char end_wanted, const char **ret_e
                            struct argp_state *state)
 {
     char *end;
-    uint64_t seed = strtoull(text, &end, 10);
+    uint64_t seed;
 
+    errno = 0;
+    seed = strtoull(text, &end, 10);
+    if (errno == ERANGE)
+        argp_error(state, "'%s' is too large; a seed has 64 bits", text);
     if (text[0] < '0' || text[0] > '9' || *end != end_wanted)
         argp_error(state, "'%s' is not a seed such as 7, or a range such as 1..1000", text);
     *ret_end = end;
@@ -148,10 +153,16 @@ static void check_drawing(const struct sim_arguments *arguments, struct argp_sta
 
 static void check_scenario(const struct sim_arguments *arguments, struct argp_state *state)
 {
+    struct sim_choice other = arguments->choice;
     const char *name = arguments->choice.scenario;
 
-    if (name != NULL && strcmp(name, "all") != 0 && sim_choice_scenario(&arguments->choice) == NULL)
-        argp_error(state, "there is no scenario '%s'; `decree sim --list` lists them", name);
+    if (name == NULL || strcmp(name, "all") == 0 || sim_choice_scenario(&arguments->choice) != NULL)
+        return;
+    other.registers = !other.registers;
+    if (sim_choice_scenario(&other) != NULL)
+        argp_error(state, "the scenario '%s' runs only %s --registers", name,
+                   other.registers ? "with" : "without");
+    argp_error(state, "there is no scenario '%s'; `decree sim --list` lists them", name);
 }
 
 static error_t sim_parse_option(int key, char *argument, struct argp_state *state)
@@ -212,6 +223,9 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
         arguments->json = true;
         return 0;
     case ARGP_KEY_ARG:
+        if (arguments->replay != NULL)
+            argp_error(state, "--replay takes one file; replay '%s' with another command",
+                       argument);
         argp_error(state, "sim takes no arguments besides options: '%s'", argument);
         return 0;
     default: /* argp has keys of its own */

@@ -204,7 +204,7 @@ int soak_run(const struct soak_plan *plan, bool json)
     soak_loop(&soak);
     soak_report_end(&soak.report, soak.end);
     (void)close(soak.signals);
-    if (fflush(stdout) != 0 || soak.report.findings > 0)
+    if (soak.report.findings > 0)
         return EXIT_FAILED;
     return soak.end == SOAK_END_ERROR ? EX_OSERR : EXIT_OK;
 }

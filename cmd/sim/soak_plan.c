@@ -31,6 +31,8 @@ static unsigned soak_kind_find(const char *text, size_t size)
 
 unsigned soak_kinds_parse(const char *text)
 {
+    if (strcmp(text, "all") == 0)
+        return (1u << SOAK_KINDS_END) - (1u << SOAK_LOG);
     for (unsigned kinds = 0;; text++) {
         size_t size = strcspn(text, ",");
         unsigned kind = soak_kind_find(text, size);

@@ -208,10 +208,10 @@ static void report_print_summary(const struct soak_report *report, enum soak_end
 {
     char passed[TIME_BYTES];
 
-    printf("%s: %" PRIu64 " runs in %s, %.1f per second, %" PRIu64 " finding%s",
+    printf("%s: %" PRIu64 " run%s in %s, %.1f per second, %" PRIu64 " finding%s",
            report->findings == 0 && end != SOAK_END_ERROR ? "ok" : "FAILED", report_runs(report),
-           report_time(passed, report_seconds(report)), report_rate(report), report->findings,
-           report->findings == 1 ? "" : "s");
+           report_runs(report) == 1 ? "" : "s", report_time(passed, report_seconds(report)),
+           report_rate(report), report->findings, report->findings == 1 ? "" : "s");
     if (report->findings > 0)
         printf(", %" PRIu64 " kept in %s", report->kept, report->plan->folder);
     printf("\n");

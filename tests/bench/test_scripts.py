@@ -132,6 +132,12 @@ class Scripts(unittest.TestCase):
     def test_sigkill_leaves_nothing(self):
         self.stop_with(signal.SIGKILL, -signal.SIGKILL)
 
+    def test_a_wrong_option_leaves_the_earlier_results(self):
+        self.csv.write_text("earlier")
+        for words, expected in [(["--build", self.data], "has no benchmarks"), (["--seconds", "1e308"], "is no number above 0")]:
+            self.assertIn(expected, self.finish(self.start("run", "--csv", self.csv, "--dir", self.data, *words), 2))
+        self.assertEqual(self.csv.read_text(), "earlier")
+
     def test_an_unknown_case_is_refused(self):
         self.assertIn("there is no case 'putz'; the cases are puts, ", self.finish(self.start_run("putz"), 2))
 

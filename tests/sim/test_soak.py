@@ -81,6 +81,9 @@ class Soak(unittest.TestCase):
         scenarios = {re.search(r"--scenario (\w+)", line)[1] for line in options("--count", 3, "--scenario", "all")}
         self.assertGreater(len(scenarios), 1)
 
+    def test_all_is_a_name_for_the_four_kinds(self):
+        self.assertEqual(len(self.soak(0, "--seed", 1, "--count", 1, "--kind", "all", *SHORT)[-1]["kinds"]), 4)
+
     def test_the_first_seed_is_random(self):
         self.assertNotEqual(*(self.soak(0, "--count", 1, *SHORT)[-1]["first_seed"] for _ in range(2)))
 
@@ -111,6 +114,19 @@ class Soak(unittest.TestCase):
             out, _ = self.sim(status, "--replay", found[seed]["file"], "--cpu-limit", "500ms", "--svg", f"{seed}.svg")
             self.assertIn(f"checker:  {checker}\n", out)
             self.assertIn("</svg>", (self.folder / f"{seed}.svg").read_text())
+            failure, = self.soak(status, "--replay", found[seed]["file"], "--cpu-limit", "500ms")
+            self.assertEqual(failure, {"ok": False, "seed": seed, "checker": checker})
+
+    def test_the_replay_of_a_slow_run_names_the_limit(self):
+        finding, _ = self.soak(1, "--seed", 3, "--count", 1, "--kind", "log", *HOPELESS)
+        path = self.folder / finding["file"]
+        path.write_text(re.sub("checker: .*", "checker: hang", re.sub(r"--delay \S+", "", path.read_text())))
+        self.assertIn("a lower --cpu-limit", self.sim(0, "--replay", path)[1])
+
+    def test_errors_name_the_remedy(self):
+        for words, expected in [("--scenario killed_in_turn", "only with --registers"), ("--replay a b", "takes one file"),
+                                ("--registers --scenario chained", "only without --registers"), (f"--seed {2**64}", "too large")]:
+            self.assertIn(expected, self.sim(64, *words.split())[1])
 
     def test_the_files_are_bounded_and_leave_room_for_other_failures(self):
         summary = self.soak(1, "--seed", 1, "--count", 23, "--kind", "log", *HOPELESS)[-1]
