@@ -6,6 +6,7 @@
 #include "released.h"
 
 #include <dirent.h>
+#include <sched.h>
 #include <unistd.h>
 
 struct counter {
@@ -123,6 +124,11 @@ static void test_three_members_in_memory(void **state)
 
         fence(status);
         decree_node_status(nodes[i], &status.it);
+        /* Registers need no leader, so the third member may not know it yet. */
+        while (status.it.leader == 0) {
+            sched_yield();
+            decree_node_status(nodes[i], &status.it);
+        }
         assert_fence(status);
         assert_in_range(status.it.leader, 1, 3);
         assert_int_equal(status.it.incarnation, 1);
