@@ -180,6 +180,11 @@ static void transfer_on_piece(struct engine *engine, const struct decree_message
     known = transfer->from != 0 && transfer->digest == message->round;
     if (!known && (message->last != 0 || !transfer_begin(engine, message, piece)))
         return;
+    if (known && message->from != transfer->from && !engine_transfer_is_moving(engine)) {
+        transfer->from = message->from; /* the sender is silent, and this peer has the same bytes */
+        transfer->asked = transfer->received;
+        transfer_ask(engine);
+    }
     if (message->last != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
         return;                     /* out of order, a copy, or no room: it is asked for again */
     transfer->from = message->from; /* equal checkpoints may come from anyone */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_engine_checkpoint.c -- when an engine saves its state, with a peer's checkpoint that loads only
- * half. */
+/* test_engine_checkpoint.c -- when an engine saves its state, and peers' checkpoints that load only half. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,6 +25,7 @@ struct bed {
     decree_lsn appended;
     bool wants_checkpoint;
     decree_slot proposed;
+    decree_node_id asked; /* for the last piece */
     unsigned saves, loads, pieces, finishes;
 };
 
@@ -79,8 +79,10 @@ static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again
 
 static void send_message(struct transport *transport, const struct peer_message *message)
 {
-    (void)transport;
-    (void)message;
+    struct bed *bed = (struct bed *)(void *)((char *)transport - offsetof(struct bed, transport));
+
+    if (message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_CHECKPOINT_ASK)
+        bed->asked = message->u.paxos->to;
 }
 
 static void flush(struct transport *transport)
@@ -219,16 +221,17 @@ static struct decree_value *peer_state(void)
     return value;
 }
 
-static void send_state(struct bed *bed)
+/* Sends the first piece of a checkpoint that has so many more bytes. */
+static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes)
 {
     const struct transport_sink *sink = engine_transport_sink(bed->engine);
     struct decree_value *value = peer_state();
     struct decree_pvalue pvalue = {.slot = 1, .ballot = {1, 2}, .command = {2, 1, 1, value}};
     struct decree_message message = {.type = DECREE_CHECKPOINT,
-                                     .from = 2,
+                                     .from = from,
                                      .to = 1,
                                      .round = 77,
-                                     .slot = value->size,
+                                     .slot = value->size + more_bytes,
                                      .pvalue_count = 1,
                                      .pvalues = &pvalue};
     struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
@@ -303,7 +306,7 @@ static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
     struct bed *bed = open_bed();
 
     (void)state;
-    send_state(bed);
+    send_state(bed, 2, 0);
     assert_int_equal(bed->pieces, 1);
     report(bed, 0);
     assert_int_equal(bed->loads, 1);
@@ -316,11 +319,27 @@ static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
     close_bed(bed);
 }
 
+static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    send_state(bed, 2, 1000);
+    send_state(bed, 3, 1000);
+    run(bed, 4 * SECOND);
+    assert_int_equal(bed->asked, 2);
+    send_state(bed, 3, 1000);
+    assert_int_equal(bed->asked, 3);
+    assert_int_equal(bed->pieces, 1); /* the transfer goes on where it was */
+    close_bed(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_state_is_saved_when_the_journal_wants_it),
         cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
+        cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
     };
 

@@ -16,6 +16,8 @@ unsanitized = ['sim', 'unsanitized']
 test('sim-seeds-1..40', simulate, args: ['--seeds', '1..40'], suite: 'sim', timeout: 180, priority: 1)
 # In this run, the next decision needs peers that lack the slots of the leader's last DECIDE record.
 test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
+# In this run, the sender of a checkpoint is cut off, and the other peers have an equal one.
+test('sim-seed-70149215', simulate, args: ['--seed', '70149215'], suite: unsanitized, timeout: 180)
 foreach range : ['41..250', '251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: unsanitized, timeout: 180)
 endforeach
