@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* check_linearizability.c -- depth-first search for an order, with a table of the dead ends.
+/* check_linearizability.c -- builds an order chain by chain, without going back.
  *
- * State: a set of the operations that have taken effect (a bit each) and the value that is there.
- * Next may come any operation whose call is not after the return of another that is still to come.
+ * Each value is written once. So a write that does not depend on the value before it begins a chain whose
+ * order is fixed: the reads of its value, the swap that has seen it, the reads of that swap's value, and so
+ * on. Nothing else can come between them. An operation may come next if it was called before all others
+ * that are still to come have returned. If a whole chain may come next, it does no harm there: nothing
+ * later depends on its last value, and the others have fewer operations to wait for.
+ *
  * A write whose outcome is unknown and whose value nobody saw is left out: if it took effect, the
  * next operation did not look, and everything is as if it had not.
  */
@@ -11,100 +15,76 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-
-#include "checksum.h"
-
-struct state {
-    uint64_t done; /* bit per operation */
-    uint64_t value;
-};
 
 struct search {
     const struct sim_operation *operations[LINEARIZABILITY_OPERATIONS_MAX];
     size_t count;
-    uint64_t required;  /* bits of those that must take effect */
-    struct state *dead; /* open addressing; done is never 0 in an entry */
-    size_t dead_count, dead_capacity;
+    uint64_t left; /* a bit for each operation that is still to come */
 };
-
-static struct state *dead_find(struct state *dead, size_t capacity, const struct state *state)
-{
-    size_t index = (size_t)checksum(state, sizeof(*state), 0) & (capacity - 1);
-
-    while (dead[index].done != 0 &&
-           (dead[index].done != state->done || dead[index].value != state->value))
-        index = (index + 1) & (capacity - 1);
-    return &dead[index];
-}
-
-static void search_grow(struct search *search)
-{
-    size_t capacity = search->dead_capacity == 0 ? 256 : 2 * search->dead_capacity;
-    struct state *dead = calloc(capacity, sizeof(*dead));
-
-    assert(dead != NULL);
-    for (size_t i = 0; i < search->dead_capacity; i++)
-        if (search->dead[i].done != 0)
-            *dead_find(dead, capacity, &search->dead[i]) = search->dead[i];
-    free(search->dead);
-    search->dead = dead;
-    search->dead_capacity = capacity;
-}
-
-/* True if the state is new. */
-static bool search_visit(struct search *search, const struct state *state)
-{
-    struct state *entry;
-
-    if (2 * search->dead_count >= search->dead_capacity)
-        search_grow(search);
-    entry = dead_find(search->dead, search->dead_capacity, state);
-    if (entry->done != 0)
-        return false;
-    *entry = *state;
-    search->dead_count++;
-    return true;
-}
 
 static uint64_t operation_returned(const struct sim_operation *operation)
 {
     return operation->outcome == OUTCOME_DONE ? operation->returned : UINT64_MAX;
 }
 
-/* The earliest return among those still to come: nothing called after it can come before. */
-static uint64_t search_limit(const struct search *search, uint64_t done)
+static bool operation_has_seen(const struct sim_operation *operation)
 {
-    uint64_t limit = UINT64_MAX;
+    return operation->outcome == OUTCOME_DONE && operation->kind != OPERATION_PUT;
+}
 
+static bool search_may_take(const struct search *search, uint64_t left, size_t index)
+{
     for (size_t i = 0; i < search->count; i++)
-        if ((done >> i & 1) == 0 && operation_returned(search->operations[i]) < limit)
-            limit = operation_returned(search->operations[i]);
-    return limit;
+        if ((left >> i & 1) != 0 &&
+            operation_returned(search->operations[i]) < search->operations[index]->called)
+            return false;
+    return true;
 }
 
-static bool operation_fits(const struct sim_operation *operation, uint64_t value)
+/* Returns the next operation that has seen the value, or count. Reads come before a swap, and the one that
+ * was called first waits for the fewest. */
+static size_t search_next_in_chain(const struct search *search, uint64_t left, uint64_t value)
 {
-    return operation->kind == OPERATION_PUT || operation->outcome != OUTCOME_DONE ||
-           operation->seen == value;
-}
+    size_t next = search->count;
+    uint64_t next_rank = UINT64_MAX;
 
-static bool search_from(struct search *search, struct state state)
-{
-    uint64_t limit = search_limit(search, state.done);
-
-    if ((state.done & search->required) == search->required)
-        return true;
     for (size_t i = 0; i < search->count; i++) {
         const struct sim_operation *operation = search->operations[i];
-        struct state next = {.done = state.done | UINT64_C(1) << i, .value = state.value};
+        uint64_t rank = operation->kind == OPERATION_READ ? operation->called : UINT64_MAX;
 
-        if (next.done == state.done || operation->called > limit ||
-            !operation_fits(operation, state.value))
-            continue;
-        if (operation->kind != OPERATION_READ)
-            next.value = operation->written;
-        if (search_visit(search, &next) && search_from(search, next))
+        if ((left >> i & 1) != 0 && operation_has_seen(operation) && operation->seen == value &&
+            rank <= next_rank) {
+            next = i;
+            next_rank = rank;
+        }
+    }
+    return next;
+}
+
+/* The register has the value, and these operations are left. Takes the rest of the chain, or nothing. */
+static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
+{
+    size_t next;
+
+    while ((next = search_next_in_chain(search, left, value)) < search->count) {
+        if (!search_may_take(search, left, next))
+            return false;
+        left &= ~(UINT64_C(1) << next);
+        if (search->operations[next]->kind == OPERATION_SWAP)
+            value = search->operations[next]->written;
+    }
+    search->left = left;
+    return true;
+}
+
+static bool search_take_any_chain(struct search *search)
+{
+    for (size_t i = 0; i < search->count; i++) {
+        const struct sim_operation *first = search->operations[i];
+
+        if ((search->left >> i & 1) != 0 && !operation_has_seen(first) &&
+            search_may_take(search, search->left, i) &&
+            search_take_chain(search, search->left & ~(UINT64_C(1) << i), first->written))
             return true;
     }
     return false;
@@ -113,8 +93,7 @@ static bool search_from(struct search *search, struct state state)
 static bool value_seen(const struct sim_operation *const *operations, size_t count, uint64_t value)
 {
     for (size_t i = 0; i < count; i++)
-        if (operations[i]->outcome == OUTCOME_DONE && operations[i]->kind != OPERATION_PUT &&
-            operations[i]->seen == value)
+        if (operation_has_seen(operations[i]) && operations[i]->seen == value)
             return true;
     return false;
 }
@@ -131,19 +110,20 @@ static bool operation_matters(const struct sim_operation *operation,
 bool linearizable(const struct sim_operation *const *operations, size_t count)
 {
     struct search search = {.count = 0};
-    bool found;
 
     assert(count <= LINEARIZABILITY_OPERATIONS_MAX);
     for (size_t i = 0; i < count; i++) {
         if (!operation_matters(operations[i], operations, count))
             continue;
-        if (operations[i]->outcome == OUTCOME_DONE)
-            search.required |= UINT64_C(1) << search.count;
+        search.left |= UINT64_C(1) << search.count;
         search.operations[search.count++] = operations[i];
     }
-    found = search_from(&search, (struct state){0});
-    free(search.dead);
-    return found;
+    if (!search_take_chain(&search, search.left, 0))
+        return false;
+    while (search.left != 0)
+        if (!search_take_any_chain(&search))
+            return false;
+    return true;
 }
 
 static int operation_print(char *text, size_t size, const struct sim_operation *operation)

@@ -2,11 +2,10 @@
 /* check_linearizability.h -- every key behaves like one register that is read and written one at a
  * time.
  *
- * Each operation has to take effect at one moment between its call and its return. Wing and Gong's
- * search, with a memory of what was tried (as in Lowe's and in Porcupine): which operations are
- * done, and what the register then holds. Every written value is unique and not 0; 0 is what a key
- * holds at first. A history is short (see LINEARIZABILITY_OPERATIONS_MAX): who wants more takes the
- * next key.
+ * Each operation has to take effect at one moment between its call and its return. Every written value is
+ * unique and not 0; 0 is what a key holds at first. So the check needs no search through all orders, and
+ * is quick however many operations overlap. A history is short (see LINEARIZABILITY_OPERATIONS_MAX), and
+ * further operations take the next key.
  */
 #ifndef DECREE_SIM_CHECK_LINEARIZABILITY_H
 #define DECREE_SIM_CHECK_LINEARIZABILITY_H

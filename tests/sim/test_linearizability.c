@@ -167,6 +167,73 @@ static void test_the_culprit_is_named(void **state)
     assert_null(strstr(verdict.text, "read=8"));
 }
 
+/* The definition itself: tries each order. Unknown operations may stay out. */
+static bool has_order(const struct sim_operation *operations, size_t count, unsigned left,
+                      uint64_t value)
+{
+    uint64_t first_return = UINT64_MAX;
+
+    for (size_t i = 0; i < count; i++)
+        if ((left >> i & 1) != 0 && operations[i].outcome == OUTCOME_DONE &&
+            operations[i].returned < first_return)
+            first_return = operations[i].returned;
+    for (size_t i = 0; i < count && first_return != UINT64_MAX; i++) {
+        const struct sim_operation *next = &operations[i];
+        bool fits = next->kind == OPERATION_PUT || next->outcome != OUTCOME_DONE ||
+                    next->seen == value;
+
+        if ((left >> i & 1) != 0 && next->called <= first_return && fits &&
+            has_order(operations, count, left & ~(1u << i),
+                      next->kind == OPERATION_READ ? value : next->written))
+            return true;
+    }
+    return first_return == UINT64_MAX;
+}
+
+static void test_the_verdict_is_that_of_trying_all_orders(void **state)
+{
+    struct sim_operation operations[7];
+    unsigned verdicts[2] = {0};
+    struct prng prng;
+
+    (void)state;
+    prng_init(&prng, 1);
+    for (unsigned history = 0; history < 100000; history++) {
+        size_t count = 2 + (size_t)prng_below(&prng, 6);
+        uint64_t value = 0;
+        bool expected;
+
+        for (size_t i = 0; i < count; i++) {
+            uint64_t called = 1 + 3 * i + prng_below(&prng, 10), kind = prng_below(&prng, 3);
+            uint64_t returned = prng_below(&prng, 6) == 0 ? 0 : called + 1 + prng_below(&prng, 12);
+            uint64_t seen = prng_below(&prng, 4) == 0 ? prng_below(&prng, count + 1) : value;
+
+            operations[i] = kind == 0   ? read(called, returned, seen)
+                            : kind == 1 ? put(called, returned, i + 1)
+                                        : swap(called, returned, i + 1, seen);
+            value = kind == 0 ? value : i + 1;
+        }
+        expected = has_order(operations, count, (1u << count) - 1, 0);
+        assert_int_equal(judge(operations, count), expected);
+        verdicts[expected]++;
+    }
+    assert_true(verdicts[false] > 20000 && verdicts[true] > 20000);
+}
+
+/* A search through the orders would try each subset of the puts. */
+static void test_many_operations_that_overlap(void **state)
+{
+    struct sim_operation operations[LINEARIZABILITY_OPERATIONS_MAX];
+
+    (void)state;
+    for (uint64_t i = 0; i < 62; i++)
+        operations[i] = put(1 + i, 100 + i, 1 + i);
+    operations[62] = read(200, 201, 1);
+    assert_true(judge(operations, 63));
+    operations[63] = read(202, 203, 2);
+    assert_false(judge(operations, 64));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +242,8 @@ int main(void)
         cmocka_unit_test(test_stale_and_lost),
         cmocka_unit_test(test_an_operation_that_never_was),
         cmocka_unit_test(test_random_histories_and_one_wrong_answer),
+        cmocka_unit_test(test_the_verdict_is_that_of_trying_all_orders),
+        cmocka_unit_test(test_many_operations_that_overlap),
         cmocka_unit_test(test_the_culprit_is_named),
     };
 
