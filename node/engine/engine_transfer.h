@@ -13,8 +13,8 @@
  * name, which is the one durable step, and the core continues after its slot.
  *
  * The number of pieces under way adapts to the link. After a break the transfer goes on where it was. If
- * the peer has died, or no longer has this checkpoint, a peer with an equal one takes over, or another
- * transfer begins.
+ * the sender falls silent, a peer with an equal checkpoint continues the transfer. An offer of another
+ * checkpoint begins a new one.
  *
  * Only the files of the engine include it.
  */
