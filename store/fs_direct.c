@@ -18,13 +18,17 @@
 
 #include "fs_util.h"
 
-/* A usual frame needs one write. Pages that no write reaches take no memory. */
-#define BUFFER_BYTES (((size_t)4 << 20) + 2 * (size_t)FS_BLOCK_BYTES)
+/* A usual frame needs one write. Pages that no write reaches take no memory. Behind the part for small
+ * writes, the buffer has huge pages: the kernel and the disk handle each page of a write on its own. */
+#define HUGE_PAGE_BYTES ((size_t)2 << 20)
+#define SMALL_PART_BYTES (FS_BEGIN_BYTES_MAX + 2 * (size_t)FS_BLOCK_BYTES)
+#define BUFFER_BYTES (SMALL_PART_BYTES + 2 * HUGE_PAGE_BYTES)
+#define MAPPING_BYTES (BUFFER_BYTES + HUGE_PAGE_BYTES) /* with room to align */
 
 struct fs_appender {
     struct fs *fs;
     int file; /* -1: none */
-    uint8_t *buffer;
+    uint8_t *mapping, *buffer;
     uint64_t buffer_offset; /* of its first byte in the file */
     size_t begun_bytes;     /* used bytes of the buffer while a write is under way; else 0 */
     aio_context_t context;  /* 0 until the first such write */
@@ -38,17 +42,21 @@ static size_t appender_whole_blocks(size_t bytes)
 static struct fs_appender *appender_create(struct fs *fs)
 {
     struct fs_appender *appender = calloc(1, sizeof(*appender));
+    uint8_t *mapping;
 
     if (appender == NULL)
         return NULL;
+    mapping = mmap(NULL, MAPPING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (mapping == MAP_FAILED) {
+        free(appender);
+        return NULL;
+    }
     appender->fs = fs;
     appender->file = -1;
-    appender->buffer = mmap(NULL, BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
-                            -1, 0);
-    if (appender->buffer != MAP_FAILED)
-        return appender;
-    free(appender);
-    return NULL;
+    appender->mapping = mapping;
+    appender->buffer = mapping + -((uintptr_t)mapping + SMALL_PART_BYTES) % HUGE_PAGE_BYTES;
+    (void)madvise(appender->buffer + SMALL_PART_BYTES, 2 * HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    return appender;
 }
 
 static void appender_detach(struct fs_appender *appender)
@@ -64,7 +72,7 @@ static void appender_destroy(struct fs_appender *appender)
     appender_detach(appender);
     if (appender->context != 0)
         (void)syscall(SYS_io_destroy, appender->context);
-    (void)munmap(appender->buffer, BUFFER_BYTES);
+    (void)munmap(appender->mapping, MAPPING_BYTES);
     free(appender);
 }
 
