@@ -54,11 +54,12 @@ void inbox_release(struct inbox *inbox)
     *inbox = (struct inbox){0};
 }
 
-/* The capacity for the frame at start: never more than twice the bytes that have arrived, but at least one chunk. */
+/* The capacity for the frame at start: at least one chunk, and at most twice what the sender has shown. */
 static size_t capacity_wanted(const struct inbox *inbox)
 {
     size_t pending = inbox->used - inbox->start;
-    size_t twice = pending * 2 > CHUNK_BYTES ? pending * 2 : CHUNK_BYTES;
+    size_t shown = pending > inbox->largest ? pending : inbox->largest;
+    size_t twice = shown * 2 > CHUNK_BYTES ? shown * 2 : CHUNK_BYTES;
 
     if (inbox->expected <= CHUNK_BYTES)
         return CHUNK_BYTES;
@@ -141,7 +142,7 @@ uint8_t *inbox_space(struct inbox *inbox, size_t *ret_size)
         inbox->start = inbox->used = 0;
     else if (chunk != NULL && idle && chunk->capacity != CHUNK_BYTES) {
         chunk_unref(chunk);
-        *inbox = (struct inbox){0};
+        *inbox = (struct inbox){.largest = inbox->largest};
     }
     if ((inbox->chunk == NULL || !room_is_fit(inbox)) && !inbox_make_room(inbox))
         return NULL;
@@ -175,4 +176,6 @@ void inbox_take(struct inbox *inbox, size_t size)
     assert(size <= inbox->used - inbox->start);
     inbox->start += size;
     inbox->expected = 0;
+    if (size > inbox->largest)
+        inbox->largest = size;
 }

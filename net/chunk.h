@@ -16,7 +16,8 @@
  *     inbox_take(inbox, size)              removes size bytes
  *
  * A frame that does not fit into the chunk moves to a chunk of its own. This one grows as bytes arrive, to at most twice
- * their number, so a sender with a false length must send as many bytes as it wants to waste here.
+ * their number, or twice the largest frame so far. So a sender with a false length must first send as many bytes as it
+ * wants to waste here.
  */
 #ifndef DECREE_NET_CHUNK_H
 #define DECREE_NET_CHUNK_H
@@ -42,6 +43,7 @@ struct inbox {
     struct chunk *chunk; /* NULL before the first read */
     size_t start, used;  /* in chunk */
     size_t expected;     /* bytes of the frame at start; 0: unknown */
+    size_t largest;      /* of the frames that were taken */
 };
 
 void inbox_init(struct inbox *inbox);

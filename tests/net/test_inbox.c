@@ -147,6 +147,10 @@ static void a_large_frame_gets_a_chunk_of_its_size(void **state)
     inbox_take(&inbox, frame);
     assert_non_null(inbox_space(&inbox, &size));
     assert_int_equal(size, CHUNK_BYTES); /* and is not kept */
+    inbox_filled(&inbox, size);
+    inbox_expect(&inbox, 64 * frame);
+    assert_non_null(inbox_space(&inbox, &size));
+    assert_int_equal(inbox.chunk->capacity, 2 * frame); /* the next one grows in fewer steps */
     inbox_release(&inbox);
 }
 
