@@ -3,6 +3,7 @@
 #include "cmd_serve.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -117,11 +118,22 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
     return status;
 }
 
+/* A batch of large values takes some MiB for a few milliseconds. By default glibc would return them to the
+ * kernel after each batch, and the next one would pay for new pages. */
+static void serve_keep_freed_memory(void)
+{
+#ifdef M_TRIM_THRESHOLD
+    (void)mallopt(M_MMAP_THRESHOLD, 8 << 20);
+    (void)mallopt(M_TRIM_THRESHOLD, 32 << 20);
+#endif
+}
+
 static int serve(struct serve_arguments *arguments, const char *command, int argc, char **argv)
 {
     int status;
 
     signal(SIGHUP, SIG_IGN); /* until the member handles it */
+    serve_keep_freed_memory();
     serve_arguments_parse(arguments, command, argc, argv);
     status = serve_with(arguments, command);
     etcd_flags_release(&arguments->etcd);
