@@ -21,6 +21,19 @@ static FILE *folder_open_draft(const char *folder, char draft[PATH_MAX])
     return fopen(draft, "we");
 }
 
+/* A failure shows when the folder itself is made. */
+static void folder_make_parents(const char *folder)
+{
+    char parent[PATH_MAX];
+
+    for (const char *at = folder; (at = strchr(at, '/')) != NULL;) {
+        at += strspn(at, "/");
+        (void)snprintf(parent, sizeof(parent), "%.*s", (int)(at - folder), folder);
+        if (*at != '\0')
+            (void)mkdir(parent, 0777);
+    }
+}
+
 const char *finding_folder_check(const char *folder)
 {
     char draft[PATH_MAX];
@@ -30,6 +43,7 @@ const char *finding_folder_check(const char *folder)
 
     if (strlen(folder) > FOLDER_BYTES_MAX)
         return strerror(ENAMETOOLONG);
+    folder_make_parents(folder);
     is_new = mkdir(folder, 0777) == 0;
     if (!is_new && errno != EEXIST)
         return strerror(errno);

@@ -90,25 +90,33 @@ static bool soak_is_possible(const struct soak *soak, const struct soak_worker *
     return sim_choice_options(&choice, &options) == NULL;
 }
 
-static void soak_employ(struct soak *soak, struct soak_worker *worker)
+static void soak_ask(struct soak *soak, struct soak_worker *worker)
 {
-    int error;
+    int error = soak->end == SOAK_END_ERROR ? 0 : soak_worker_ask(worker, soak->plan);
 
-    while (soak_advance(soak, worker) && !soak_is_possible(soak, worker))
-        soak->report.skipped[worker->kind]++;
-    if (worker->kind == 0 || soak->end == SOAK_END_ERROR)
-        return;
-    error = soak_worker_ask(worker, soak->plan);
     if (error != 0)
         soak_fail(soak, "start a worker", -error);
+}
+
+static void soak_employ(struct soak *soak, struct soak_worker *worker)
+{
+    while (soak_advance(soak, worker) && !soak_is_possible(soak, worker))
+        soak->report.skipped[worker->kind]++;
+    if (worker->kind != 0)
+        soak_ask(soak, worker);
 }
 
 static void soak_take_result(struct soak *soak, struct soak_worker *worker)
 {
     struct finding finding;
     char path[PATH_MAX];
+    enum soak_outcome outcome = soak_worker_take(worker, soak->plan, &finding);
 
-    if (soak_worker_take(worker, soak->plan, &finding))
+    if (outcome == SOAK_RUN_KILLED) {
+        soak_ask(soak, worker);
+        return;
+    }
+    if (outcome == SOAK_RUN_FAILED)
         soak_report_finding(&soak->report, &finding, path,
                             finding_folder_keep(soak->plan->folder, &finding, path));
     soak->report.runs[worker->kind]++;

@@ -164,7 +164,8 @@ static const char *worker_skip_name(const char *errors)
     return errors;
 }
 
-static void worker_explain_end(struct soak_worker *worker, const struct soak_plan *plan,
+/* Returns true if the process was killed. */
+static bool worker_explain_end(struct soak_worker *worker, const struct soak_plan *plan,
                                struct worker_answer *answer)
 {
     char errors[ERRORS_BYTES] = "", *because = answer->because;
@@ -188,23 +189,28 @@ static void worker_explain_end(struct soak_worker *worker, const struct soak_pla
                        WTERMSIG(status), strsignal(WTERMSIG(status)), errors);
     }
     (void)snprintf(answer->checker, sizeof(answer->checker), "%s", checker);
+    return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
 }
 
-bool soak_worker_take(struct soak_worker *worker, const struct soak_plan *plan,
-                      struct finding *ret_finding)
+enum soak_outcome soak_worker_take(struct soak_worker *worker, const struct soak_plan *plan,
+                                   struct finding *ret_finding)
 {
     struct worker_answer answer;
     struct sim_choice choice;
+    bool is_killed = false;
 
     assert(worker->pid > 0 && worker->kind != 0);
     if (TEMP_FAILURE_RETRY(recv(worker->socket, &answer, sizeof(answer), 0)) !=
         (ssize_t)sizeof(answer))
-        worker_explain_end(worker, plan, &answer);
+        is_killed = worker_explain_end(worker, plan, &answer);
+    worker->was_killed = is_killed && !worker->was_killed;
+    if (worker->was_killed)
+        return SOAK_RUN_KILLED;
     if (answer.checker[0] == '\0')
-        return false;
+        return SOAK_RUN_PASSED;
     choice = soak_plan_choice(plan, worker->seed, worker->kind);
     finding_init(ret_finding, &choice, answer.checker, answer.because);
-    return true;
+    return SOAK_RUN_FAILED;
 }
 
 void soak_worker_stop(struct soak_worker *worker)

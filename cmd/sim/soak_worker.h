@@ -19,16 +19,23 @@ struct soak_worker {
     int socket; /* readable when the run has ended */
     int errors; /* a file in memory: the stderr of the run */
     uint64_t seed;
-    unsigned kind; /* of the run at hand; 0: none */
+    unsigned kind;   /* of the run at hand; 0: none */
+    bool was_killed; /* in that run */
+};
+
+enum soak_outcome {
+    SOAK_RUN_PASSED = 1,
+    SOAK_RUN_FAILED,
+    SOAK_RUN_KILLED /* from outside; the run is to be repeated */
 };
 
 /* Begins the run of the worker's seed and kind, which must be possible. Starts a process if necessary, which
  * inherits the blocked signals. Returns 0 or a negative errno. */
 int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan);
 
-/* Waits for the end of the run. Returns true if it has failed. */
-bool soak_worker_take(struct soak_worker *worker, const struct soak_plan *plan,
-                      struct finding *ret_finding);
+/* Waits for the end of the run. A run that is killed twice has failed: it may have exhausted the memory. */
+enum soak_outcome soak_worker_take(struct soak_worker *worker, const struct soak_plan *plan,
+                                   struct finding *ret_finding);
 
 /* Kills the process, if there is one. */
 void soak_worker_stop(struct soak_worker *worker);
