@@ -3,7 +3,7 @@
 from harness.bench import Bench, Figure, Turn, counted
 from harness.cluster import Cluster, Decree, running
 from harness.loads import (CPU, GET_CALL, LATENCY, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, floor_turn, h2load,
-                           headline, values_of)
+                           headline, program_turn, values_of)
 from harness.messages import COMPACT, PUT, field, put_request
 
 TLS_COST_PUTS = 500
@@ -50,9 +50,10 @@ def values(bench: Bench, tls: bool = False) -> None:
     for kib in (4, 64):
         call = Call("put", PUT, put_request(kib * 1024))
         with running(bench, tls=tls) as clusters:
-            bench.compare(f"{prefix(tls)}put of {kib} KiB, 100 clients",
-                          {cluster.name: then_compact(cluster, call_turn(cluster, call, 100, with_cpu=not tls))
-                           for cluster in clusters})
+            turns = {cluster.name: then_compact(cluster, call_turn(cluster, call, 100, with_cpu=not tls)) for cluster in clusters}
+            if not tls:
+                turns["floor"] = program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False)
+            bench.compare(f"{prefix(tls)}put of {kib} KiB, 100 clients", turns)
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Sets of registers beside puts into the log, on the same members of decree."""
+"""Sets of registers beside puts into the log."""
 import contextlib
 import signal
 import time
@@ -15,10 +15,11 @@ METHODS = {"decree": "/decree.v1.Register/Set", "put into the log": PUT}
 
 
 def registers(bench: Bench) -> None:
-    with running(bench, [Decree]) as (cluster,):
-        for title, clients, keys in (("1 client", 1, 1), ("100 clients, 100 keys", 100, 100), ("100 clients, one key", 100, 1)):
-            bench.compare(f"register set, {title}",
-                          {system: keyed_turn(cluster, method, clients, keys) for system, method in METHODS.items()})
+    """Each method has a cluster of its own. Otherwise the checkpoints of one would write the data of the other."""
+    for title, clients, keys in (("1 client", 1, 1), ("100 clients, 100 keys", 100, 100), ("100 clients, one key", 100, 1)):
+        with running(bench, [Decree, Decree]) as clusters:
+            bench.compare(f"register set, {title}", {system: keyed_turn(cluster, method, clients, keys)
+                                                     for cluster, (system, method) in zip(clusters, METHODS.items())})
 
 
 def longest_gap(cluster: Cluster, method: str, freezes: bool) -> list[Figure]:

@@ -83,6 +83,11 @@ class Scripts(unittest.TestCase):
         self.csv.write_text(SAMPLE.replace("9000", "slow"))
         self.assertIn(f"{self.csv}:4: ", self.finish(self.start("report", self.csv), 1))
 
+    def test_the_list_shows_the_chosen_cases(self):
+        self.assertIn("keepalive", self.finish(self.start("run", "--list"), 0))
+        lines = self.finish(self.start("run", "--list", "--only", "floods,puts"), 0).splitlines()
+        self.assertEqual([line.split()[0] for line in lines[1:]], ["puts", "floods"])
+
     def test_a_run_without_problems_exits_with_0(self):
         for name, mean_us in (("node_bench", 250), ("node_bench_polling", 220), ("raft_bench", 500), ("floor", 200)):
             self.program(name, figures(mean_us))
