@@ -116,10 +116,15 @@ uint32_t kv_pins(const struct kv *kv)
     return kv->pins;
 }
 
+bool kv_moves_slabs(const struct kv *kv)
+{
+    return kv->pins == kv->record_pins && kv->deletions == NULL;
+}
+
 void kv_move_slab(struct kv *kv)
 {
     assert(kv->sub == 0);
-    if (kv->pins == kv->record_pins && kv->deletions == NULL)
+    if (kv_moves_slabs(kv))
         store_move_slab(&kv->store);
 }
 

@@ -265,6 +265,9 @@ bool kv_tidy(struct kv *kv);
  * waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
+/* Whether kv_tidy() may move slabs to files now. Readers and large deletions prevent it. */
+bool kv_moves_slabs(const struct kv *kv);
+
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
  * that is above kv_settled(). */
 void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revision,

@@ -2,7 +2,7 @@
 /* store.c -- slabs of records, whose bytes kv_record.h defines.
  *
  * A slab is as large as all before it together, between 64 KiB and 1 MiB, or as its only record if
- * that is larger. Its unused end is never touched and so takes no memory. Slabs of small records
+ * that is larger. The store never touches its unused end. Slabs of small records
  * are smaller: copying a slab cannot be interrupted, and takes a search for each of its records.
  */
 #include "store.h"
@@ -39,9 +39,11 @@ static void free_bytes(struct store *store, struct slab *slab)
         assert(store->file_bytes >= slab->size);
         store->file_bytes -= slab->size;
         store->files.unmap(store->files.context, slab->bytes, slab->size);
-    } else {
-        allocator_free(store->allocator, slab->bytes, slab->size);
+        return;
     }
+    if (slab->bytes != NULL && store->files.discard != NULL)
+        store->files.discard(store->files.context, slab->bytes, slab->size);
+    allocator_free(store->allocator, slab->bytes, slab->size);
 }
 
 /* Has the slab that was written last read from its file. Returns false while it is being written;
@@ -66,14 +68,27 @@ static bool finish_writing(struct store *store, bool wait)
     return true;
 }
 
+/* Returns the number of slabs that are due for a file. */
+static uint64_t store_slabs_due(const struct store *store)
+{
+    const struct kv_slab_file_port *files = &store->files;
+    uint64_t others = (uint64_t)store->next_to_write + 1 + files->slabs_in_memory;
+
+    if (files->write == NULL || others >= store->slab_count)
+        return 0;
+    if (files->slabs_held != NULL)
+        others += files->slabs_held(files->context);
+    return others < store->slab_count ? store->slab_count - others : 0;
+}
+
 void store_move_slab(struct store *store)
 {
     const struct slab *slab;
 
-    if (store->files.write == NULL || (store->writing && !finish_writing(store, false)))
+    if (store->writing && !finish_writing(store, false))
         return;
     for (uint32_t checked = 0; checked < FILE_CANDIDATES_MAX; checked++) {
-        if ((uint64_t)store->next_to_write + 1 + store->files.slabs_in_memory >= store->slab_count)
+        if (store_slabs_due(store) == 0)
             return;
         slab = &store->slabs[store->next_to_write++];
         if (slab->used < FILE_BYTES_MIN || slab->in_file)
@@ -154,6 +169,8 @@ static struct slab *add_slab(struct store *store, uint32_t size, int64_t first_r
     struct slab slab = {.size = size, .first_revision = first_revision};
 
     slab.bytes = allocator_new(store->allocator, slab.size);
+    if (store->files.prepare != NULL)
+        store->files.prepare(store->files.context, slab.bytes, slab.size);
     return store_push_slab(store, &slab);
 }
 
@@ -408,9 +425,7 @@ void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
     store->record_count += record_count;
     store->record_bytes += size;
     store_move_slab(store);
-    while (store->files.write != NULL && store->slab_count > 1 + (uint64_t)store->next_to_write +
-                                                                 store->files.slabs_in_memory +
-                                                                 store->files.slabs_waiting) {
+    while (store_slabs_due(store) > store->files.slabs_waiting) {
         if (store->writing)
             (void)finish_writing(store, true);
         store_move_slab(store);

@@ -63,7 +63,8 @@ struct journal_ops {
     /* All members know checkpoints, so the journal may ask for them. May be called again. */
     void (*permit_checkpoints)(struct journal *journal);
 
-    /* A checkpoint would have about so many bytes now; 0: unknown. May be NULL in any journal. */
+    /* A checkpoint would have about so many bytes now, with the records that are appended again for it; 0:
+     * unknown. May be NULL in any journal. */
     void (*note_state_size)(struct journal *journal, uint64_t bytes);
 
     /* Returns true if a checkpoint is due: the journal has grown so much, or the latest checkpoint is

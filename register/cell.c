@@ -8,7 +8,20 @@
 
 #include "ballot.h"
 
-struct cell *cell_new(struct decree_register_key key, uint64_t hash)
+#define VOTE_RECORD_BYTES 80u /* in the journal, beside its key and value; about */
+
+static uint64_t cell_vote_bytes(const struct cell *cell, const struct decree_value *value)
+{
+    return value == NULL ? 0 : (uint64_t)VOTE_RECORD_BYTES + cell->name->size + value->size;
+}
+
+static void cell_drop_value(struct cell *cell, struct decree_value *value)
+{
+    *cell->kept_bytes -= cell_vote_bytes(cell, value);
+    decree_value_unref(value);
+}
+
+struct cell *cell_new(struct decree_register_key key, uint64_t hash, uint64_t *kept_bytes)
 {
     struct cell *cell = calloc(1, sizeof(*cell));
 
@@ -21,6 +34,7 @@ struct cell *cell_new(struct decree_register_key key, uint64_t hash)
         return NULL;
     }
     cell->entry.hash = hash;
+    cell->kept_bytes = kept_bytes;
     cell->first = 1;
     return cell;
 }
@@ -30,7 +44,7 @@ void cell_free(struct cell *cell)
     if (cell == NULL)
         return;
     for (uint32_t i = 0; i < cell->count; i++)
-        decree_value_unref(cell->versions[cell->start + i].value);
+        cell_drop_value(cell, cell->versions[cell->start + i].value);
     decree_value_unref(cell->name);
     free(cell->versions);
     free(cell);
@@ -176,7 +190,8 @@ void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ba
     assert(value != NULL);
     assert(!ballot_is_bottom(ballot));
     decree_value_ref(value);
-    decree_value_unref(version->value);
+    *cell->kept_bytes += cell_vote_bytes(cell, value);
+    cell_drop_value(cell, version->value);
     version->value = value;
     version->voted = ballot;
     version->mark = mark;
@@ -196,7 +211,7 @@ void cell_compact(struct cell *cell, uint64_t first)
 {
     assert(first <= cell->chosen);
     while (cell->count > 0 && cell->versions[cell->start].version < first) {
-        decree_value_unref(cell->versions[cell->start].value);
+        cell_drop_value(cell, cell->versions[cell->start].value);
         cell->start++;
         cell->count--;
     }

@@ -40,6 +40,7 @@ struct cell {
     struct hash_entry entry;      /* first */
     struct cell *next, *previous; /* in the list of all cells, the newest first */
     struct decree_value *name;
+    uint64_t *kept_bytes; /* of all cells: about the size of a record for each vote */
 
     struct decree_ballot promised; /* for every version */
     uint64_t first;                /* versions below it are compacted; at least 1 */
@@ -67,8 +68,8 @@ struct cell {
     struct timer_node announce_timer;        /* for a message of its own, if no accept reports it */
 };
 
-/* Returns NULL if memory runs out. */
-struct cell *cell_new(struct decree_register_key key, uint64_t hash);
+/* Returns NULL if memory runs out. kept_bytes is borrowed until the cell is freed. */
+struct cell *cell_new(struct decree_register_key key, uint64_t hash, uint64_t *kept_bytes);
 void cell_free(struct cell *cell); /* NULL is fine */
 
 bool cell_has_name(const struct cell *cell, struct decree_register_key key);

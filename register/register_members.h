@@ -31,6 +31,9 @@ void registers_set_members(struct decree_registers *registers,
  * may not. It votes for runs and completes them either way. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
+/* Returns about the size of the records that a REWRITE would append now. */
+uint64_t registers_kept_bytes(const struct decree_registers *registers);
+
 /* Returns true if the registers move, and this voter's copy is complete and durable. */
 bool registers_have_moved(const struct decree_registers *registers);
 

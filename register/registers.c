@@ -48,7 +48,7 @@ struct cell *registers_cell(struct decree_registers *registers, struct decree_re
         return cell;
     if (!hash_table_reserve(&registers->cells, registers->cells.count + 1))
         return NULL;
-    cell = cell_new(key, hash);
+    cell = cell_new(key, hash, &registers->kept_bytes);
     if (cell == NULL)
         return NULL;
     hash_table_insert(&registers->cells, &cell->entry);

@@ -54,6 +54,7 @@ struct decree_registers {
     struct register_acceptor acceptor;
     struct hash_table cells;  /* by key */
     struct cell *newest_cell; /* the list of all cells; NULL: none */
+    uint64_t kept_bytes;      /* see cell.h */
     struct hash_table rounds; /* under way, by number */
     struct timer_heap timers;
     struct prng prng;

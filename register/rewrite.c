@@ -25,6 +25,7 @@
 #include <assert.h>
 
 #include "ballot.h"
+#include "register_members.h"
 #include "registers_core.h"
 
 #define SLICE_BYTES (UINT64_C(256) << 10)
@@ -138,6 +139,11 @@ void rewrite_forget_cell(struct rewrite *rewrite, const struct cell *cell)
 {
     if (rewrite->cell == cell)
         *rewrite = (struct rewrite){.cell = cell->next};
+}
+
+uint64_t registers_kept_bytes(const struct decree_registers *registers)
+{
+    return registers->kept_bytes;
 }
 
 bool decree_registers_is_rewriting(const struct decree_registers *registers)

@@ -221,6 +221,7 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     struct kv_backend *backend = context;
 
     assert(slot > 0);
+    backend->stores.applied_bytes += size;
     kv_apply(backend->stores.kv, data, size, &backend->result);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;

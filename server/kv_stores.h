@@ -12,6 +12,7 @@
 #ifndef DECREE_SERVER_KV_STORES_H
 #define DECREE_SERVER_KV_STORES_H
 
+#include "burst.h"
 #include "kv.h"
 #include "logger.h"
 #include "slab_files.h"
@@ -24,6 +25,9 @@ struct kv_stores {
     struct kv_old_store *old;
     char *data_dir;
     const struct logger *logger;
+    uint64_t applied_bytes; /* of all commands; the owner adds to it */
+    struct burst burst;
+    uint32_t slabs_held_max;
 };
 
 /* Makes an empty store, which keeps its older slabs in files of data_dir. logger is borrowed until
@@ -34,6 +38,13 @@ void kv_stores_release(struct kv_stores *stores);
 /* The options for a store with these files. ret_files is a part of them. */
 void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
                        struct kv_slab_file_port *ret_files, struct kv_options *ret_options);
+
+/* Holds full slabs in memory during a burst of commands, and releases them at its end. */
+void kv_stores_follow_load(struct kv_stores *stores, uint64_t now_ns);
+
+/* Returns the time after which kv_stores_follow_load() and kv_tidy() may have work on an idle member; 0:
+ * never. */
+uint64_t kv_stores_check_in_ms(struct kv_stores *stores);
 
 /* Frees a slice of old stores. Returns true if there is more to free now. */
 bool kv_stores_free_some(struct kv_stores *stores);

@@ -238,15 +238,36 @@ static void on_member_fate(void *context, enum engine_fate fate, const char *tex
 
 /* ---- starting ---- */
 
+/* Returns true if there is more to do at once. */
+static bool member_tidy(struct member *member)
+{
+    struct kv_stores *stores = &member->backend.stores;
+    uint64_t check_in_ms;
+    bool has_more;
+
+    if (member_has_front(member))
+        etcd_front_notify_watches(member->front);
+    kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
+    has_more = kv_backend_tidy(&member->backend);
+    check_in_ms = kv_stores_check_in_ms(stores);
+    if (check_in_ms != 0)
+        loop_part_set_timer(&member->part, check_in_ms, 0);
+    return has_more;
+}
+
 static void tidy_store(void *context)
 {
     struct member *member = context;
 
-    if (!loop_part_is_awake(&member->part))
-        return;
-    if (member_has_front(member))
-        etcd_front_notify_watches(member->front);
-    loop_part_stay_awake(&member->part, kv_backend_tidy(&member->backend));
+    if (loop_part_is_awake(&member->part))
+        loop_part_stay_awake(&member->part, member_tidy(member));
+}
+
+static void on_member_timer(void *context)
+{
+    struct member *member = context;
+
+    loop_part_stay_awake(&member->part, true);
 }
 
 static void member_notice_auth(struct member *member)
@@ -262,9 +283,7 @@ static void after_node_turn(void *context)
     struct member *member = context;
 
     kv_backend_follow_roster(&member->backend);
-    if (member_has_front(member))
-        etcd_front_notify_watches(member->front);
-    if (kv_backend_tidy(&member->backend))
+    if (member_tidy(member))
         loop_part_stay_awake(&member->part, true);
     if (member_has_front(member))
         etcd_front_flush(member->front);
@@ -275,7 +294,7 @@ static void after_node_turn(void *context)
 
 static int init_loop(struct member *member, char *error_text)
 {
-    static const struct loop_part_calls part_calls = {.turn = tidy_store};
+    static const struct loop_part_calls part_calls = {.turn = tidy_store, .timer = on_member_timer};
 
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");

@@ -7,7 +7,7 @@
  *
  * A checkpoint is due when a restart would have to read too much of the journal. A larger state waits
  * for more: writing it costs more, and a restart takes longer anyway. Records that were appended again
- * for a cut do not count, or many registers would make the next checkpoint due at once.
+ * for a cut count as state, or many registers would make the next checkpoint due at once.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -48,9 +48,9 @@ void journal_note_state_size(struct journal *journal, uint64_t bytes)
 /* A size that the operator has chosen holds in a burst too. */
 static bool journal_has_grown_enough(struct journal_thread *thread)
 {
-    uint64_t due = thread->checkpoint_bytes / DUE_PART;
+    uint64_t last = thread->checkpoint_bytes + thread->rewritten_bytes, due = last / DUE_PART;
     struct burst_sizes sizes = {
-        .checkpoint = thread->checkpoint_bytes,
+        .checkpoint = last,
         .grown = atomic_load_explicit(&thread->grown_bytes, memory_order_relaxed),
         .state = thread->state_bytes,
         .due = due < DUE_BYTES_MIN   ? DUE_BYTES_MIN
@@ -151,6 +151,8 @@ void journal_finish_checkpoint(struct journal *journal, decree_lsn first_lsn, ui
     assert(thread->makes_checkpoints);
     assert(first_lsn <= thread->delivered);
     thread->again_bytes = again_bytes;
+    if (first_lsn != 0)
+        thread->rewritten_bytes = again_bytes;
     checkpoint_maker_give(&thread->checkpoints, &order);
 }
 
@@ -158,7 +160,7 @@ static void order_cut(struct journal_thread *thread, const struct checkpoint_hea
 {
     thread->checkpoint_bytes = header->bytes;
     thread->checkpoint_after = 0;
-    thread->burst = (struct burst){.is_over = false};
+    thread->burst = (struct burst){.goes_on = false};
     thread->needed_lsn = header->first_lsn;
     atomic_store(&thread->cutting, true);
     atomic_store(&thread->damaged, false);

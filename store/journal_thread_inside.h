@@ -12,7 +12,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "burst.h"
+#include "checkpoint_burst.h"
 #include "checkpoint_maker.h"
 #include "journal_thread.h"
 #include "segment_maker.h"
@@ -76,6 +76,7 @@ struct journal_thread {
     struct decree_value *piece; /* the maker writes it; NULL: none */
     decree_lsn needed_lsn;      /* with the last checkpoint */
     uint64_t again_bytes;       /* of the last order to finish one */
+    uint64_t rewritten_bytes;   /* the same, but not of a peer's state */
     uint64_t checkpoint_bytes;  /* of the last checkpoint */
     uint64_t checkpoint_after;  /* after a failure: wait until the journal has grown to this size */
     uint64_t checkpoint_after_ns; /* or, with an urgent one, until this time */

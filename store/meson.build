@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The journal: its format, recovery, and the thread around it.
-store_lib = static_library('store', 'aside.c', 'burst.c', 'checkpoint.c', 'checkpoint_maker.c', 'checkpoint_writer.c', 'disk_journal.c', 'disk_journal_cut.c',
+store_lib = static_library('store', 'aside.c', 'checkpoint.c', 'checkpoint_burst.c', 'checkpoint_maker.c', 'checkpoint_writer.c', 'disk_journal.c', 'disk_journal_cut.c',
   'directory.c', 'disk_journal_erase.c', 'disk_journal_open.c', 'end_mark.c', 'fetch.c', 'format.c', 'frame.c',
   'fs.c', 'fs_direct.c', 'fs_util.c', 'identity.c', 'journal_checkpoint.c', 'journal_direct.c',
   'journal_sender.c', 'journal_thread.c', 'journal_writer.c', 'record.c', 'recovery.c', 'segment.c',

@@ -86,7 +86,7 @@ static const struct argp_option own_options[] = {
     {"journal-bytes", KEY_JOURNAL_BYTES, "N", 0,
      "Size of the journal at which the member writes its state to a file and deletes the journal before it. A smaller "
      "journal makes restarts faster and costs more writes. The least is 1 MiB (default: 64 to 192 MiB, larger for a "
-     "larger store)",
+     "larger store, and up to 512 MiB in a bulk load)",
      1},
     {"transport", KEY_TRANSPORT, "tcp|http|grpc", 0,
      "Protocol between members, the same on all: tcp is the fastest; http sends readable JSON; grpc sends protobuf "

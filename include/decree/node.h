@@ -184,7 +184,7 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any of the node's threads; NULL: standard error. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
-    uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 192 MiB */
+    uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 512 MiB */
     struct decree_member_options members;
     struct decree_tls_options tls;
 };

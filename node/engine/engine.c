@@ -258,7 +258,7 @@ static void engine_append_records(struct engine *engine, const struct decree_eff
         sync = true;
     }
     for (uint32_t i = 0; i < effects->record_count; i++)
-        engine_checkpoint_count(engine, effects->records[i].pvalue.command.value);
+        engine_checkpoint_count(engine, effects->records[i].pvalue.command.value, false);
     engine_checkpoint_appended(engine);
     if (effects->record_count == 0 && !sync)
         return;

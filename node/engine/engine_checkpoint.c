@@ -52,7 +52,8 @@ static bool state_is_smaller(struct engine *engine)
     engine->sized_ns = engine->now_ns;
     bytes = engine->machine.save_size(engine->machine.context);
     if (engine->journal->ops->note_state_size != NULL)
-        engine->journal->ops->note_state_size(engine->journal, bytes);
+        engine->journal->ops->note_state_size(
+            engine->journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
     if (engine->saved_bytes == 0)
         engine->saved_bytes = bytes;
     return bytes != 0 && engine->saved_bytes / 2 > bytes + SMALLER_BYTES;
@@ -129,11 +130,15 @@ static void checkpoint_begin(struct engine *engine)
     checkpoint->next_ns = checkpoint->began_ns = engine->now_ns;
 }
 
-void engine_checkpoint_count(struct engine *engine, const struct decree_value *value)
+/* While registers are rewritten, their new records look like the rewritten ones. */
+void engine_checkpoint_count(struct engine *engine, const struct decree_value *value,
+                             bool is_of_register)
 {
-    if (engine->checkpoint.appends_again)
+    bool appends_again = engine->checkpoint.appends_again;
+
+    if (appends_again)
         engine->checkpoint.again_bytes += RECORD_BYTES + (value == NULL ? 0 : value->size);
-    else if (value != NULL)
+    if (value != NULL && !(appends_again && is_of_register))
         engine->command_ns = engine->now_ns;
 }
 

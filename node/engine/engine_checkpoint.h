@@ -47,7 +47,8 @@ bool engine_checkpoint_due(const struct engine *engine);
 uint64_t engine_checkpoint_wake_at(const struct engine *engine);
 
 /* A record is appended; and all records of a take are. */
-void engine_checkpoint_count(struct engine *engine, const struct decree_value *value);
+void engine_checkpoint_count(struct engine *engine, const struct decree_value *value,
+                             bool is_of_register);
 void engine_checkpoint_appended(struct engine *engine);
 
 /* The end of a turn: begins a checkpoint if the journal wants one, or does the next slice. */

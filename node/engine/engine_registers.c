@@ -146,7 +146,7 @@ bool engine_registers_append(struct engine *engine, const struct decree_register
 
         assert(record->number == registers->records + 1);
         registers->records = record->number;
-        engine_checkpoint_count(engine, record->value);
+        engine_checkpoint_count(engine, record->value, true);
         records[filled++] = (struct decree_record){.type = DECREE_RECORD_FOREIGN,
                                                    .pvalue.command.value = record->value};
         if (filled < RECORDS_AT_ONCE && i + 1 < effects->record_count)
@@ -403,6 +403,11 @@ bool engine_registers_is_rewriting(const struct engine *engine)
 {
     return engine->registers != NULL &&
            (engine->registers->stepped || decree_registers_is_rewriting(engine->registers->core));
+}
+
+uint64_t engine_registers_kept_bytes(const struct engine *engine)
+{
+    return engine->registers == NULL ? 0 : registers_kept_bytes(engine->registers->core);
 }
 
 void engine_registers_start(struct engine *engine)

@@ -31,6 +31,7 @@ void engine_registers_cut(struct engine *engine);
 /* Appends all records again that outlive a cut, in slices. Returns false if memory runs out. */
 bool engine_registers_rewrite(struct engine *engine);
 bool engine_registers_is_rewriting(const struct engine *engine);
+uint64_t engine_registers_kept_bytes(const struct engine *engine); /* about their size */
 
 /* Returns true if a turn has something to do now; and the time when it will have. */
 bool engine_registers_due(const struct engine *engine);

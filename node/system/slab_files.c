@@ -24,6 +24,9 @@
 #define JOURNAL_ROOM_BYTES (UINT64_C(64) << 20) /* one segment */
 #define RECALLED_BYTES_MAX \
     (UINT64_C(256) << 20) /* another program may take all room that is freed */
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_WRITE 23
+#endif
 
 enum write_state { WRITE_IDLE = 1, WRITE_REQUESTED, WRITE_DONE };
 
@@ -44,6 +47,9 @@ struct slab_files {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t work, done;
+    /* The owner's: */
+    uint32_t slabs_held;
+    bool is_calm;
     /* Under the mutex: */
     enum write_state state;
     struct piece slab;          /* to write; then its mapping, with bytes NULL if writing failed */
@@ -349,6 +355,45 @@ void slab_files_prefetch(void *context, const uint8_t *mapped, size_t size)
     (void)madvise((void *)(uintptr_t)mapped, size, MADV_WILLNEED);
 }
 
+void slab_files_hold(struct slab_files *files, uint32_t slab_count)
+{
+    files->slabs_held = slab_count;
+    files->is_calm = slab_count == 0;
+}
+
+uint32_t slab_files_held(void *context)
+{
+    const struct slab_files *files = context;
+
+    return files->slabs_held;
+}
+
+/* Leaves out the first and the last page, which may also hold other data. */
+static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)bytes % page;
+
+    if (size >= before + page)
+        (void)madvise(bytes + before, (size - before) / page * page, advice);
+}
+
+/* Outside a burst, a slab may stay partly empty for long. Linux before 5.14 refuses the advice. */
+void slab_files_prepare(void *context, uint8_t *bytes, size_t size)
+{
+    const struct slab_files *files = context;
+
+    if (!files->is_calm)
+        advise_inner_pages(bytes, size, MADV_POPULATE_WRITE);
+}
+
+void slab_files_discard(void *context, uint8_t *bytes, size_t size)
+{
+    const struct slab_files *files = context;
+
+    if (files->is_calm)
+        advise_inner_pages(bytes, size, MADV_DONTNEED);
+}
+
 static void free_files(struct slab_files *files)
 {
     pthread_cond_destroy(&files->work);
@@ -389,6 +434,16 @@ bool slab_files_is_empty(struct slab_files *files)
     is_empty = files->file_count == 0 && files->state == WRITE_IDLE;
     pthread_mutex_unlock(&files->mutex);
     return is_empty;
+}
+
+bool slab_files_is_writing(struct slab_files *files)
+{
+    bool is_writing;
+
+    pthread_mutex_lock(&files->mutex);
+    is_writing = files->state != WRITE_IDLE;
+    pthread_mutex_unlock(&files->mutex);
+    return is_writing;
 }
 
 void slab_files_close(struct slab_files *files)

@@ -17,8 +17,11 @@
  * If the kernel has dropped a page and the disk fails to read it back, SIGBUS ends the process; a
  * failed sync of the journal ends it too.
  *
- * slab_files_write(), _finish() and _unmap() implement kv/slab_file_port.h. One thread, the
- * owner's, calls them.
+ * In a burst of writes the journal needs the disk's bandwidth, so some slabs are held in memory until it
+ * ends. Their memory then returns to the kernel, which free() would do only at the end of the heap.
+ *
+ * The functions with a context implement kv/slab_file_port.h. One thread, the owner's, calls all
+ * functions.
  */
 #ifndef DECREE_NODE_SLAB_FILES_H
 #define DECREE_NODE_SLAB_FILES_H
@@ -39,6 +42,13 @@ int slab_files_open(struct slab_files **ret_files, const char *directory,
 /* Whether the thread has released all files. Then slab_files_close() does not wait for long. */
 bool slab_files_is_empty(struct slab_files *files);
 
+/* Whether a write has begun that slab_files_finish() has not ended. */
+bool slab_files_is_writing(struct slab_files *files);
+
+/* So many slabs are held from now on; 0 after a burst. The memory of freed slabs is kept for new ones
+ * while any are held, and before the first call, when a store is loaded. */
+void slab_files_hold(struct slab_files *files, uint32_t slab_count);
+
 /* All slabs must be finished and unmapped. NULL is fine. */
 void slab_files_close(struct slab_files *files);
 
@@ -47,5 +57,8 @@ void slab_files_write(void *context, const uint8_t *bytes, size_t size);
 bool slab_files_finish(void *context, bool wait, const uint8_t **ret_mapped);
 void slab_files_unmap(void *context, const uint8_t *mapped, size_t size);
 void slab_files_prefetch(void *context, const uint8_t *mapped, size_t size);
+uint32_t slab_files_held(void *context);
+void slab_files_prepare(void *context, uint8_t *bytes, size_t size);
+void slab_files_discard(void *context, uint8_t *bytes, size_t size);
 
 #endif

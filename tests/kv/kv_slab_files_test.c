@@ -31,6 +31,7 @@ struct fake_files {
     unsigned refused; /* in a hundred */
     uint64_t bytes;   /* in files now */
     unsigned written, unmapped;
+    uint32_t held;
 };
 
 static void files_write(void *context, const uint8_t *bytes, size_t size)
@@ -74,13 +75,32 @@ static void files_unmap(void *context, const uint8_t *copy, size_t size)
     free((uint8_t *)(uintptr_t)copy);
 }
 
+static uint32_t files_held(void *context)
+{
+    const struct fake_files *files = context;
+
+    return files->held;
+}
+
+/* The store may rely on no byte of a new slab, or of a discarded one. */
+static void files_spoil(void *context, uint8_t *bytes, size_t size)
+{
+    const struct fake_files *files = context;
+
+    assert_ptr_not_equal(bytes, files->slab);
+    memset(bytes, 0xee, size);
+}
+
 static struct kv *new_with(struct fake_files *files, uint32_t slabs_in_memory)
 {
     struct kv_slab_file_port port = {.context = files,
                                      .slabs_in_memory = slabs_in_memory,
                                      .write = files_write,
                                      .finish = files_finish,
-                                     .unmap = files_unmap};
+                                     .unmap = files_unmap,
+                                     .slabs_held = files_held,
+                                     .prepare = files_spoil,
+                                     .discard = files_spoil};
     struct kv_options options = {.slab_files = &port};
     struct kv *kv = kv_new(&options);
 
@@ -171,6 +191,7 @@ static void run_history(uint64_t seed, unsigned *written, unsigned *unmapped)
     pair.files.refused = seed % 3 == 0 ? 30 : 0;
     pair.with_files = new_with(&pair.files, (uint32_t)(seed % 2));
     for (unsigned i = 0; i < 1500; i++) {
+        pair.files.held = i / 200 % 2 * 3;
         change_something(&pair);
         if (prng_below(&pair.prng, 100) == 0)
             compact_both(&pair);

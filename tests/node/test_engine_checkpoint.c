@@ -25,6 +25,7 @@ struct bed {
     decree_lsn appended;
     bool wants_checkpoint;
     decree_slot proposed;
+    uint64_t state_bytes; /* as noted for the journal */
     decree_node_id asked; /* for the last piece */
     unsigned saves, loads, pieces, finishes;
 };
@@ -56,6 +57,11 @@ static void append(struct journal *journal, const struct decree_record *records,
 static void permit(struct journal *journal)
 {
     (void)journal;
+}
+
+static void note_size(struct journal *journal, uint64_t bytes)
+{
+    ((struct bed *)journal)->state_bytes = bytes;
 }
 
 static bool wanted(struct journal *journal, bool is_smaller)
@@ -92,6 +98,7 @@ static void flush(struct transport *transport)
 
 static const struct journal_ops journal_ops = {.append = append,
                                                .permit_checkpoints = permit,
+                                               .note_state_size = note_size,
                                                .wants_checkpoint = wanted,
                                                .write_checkpoint = write_piece,
                                                .finish_checkpoint = finish};
@@ -127,6 +134,12 @@ static void save_end(void *context, void *save)
     assert_ptr_equal(context, save);
 }
 
+static uint64_t save_size(void *context)
+{
+    (void)context;
+    return 1;
+}
+
 static void *load_begin(void *context)
 {
     return context;
@@ -152,12 +165,15 @@ static int load_end(void *context, void *load, bool accept)
 static struct bed *open_bed(void)
 {
     struct bed *bed = calloc(1, sizeof(*bed));
+    struct decree_registers_config registers = {.self = 1, .members = members, .member_count = 3};
     struct engine_config config = {.core = core,
+                                   .registers = &registers,
                                    .machine = {.context = bed,
                                                .apply = apply,
                                                .save_begin = save_begin,
                                                .save_next = save_next,
                                                .save_end = save_end,
+                                               .save_size = save_size,
                                                .load_begin = load_begin,
                                                .load_next = load_next,
                                                .load_end = load_end}};
@@ -255,6 +271,32 @@ static void test_a_state_is_saved_when_the_journal_wants_it(void **state)
     close_bed(bed);
 }
 
+static void test_registers_count_as_state(void **state)
+{
+    static const uint8_t bytes[5000];
+    struct bed *bed = open_bed();
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_register_message accept = {.type = DECREE_REGISTER_ACCEPT,
+                                             .from = 2,
+                                             .to = 1,
+                                             .number = 1,
+                                             .key = {.data = bytes, .size = 1},
+                                             .version = 1,
+                                             .ballot = {1, 2},
+                                             .mark = {2, 1, 1},
+                                             .value = decree_value_copy(bytes, sizeof(bytes))};
+    struct peer_message wrapped = {PEER_REGISTER, {.reg = &accept}};
+
+    (void)state;
+    run(bed, SECOND);
+    assert_int_equal(bed->state_bytes, 1);
+    sink->message(sink->context, &wrapped);
+    decree_value_unref(accept.value);
+    run(bed, SECOND);
+    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 200);
+    close_bed(bed);
+}
+
 /* A leader sends ten commands in each second. */
 static void run_under_load(struct bed *bed, unsigned seconds)
 {
@@ -338,6 +380,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_state_is_saved_when_the_journal_wants_it),
+        cmocka_unit_test(test_registers_count_as_state),
         cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
         cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),

@@ -186,7 +186,8 @@ static void vote(struct cell *cell, uint64_t version)
 
 static void test_cells_find_versions(void **state)
 {
-    struct cell *cell = cell_new(bed_key("k"), 1);
+    uint64_t kept_bytes = 0;
+    struct cell *cell = cell_new(bed_key("k"), 1, &kept_bytes);
     static const uint64_t versions[] = {5, 6, 7, 3, 100, 8, 50, 1};
 
     (void)state;
@@ -212,7 +213,8 @@ static void test_cells_find_versions(void **state)
 /* Memory is given back, not only moved along. */
 static void test_cells_stay_small(void **state)
 {
-    struct cell *cell = cell_new(bed_key("k"), 1);
+    uint64_t kept_bytes = 0;
+    struct cell *cell = cell_new(bed_key("k"), 1, &kept_bytes);
 
     (void)state;
     for (uint64_t version = 1; version < 10000; version++) {
@@ -223,6 +225,27 @@ static void test_cells_stay_small(void **state)
     }
     assert_true(cell->room <= 16);
     cell_free(cell);
+}
+
+static void test_cells_count_the_bytes_of_their_votes(void **state)
+{
+    uint64_t kept_bytes = 0, one;
+    struct cell *cell = cell_new(bed_key("k"), 1, &kept_bytes);
+
+    (void)state;
+    vote(cell, 1);
+    one = kept_bytes;
+    assert_true(one > 0);
+    vote(cell, 1);
+    vote(cell, 3);
+    vote(cell, 4);
+    assert_non_null(cell_make(cell, 2)); /* a promise alone */
+    assert_int_equal(kept_bytes, 3 * one);
+    cell_decide(cell, cell_find(cell, 3));
+    cell_compact(cell, 3);
+    assert_int_equal(kept_bytes, 2 * one);
+    cell_free(cell);
+    assert_int_equal(kept_bytes, 0);
 }
 
 int main(void)
@@ -236,6 +259,7 @@ int main(void)
         cmocka_unit_test(test_damaged_records_do_no_harm),
         cmocka_unit_test(test_cells_find_versions),
         cmocka_unit_test(test_cells_stay_small),
+        cmocka_unit_test(test_cells_count_the_bytes_of_their_votes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

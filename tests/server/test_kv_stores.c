@@ -167,6 +167,52 @@ static int teardown(void **state)
     return 0;
 }
 
+/* ---- bursts ---- */
+
+static void put_mib(struct member *member, unsigned mib, uint64_t now_ns)
+{
+    static uint8_t value[64u << 10], data[sizeof(value) + 64];
+    struct command command = {.op = COMMAND_PUT};
+
+    command.u.put = (struct command_put){.key = {(const uint8_t *)"large", 5},
+                                         .value = {value, sizeof(value)}};
+    command_encode(&command, data, command_size(&command));
+    for (unsigned i = 0; i < 16 * mib; i++) {
+        (void)member->machine.apply(member->machine.context, ++member->slot, data,
+                                    (uint32_t)command_size(&command));
+        kv_stores_follow_load(&member->backend.stores, now_ns);
+    }
+}
+
+/* Works as a member does that has no requests. Returns the number of MiB in memory then. */
+static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
+{
+    struct kv_stores *stores = &member->backend.stores;
+    struct kv_stats stats;
+
+    kv_stores_follow_load(stores, now_ns);
+    do
+        (void)kv_backend_tidy(&member->backend);
+    while (kv_stores_check_in_ms(stores) == 1);
+    kv_stats(stores->kv, &stats);
+    return stats.memory_bytes >> 20;
+}
+
+static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
+{
+    struct member *member = &((struct fixture *)*state)->ahead;
+    struct kv_stores *stores = &member->backend.stores;
+
+    stores->slabs_held_max = 10;
+    put_mib(member, 18, 0);
+    assert_true(slab_files_is_empty(stores->files));
+    assert_int_equal(kv_stores_check_in_ms(stores) * 1000000, BURST_CHECK_NS);
+    put_mib(member, 19, 0);
+    assert_in_range(tidy_until_idle(member, 0), 26, 28);
+    assert_in_range(tidy_until_idle(member, BURST_CHECK_NS), 16, 18);
+    assert_int_equal(kv_stores_check_in_ms(stores), 0);
+}
+
 /* ---- readers of the store before ---- */
 
 static void a_hash_and_a_snapshot_go_on_with_the_old_store(void **state)
@@ -408,6 +454,8 @@ static void a_watch_whose_history_is_gone_is_cancelled(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_burst_stays_in_memory_up_to_a_limit_until_it_ends, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_hash_and_a_snapshot_go_on_with_the_old_store, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_state_that_is_being_saved_survives_a_load, setup,

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "burst.h"
+#include "checkpoint_burst.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define TICK_NS UINT64_C(10000000)
@@ -83,9 +83,23 @@ static void test_a_state_of_unknown_size_never_waits(void **state)
     assert_int_equal(run(&load, MIB, 0, 1000), 0);
 }
 
+static void test_a_burst_is_noticed_at_once_and_its_end_after_a_check(void **state)
+{
+    struct burst burst = {.goes_on = false};
+    uint64_t now_ns = 0, bytes = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < 100; i++)
+        assert_false(burst_goes_on(&burst, bytes += MIB / 20, now_ns += TICK_NS));
+    assert_true(burst_goes_on(&burst, bytes += 2 * MIB, now_ns += TICK_NS));
+    assert_true(burst_goes_on(&burst, bytes, now_ns + BURST_CHECK_NS - 1));
+    assert_false(burst_goes_on(&burst, bytes, now_ns + BURST_CHECK_NS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_burst_is_noticed_at_once_and_its_end_after_a_check),
         cmocka_unit_test(test_it_begins_soon_after_a_bulk_load),
         cmocka_unit_test(test_a_steady_load_delays_it_by_one_check),
         cmocka_unit_test(test_an_endless_burst_cannot_make_a_restart_longer_and_longer),

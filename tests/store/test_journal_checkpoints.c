@@ -17,7 +17,7 @@
 #include "checkpoint.h"
 #include "gated_fs.h"
 #include "journal_fixture.h"
-#include "journal_thread.h"
+#include "journal_thread_inside.h"
 #include "members_file.h"
 
 #define VALUE_MAX 400u
@@ -329,6 +329,34 @@ static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
 }
 
 /* Lets the disk grow by so many bytes. */
+/* Asks a journal without a thread, which has these sizes, and the owner's last checkpoint. */
+static bool is_due_in_burst(struct owner *owner, uint64_t grown_mib, uint64_t state_mib)
+{
+    struct journal_thread sized = {.port = *owner->port,
+                                   .rewritten_bytes = owner->thread->rewritten_bytes};
+
+    atomic_init(&sized.permitted, true);
+    atomic_init(&sized.grown_bytes, grown_mib << 20);
+    atomic_init(&sized.replay_bytes, grown_mib << 20);
+    sized.port.ops->note_state_size(&sized.port, state_mib << 20);
+    return sized.port.ops->wants_checkpoint(&sized.port, false);
+}
+
+static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **state)
+{
+    struct owner owner;
+
+    (void)state;
+    owner_init(&owner);
+    assert_false(is_due_in_burst(&owner, 100, 100));
+    assert_true(is_due_in_burst(&owner, 100, 10));
+    cut_after(&owner, 1, UINT64_C(1000) << 20); /* of registers; they count as state */
+    assert_false(is_due_in_burst(&owner, 100, 1000));
+    assert_true(is_due_in_burst(&owner, 200, 1000));
+    assert_false(is_due_in_burst(&owner, 200, 1200));
+    owner_release(&owner);
+}
+
 static void limit_disk(struct owner *owner, uint64_t more)
 {
     uint64_t bytes = more;
@@ -550,6 +578,7 @@ int main(void)
         cmocka_unit_test(test_a_restart_reads_the_checkpoint_and_what_follows),
         cmocka_unit_test(test_what_outlives_a_cut_makes_no_checkpoint_due),
         cmocka_unit_test(test_what_is_written_meanwhile_makes_the_next_one_due),
+        cmocka_unit_test(test_a_burst_delays_only_a_checkpoint_that_frees_nothing),
         cmocka_unit_test(test_the_tail_gives_way_on_a_full_disk),
         cmocka_unit_test(test_an_unfinished_checkpoint_gives_way_on_a_full_disk),
         cmocka_unit_test(test_close_gives_up_an_unfinished_checkpoint),
