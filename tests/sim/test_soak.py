@@ -191,14 +191,14 @@ class Soak(unittest.TestCase):
         self.assertEqual(json.loads(self.finish(process, 0)[0])["ended_by"], "signal")
 
     def test_a_run_whose_worker_is_killed_is_repeated_once(self):
-        process = self.start("--seed", HANG, "--count", 1, "--jobs", 1, "--kind", "log", "--json", "--findings", "a/b//c/", *SHORT)
+        process = self.start("--seed", HANG, "--count", 1, "--jobs", 1, "--kind", "log", "--json", "--findings", "a//b/", *SHORT)
         first, = workers_of(process, 1)
         os.kill(first, signal.SIGKILL)
         wait_until(lambda: workers_of(process, 1) != [first], 60, "another worker starts")
         os.kill(workers_of(process, 1)[0], signal.SIGKILL)
         finding, summary = map(json.loads, self.finish(process, 1)[0].splitlines())
         self.assertEqual((finding["seed"], finding["checker"], summary["runs"]), (HANG, "crash", 1))
-        self.assertEqual(len(list((self.folder / "a/b/c").iterdir())), 1)
+        self.assertEqual(len(list((self.folder / "a/b").iterdir())), 1)
 
     def test_a_stopped_worker_is_no_hang_and_its_seed_is_not_covered(self):
         process = self.start("--forever", "--seeds", "2000..9999999", "--jobs", 1, "--kind", "log", "--cpu-limit", "500ms",
