@@ -21,17 +21,24 @@
 /* A usual frame needs one write. Pages that no write reaches take no memory. Behind the part for small
  * writes, the buffer has huge pages: the kernel and the disk handle each page of a write on its own. */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
-#define SMALL_PART_BYTES (FS_BEGIN_BYTES_MAX + 2 * (size_t)FS_BLOCK_BYTES)
+#define SMALL_PART_BYTES ((size_t)FS_AHEAD_BYTES)
 #define BUFFER_BYTES (SMALL_PART_BYTES + 2 * HUGE_PAGE_BYTES)
 #define MAPPING_BYTES (BUFFER_BYTES + HUGE_PAGE_BYTES) /* with room to align */
+#define AHEAD_PART 8u /* a write of up to this part of FS_AHEAD_BYTES is worth the zeros */
+
+_Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= SMALL_PART_BYTES,
+               "a begun write is small");
 
 struct fs_appender {
     struct fs *fs;
     int file; /* -1: none */
     uint8_t *mapping, *buffer;
     uint64_t buffer_offset; /* of its first byte in the file */
-    size_t begun_bytes;     /* used bytes of the buffer while a write is under way; else 0 */
-    aio_context_t context;  /* 0 until the first such write */
+    uint64_t file_bytes;
+    uint64_t filled_end;   /* behind it the file is only reserved */
+    uint64_t write_end;    /* of the last write, with its zeros */
+    size_t begun_bytes;    /* used bytes of the buffer while a write is under way; else 0 */
+    aio_context_t context; /* 0 until the first such write */
 };
 
 static size_t appender_whole_blocks(size_t bytes)
@@ -76,6 +83,16 @@ static void appender_destroy(struct fs_appender *appender)
     free(appender);
 }
 
+/* Reserved space counts as a hole while the cache has none of its pages. */
+static void appender_measure(struct fs_appender *appender)
+{
+    off_t end = lseek(appender->file, 0, SEEK_END);
+    off_t hole = lseek(appender->file, (off_t)appender->buffer_offset, SEEK_HOLE);
+
+    appender->file_bytes = end < 0 ? 0 : (uint64_t)end;
+    appender->filled_end = hole < 0 ? appender->file_bytes : (uint64_t)hole;
+}
+
 static int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset)
 {
     size_t kept = offset % FS_BLOCK_BYTES;
@@ -88,6 +105,7 @@ static int appender_attach(struct fs_appender *appender, const char *path, uint6
     appender->buffer_offset = offset - kept;
     /* The kernel begins no write without waiting while the cache has pages of its range. */
     (void)posix_fadvise(appender->file, 0, 0, POSIX_FADV_DONTNEED);
+    appender_measure(appender);
     if (kept > 0)
         got = fs_read_all(appender->fs, appender->file, appender->buffer, FS_BLOCK_BYTES,
                           appender->buffer_offset);
@@ -108,12 +126,17 @@ static size_t appender_place(const struct fs_appender *appender, uint64_t offset
     return (size_t)(offset - appender->buffer_offset);
 }
 
-/* Fills the last block with zeros. Returns the number of bytes to write. */
+/* Fills the last block with zeros, and perhaps further ones. Returns the number of bytes to write. */
 static size_t appender_pad(struct fs_appender *appender, size_t used)
 {
     size_t bytes = appender_whole_blocks(used);
+    uint64_t offset = appender->buffer_offset;
 
+    if (offset + bytes > appender->filled_end && bytes <= FS_AHEAD_BYTES / AHEAD_PART &&
+        offset + FS_AHEAD_BYTES <= appender->file_bytes)
+        bytes = FS_AHEAD_BYTES;
     assert(bytes <= BUFFER_BYTES);
+    appender->write_end = offset + bytes;
     memset(appender->buffer + used, 0, bytes - used);
     return bytes;
 }
@@ -123,6 +146,8 @@ static void appender_advance(struct fs_appender *appender, size_t used)
 {
     size_t done = used / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
 
+    if (appender->write_end > appender->filled_end)
+        appender->filled_end = appender->write_end;
     if (done == 0)
         return;
     memcpy(appender->buffer, appender->buffer + done, used - done);

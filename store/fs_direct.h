@@ -8,6 +8,9 @@
  *     |#########===========|====================|======00000000000000|
  *      again    ^ offset    the pieces                 zeros
  *
+ * The first write to a block that is only reserved changes metadata, and can take three times as long. So
+ * a small write to such a block adds zeros, up to FS_AHEAD_BYTES in all, and the next ones are quick.
+ *
  * The file must already have zeros behind the offset, and a whole number of blocks. A write can
  * also run in the kernel, without a thread that waits for it. Errors are negative errnos, as in fs.h.
  * One thread at a time uses an appender.
@@ -21,6 +24,7 @@
 
 #define FS_BLOCK_BYTES 4096u
 #define FS_BEGIN_BYTES_MAX (64u << 10)
+#define FS_AHEAD_BYTES (128u << 10)
 
 struct fs_appender;
 

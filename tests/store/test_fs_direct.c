@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -110,11 +111,38 @@ static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(vo
     close(event.fd);
 }
 
+/* The file is sparse behind its first block, which is as good as reserved. */
+static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **state)
+{
+    const size_t size = 3 * (size_t)FS_AHEAD_BYTES - FS_BLOCK_BYTES;
+    struct stat status;
+
+    (void)state;
+    end = FIRST_OFFSET;
+    memset(wanted + end, 0, FILE_BYTES - end);
+    assert_int_equal(ftruncate(file, FIRST_OFFSET), 0);
+    assert_int_equal(ftruncate(file, (off_t)size), 0);
+    assert_int_equal(fsync(file), 0);
+    assert_int_equal(direct->attach(appender, path, end), 0);
+    append_and_wait(FS_BLOCK_BYTES);
+    if (lseek(file, 0, SEEK_HOLE) == (off_t)size)
+        print_message("the file system reports no holes\n");
+    else
+        assert_true(lseek(file, 0, SEEK_HOLE) >= (off_t)FS_AHEAD_BYTES);
+    while (end + 3000 <= size)
+        append_and_wait(3000);
+    assert_int_equal(fstat(file, &status), 0);
+    assert_int_equal(status.st_size, size); /* no zeros went behind the end */
+    assert_int_equal(ftruncate(file, FILE_BYTES), 0);
+    check_file();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_writes_of_any_size_change_only_their_own_bytes),
         cmocka_unit_test(test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated),
+        cmocka_unit_test(test_a_small_write_to_reserved_space_fills_the_blocks_ahead),
     };
     int status = EXIT_SKIPPED;
 
