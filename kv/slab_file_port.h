@@ -28,12 +28,13 @@ struct kv_slab_file_port { /* write is NULL: all slabs stay in memory */
     uint32_t slabs_waiting;
     /* The contents will be read soon. Must be quick. May be NULL. */
     void (*prefetch)(void *context, const uint8_t *mapped, size_t size);
-    /* Returns the number of further slabs that stay in memory for now. May be NULL. */
-    uint32_t (*slabs_held)(void *context);
+    /* No slab moves to a file while the store has less memory than this returns. May be NULL. */
+    uint64_t (*bytes_held)(void *context);
     /* The store is about to fill the memory of a new slab. May be NULL. */
     void (*prepare)(void *context, uint8_t *bytes, size_t size);
-    /* The store is about to free the memory of a slab, and reads it no more. May be NULL. */
-    void (*discard)(void *context, uint8_t *bytes, size_t size);
+    /* The store is about to free the memory of a slab, and reads it no more. has_file: it reads the
+     * slab's file instead. May be NULL. */
+    void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
 };
 
 #endif

@@ -33,17 +33,22 @@ static void free_wasted(struct store *store, struct slab *slab)
     slab->wasted_count = slab->wasted_capacity = 0;
 }
 
+static void store_free_memory(struct store *store, struct slab *slab, bool has_file)
+{
+    if (slab->bytes != NULL && store->files.discard != NULL)
+        store->files.discard(store->files.context, slab->bytes, slab->size, has_file);
+    allocator_free(store->allocator, slab->bytes, slab->size);
+}
+
 static void free_bytes(struct store *store, struct slab *slab)
 {
     if (slab->in_file) {
         assert(store->file_bytes >= slab->size);
         store->file_bytes -= slab->size;
         store->files.unmap(store->files.context, slab->bytes, slab->size);
-        return;
+    } else {
+        store_free_memory(store, slab, false);
     }
-    if (slab->bytes != NULL && store->files.discard != NULL)
-        store->files.discard(store->files.context, slab->bytes, slab->size);
-    allocator_free(store->allocator, slab->bytes, slab->size);
 }
 
 /* Has the slab that was written last read from its file. Returns false while it is being written;
@@ -60,7 +65,7 @@ static bool finish_writing(struct store *store, bool wait)
     store->writing = false;
     if (mapped == NULL) /* no room: the slab stays in memory */
         return true;
-    free_bytes(store, slab);
+    store_free_memory(store, slab, true);
     slab->bytes = (uint8_t *)(uintptr_t)mapped;
     slab->size = slab->used;
     slab->in_file = true;
@@ -76,9 +81,9 @@ static uint64_t store_slabs_due(const struct store *store)
 
     if (files->write == NULL || others >= store->slab_count)
         return 0;
-    if (files->slabs_held != NULL)
-        others += files->slabs_held(files->context);
-    return others < store->slab_count ? store->slab_count - others : 0;
+    if (files->bytes_held != NULL && store->allocator->bytes < files->bytes_held(files->context))
+        return 0;
+    return store->slab_count - others;
 }
 
 void store_move_slab(struct store *store)
@@ -164,13 +169,15 @@ struct slab *store_push_slab(struct store *store, const struct slab *slab)
     return &store->slabs[store->slab_count++];
 }
 
-static struct slab *add_slab(struct store *store, uint32_t size, int64_t first_revision)
+/* The caller expects to fill so many of its bytes. */
+static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expected,
+                             int64_t first_revision)
 {
     struct slab slab = {.size = size, .first_revision = first_revision};
 
     slab.bytes = allocator_new(store->allocator, slab.size);
     if (store->files.prepare != NULL)
-        store->files.prepare(store->files.context, slab.bytes, slab.size);
+        store->files.prepare(store->files.context, slab.bytes, (size_t)expected);
     return store_push_slab(store, &slab);
 }
 
@@ -209,8 +216,10 @@ uint64_t store_append(struct store *store, const struct record *record)
     assert(record->key.size > 0);
     assert(record->revision.main > 0);
     if (slab == NULL || store->slab_count == store->gap_end || slab->size - slab->used < needed ||
-        slab->record_count >= STORE_SLAB_RECORDS_MAX)
-        slab = add_slab(store, next_slab_size(store, needed), record->revision.main);
+        slab->record_count >= STORE_SLAB_RECORDS_MAX) {
+        size = next_slab_size(store, needed);
+        slab = add_slab(store, (uint32_t)size, size - size % needed, record->revision.main);
+    }
     offset = slab->used;
     size = (uint64_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes) - offset;
     assert(size <= needed);
@@ -408,7 +417,7 @@ uint8_t *store_load_begin(struct store *store, uint32_t size)
     bool is_usual = size > STORE_SLAB_BYTES_MAX / 2 && size < STORE_SLAB_BYTES_MAX;
 
     assert(size > 0);
-    return add_slab(store, is_usual ? STORE_SLAB_BYTES_MAX : size, 0)->bytes;
+    return add_slab(store, is_usual ? STORE_SLAB_BYTES_MAX : size, size, 0)->bytes;
 }
 
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,

@@ -18,7 +18,7 @@
 #define SLABS_IN_MEMORY 16u /* of 1 MiB at most */
 #define SLABS_WAITING_MIN 256u
 #define WAITING_PART 8u /* of the memory, for slabs that wait for their files */
-#define SLABS_HELD_MAX 512u
+#define HELD_BYTES_MAX (UINT64_C(512) << 20)
 #define HELD_PART 32u /* of the memory, for slabs that are held in a burst */
 #define WRITING_CHECK_MS 1u
 #define MS_NS UINT64_C(1000000)
@@ -42,29 +42,27 @@ static void out_of_memory(void *context, size_t size)
     _Exit(EX_OSERR);
 }
 
-/* Returns the number of slabs that fit into a part of the machine's or container's memory. */
-static uint32_t slabs_in_part(uint32_t part)
+/* Of the machine, or of the container. */
+static uint64_t available_memory_bytes(void)
 {
     uint64_t memory = uv_get_total_memory(), limit = uv_get_constrained_memory();
 
-    if (limit != 0 && limit < memory)
-        memory = limit;
-    return (uint32_t)(memory / part / STORE_SLAB_BYTES_MAX);
+    return limit != 0 && limit < memory ? limit : memory;
 }
 
 /* A start must not wait for the disk as long as there is memory. */
 static uint32_t slabs_waiting(void)
 {
-    uint32_t slabs = slabs_in_part(WAITING_PART);
+    uint64_t slabs = available_memory_bytes() / WAITING_PART / STORE_SLAB_BYTES_MAX;
 
-    return slabs > SLABS_WAITING_MIN ? slabs : SLABS_WAITING_MIN;
+    return slabs > SLABS_WAITING_MIN ? (uint32_t)slabs : SLABS_WAITING_MIN;
 }
 
-static uint32_t slabs_held_in_burst(void)
+static uint64_t bytes_held_in_burst(void)
 {
-    uint32_t slabs = slabs_in_part(HELD_PART);
+    uint64_t bytes = available_memory_bytes() / HELD_PART;
 
-    return slabs < SLABS_HELD_MAX ? slabs : SLABS_HELD_MAX;
+    return bytes < HELD_BYTES_MAX ? bytes : HELD_BYTES_MAX;
 }
 
 void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
@@ -78,7 +76,7 @@ void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
         .unmap = slab_files_unmap,
         .prefetch = slab_files_prefetch,
         .slabs_waiting = slabs_waiting(),
-        .slabs_held = slab_files_held,
+        .bytes_held = slab_files_held,
         .prepare = slab_files_prepare,
         .discard = slab_files_discard,
     };
@@ -96,7 +94,7 @@ int kv_stores_init(struct kv_stores *stores, const char *data_dir, const struct 
     struct kv_options options;
 
     *stores = (struct kv_stores){
-        .data_dir = strdup(data_dir), .logger = logger, .slabs_held_max = slabs_held_in_burst()};
+        .data_dir = strdup(data_dir), .logger = logger, .held_bytes_max = bytes_held_in_burst()};
     if (stores->data_dir == NULL || slab_files_open(&stores->files, data_dir, logger) != 0) {
         kv_stores_release(stores);
         return DECREE_NOMEM;
@@ -131,7 +129,7 @@ void kv_stores_follow_load(struct kv_stores *stores, uint64_t now_ns)
 {
     bool is_burst = burst_goes_on(&stores->burst, stores->applied_bytes, now_ns);
 
-    slab_files_hold(stores->files, is_burst ? stores->slabs_held_max : 0);
+    slab_files_hold(stores->files, is_burst ? stores->held_bytes_max : 0);
 }
 
 uint64_t kv_stores_check_in_ms(struct kv_stores *stores)
@@ -149,7 +147,6 @@ static void retire(struct kv_stores *stores, struct kv_old_store *old, struct kv
 {
     *old = (struct kv_old_store){.next = stores->old, .kv = kv, .files = files};
     stores->old = old;
-    slab_files_hold(files, 0);
 }
 
 bool kv_stores_free_some(struct kv_stores *stores)

@@ -27,7 +27,7 @@ struct kv_stores {
     const struct logger *logger;
     uint64_t applied_bytes; /* of all commands; the owner adds to it */
     struct burst burst;
-    uint32_t slabs_held_max;
+    uint64_t held_bytes_max;
 };
 
 /* Makes an empty store, which keeps its older slabs in files of data_dir. logger is borrowed until

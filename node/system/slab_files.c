@@ -48,7 +48,7 @@ struct slab_files {
     pthread_mutex_t mutex;
     pthread_cond_t work, done;
     /* The owner's: */
-    uint32_t slabs_held;
+    uint64_t bytes_held;
     bool is_calm;
     /* Under the mutex: */
     enum write_state state;
@@ -355,17 +355,17 @@ void slab_files_prefetch(void *context, const uint8_t *mapped, size_t size)
     (void)madvise((void *)(uintptr_t)mapped, size, MADV_WILLNEED);
 }
 
-void slab_files_hold(struct slab_files *files, uint32_t slab_count)
+void slab_files_hold(struct slab_files *files, uint64_t bytes)
 {
-    files->slabs_held = slab_count;
-    files->is_calm = slab_count == 0;
+    files->bytes_held = bytes;
+    files->is_calm = bytes == 0;
 }
 
-uint32_t slab_files_held(void *context)
+uint64_t slab_files_held(void *context)
 {
     const struct slab_files *files = context;
 
-    return files->slabs_held;
+    return files->bytes_held;
 }
 
 /* Leaves out the first and the last page, which may also hold other data. */
@@ -386,11 +386,11 @@ void slab_files_prepare(void *context, uint8_t *bytes, size_t size)
         advise_inner_pages(bytes, size, MADV_POPULATE_WRITE);
 }
 
-void slab_files_discard(void *context, uint8_t *bytes, size_t size)
+void slab_files_discard(void *context, uint8_t *bytes, size_t size, bool has_file)
 {
     const struct slab_files *files = context;
 
-    if (files->is_calm)
+    if (files->is_calm || !has_file)
         advise_inner_pages(bytes, size, MADV_DONTNEED);
 }
 

@@ -45,9 +45,9 @@ bool slab_files_is_empty(struct slab_files *files);
 /* Whether a write has begun that slab_files_finish() has not ended. */
 bool slab_files_is_writing(struct slab_files *files);
 
-/* So many slabs are held from now on; 0 after a burst. The memory of freed slabs is kept for new ones
- * while any are held, and before the first call, when a store is loaded. */
-void slab_files_hold(struct slab_files *files, uint32_t slab_count);
+/* From now on the store may have so much memory before slabs move to files; 0 after a burst. During one,
+ * and before the first call, when a store is loaded, a new slab takes the memory of one that has moved. */
+void slab_files_hold(struct slab_files *files, uint64_t bytes);
 
 /* All slabs must be finished and unmapped. NULL is fine. */
 void slab_files_close(struct slab_files *files);
@@ -57,8 +57,8 @@ void slab_files_write(void *context, const uint8_t *bytes, size_t size);
 bool slab_files_finish(void *context, bool wait, const uint8_t **ret_mapped);
 void slab_files_unmap(void *context, const uint8_t *mapped, size_t size);
 void slab_files_prefetch(void *context, const uint8_t *mapped, size_t size);
-uint32_t slab_files_held(void *context);
+uint64_t slab_files_held(void *context);
 void slab_files_prepare(void *context, uint8_t *bytes, size_t size);
-void slab_files_discard(void *context, uint8_t *bytes, size_t size);
+void slab_files_discard(void *context, uint8_t *bytes, size_t size, bool has_file);
 
 #endif

@@ -46,7 +46,7 @@ class Replica(Options):
     prepare_quorum, vote_quorum     default: majorities
     heartbeat, election_timeout     in seconds
     value_bytes_max     of one command; at most 40 MiB; default: 2 MiB
-    journal_bytes       a saved state replaces a larger journal; at least 1 MiB; default: 64 to 192 MiB
+    journal_bytes       a saved state replaces a larger journal; at least 1 MiB; default: 64 to 512 MiB
     without_registers   turns the registers off
     register_versions   kept of each key; default: all
     logger              default: logging.getLogger("decree")

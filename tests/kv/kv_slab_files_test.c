@@ -31,7 +31,7 @@ struct fake_files {
     unsigned refused; /* in a hundred */
     uint64_t bytes;   /* in files now */
     unsigned written, unmapped;
-    uint32_t held;
+    uint64_t held, freed_bytes;
 };
 
 static void files_write(void *context, const uint8_t *bytes, size_t size)
@@ -75,7 +75,7 @@ static void files_unmap(void *context, const uint8_t *copy, size_t size)
     free((uint8_t *)(uintptr_t)copy);
 }
 
-static uint32_t files_held(void *context)
+static uint64_t files_held(void *context)
 {
     const struct fake_files *files = context;
 
@@ -91,6 +91,14 @@ static void files_spoil(void *context, uint8_t *bytes, size_t size)
     memset(bytes, 0xee, size);
 }
 
+static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_file)
+{
+    struct fake_files *files = context;
+
+    files_spoil(files, bytes, size);
+    files->freed_bytes += has_file ? 0 : size;
+}
+
 static struct kv *new_with(struct fake_files *files, uint32_t slabs_in_memory)
 {
     struct kv_slab_file_port port = {.context = files,
@@ -98,9 +106,9 @@ static struct kv *new_with(struct fake_files *files, uint32_t slabs_in_memory)
                                      .write = files_write,
                                      .finish = files_finish,
                                      .unmap = files_unmap,
-                                     .slabs_held = files_held,
+                                     .bytes_held = files_held,
                                      .prepare = files_spoil,
-                                     .discard = files_spoil};
+                                     .discard = files_discard};
     struct kv_options options = {.slab_files = &port};
     struct kv *kv = kv_new(&options);
 
@@ -191,7 +199,7 @@ static void run_history(uint64_t seed, unsigned *written, unsigned *unmapped)
     pair.files.refused = seed % 3 == 0 ? 30 : 0;
     pair.with_files = new_with(&pair.files, (uint32_t)(seed % 2));
     for (unsigned i = 0; i < 1500; i++) {
-        pair.files.held = i / 200 % 2 * 3;
+        pair.files.held = i / 200 % 2 * UINT64_C(500000);
         change_something(&pair);
         if (prng_below(&pair.prng, 100) == 0)
             compact_both(&pair);
@@ -251,6 +259,24 @@ static void all_but_the_newest_slabs_move_to_files(void **state)
     assert_true(stats.memory_bytes + stats.file_bytes >= stats.record_bytes);
     kv_free(kv);
     assert_int_equal(files.bytes, 0);
+}
+
+static void a_compaction_discards_the_slabs_that_are_held(void **state)
+{
+    struct fake_files files = {.held = UINT64_C(100) << 20};
+    struct kv *kv = new_with(&files, 0);
+    struct command compact = {.op = COMMAND_COMPACT};
+
+    (void)state;
+    for (unsigned i = 0; i < 800; i++)
+        put_block(kv, 0);
+    compact.u.compact = (uint64_t)kv_revision(kv);
+    assert_int_equal(apply(kv, &compact).error, KV_OK);
+    while (kv_tidy(kv))
+        continue;
+    assert_int_equal(files.written, 0);
+    assert_true(files.freed_bytes > UINT64_C(700) * BLOCK_BYTES);
+    kv_free(kv);
 }
 
 static void no_slab_of_a_pinned_store_moves(void **state)
@@ -348,6 +374,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_that_can_be_asked_depends_on_the_shelf),
         cmocka_unit_test(all_but_the_newest_slabs_move_to_files),
+        cmocka_unit_test(a_compaction_discards_the_slabs_that_are_held),
         cmocka_unit_test(no_slab_of_a_pinned_store_moves),
         cmocka_unit_test(slabs_move_while_an_image_is_written),
         cmocka_unit_test(a_slab_with_little_left_has_no_file),

@@ -202,7 +202,7 @@ static void a_file_counts_only_after_its_sync(void **state)
 }
 
 /* Returned pages read as zeros. */
-static size_t count_returned_bytes(struct fixture *fixture)
+static size_t count_returned_bytes(struct fixture *fixture, bool has_file)
 {
     uint8_t *block = malloc(SLAB_BYTES + 2);
     size_t count = 0;
@@ -210,7 +210,7 @@ static size_t count_returned_bytes(struct fixture *fixture)
     assert_non_null(block);
     slab_files_prepare(fixture->files, block + 1, SLAB_BYTES);
     memset(block, 1, SLAB_BYTES + 2);
-    slab_files_discard(fixture->files, block + 1, SLAB_BYTES);
+    slab_files_discard(fixture->files, block + 1, SLAB_BYTES, has_file);
     assert_true(block[0] == 1 && block[SLAB_BYTES + 1] == 1);
     for (size_t i = 1; i <= SLAB_BYTES; i++)
         count += block[i] == 0;
@@ -218,15 +218,16 @@ static size_t count_returned_bytes(struct fixture *fixture)
     return count;
 }
 
-static void memory_returns_to_the_kernel_after_a_burst(void **state)
+static void memory_returns_to_the_kernel_unless_a_new_slab_takes_it(void **state)
 {
     struct fixture *fixture = *state;
 
-    assert_int_equal(count_returned_bytes(fixture), 0); /* a store is being loaded */
+    assert_int_equal(count_returned_bytes(fixture, true), 0); /* a store is being loaded */
     slab_files_hold(fixture->files, 100);
-    assert_int_equal(count_returned_bytes(fixture), 0);
+    assert_int_equal(count_returned_bytes(fixture, true), 0);
+    assert_in_range(count_returned_bytes(fixture, false), SLAB_BYTES / 2, SLAB_BYTES);
     slab_files_hold(fixture->files, 0);
-    assert_in_range(count_returned_bytes(fixture), SLAB_BYTES / 2, SLAB_BYTES);
+    assert_in_range(count_returned_bytes(fixture, true), SLAB_BYTES / 2, SLAB_BYTES);
 }
 
 static unsigned count_mapped_files(const struct fixture *fixture)
@@ -271,8 +272,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_file_counts_only_after_its_sync, setup, teardown),
-        cmocka_unit_test_setup_teardown(memory_returns_to_the_kernel_after_a_burst, setup,
-                                        teardown),
+        cmocka_unit_test_setup_teardown(memory_returns_to_the_kernel_unless_a_new_slab_takes_it,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(files_give_way_to_the_journal, setup, teardown),
         cmocka_unit_test_setup_teardown(files_can_be_read_until_they_are_unmapped, setup, teardown),
         cmocka_unit_test_setup_teardown(the_files_have_no_names, setup, teardown),

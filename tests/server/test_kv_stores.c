@@ -203,12 +203,12 @@ static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
     struct member *member = &((struct fixture *)*state)->ahead;
     struct kv_stores *stores = &member->backend.stores;
 
-    stores->slabs_held_max = 10;
-    put_mib(member, 18, 0);
+    stores->held_bytes_max = 27 << 20;
+    put_mib(member, 22, 0);
     assert_true(slab_files_is_empty(stores->files));
     assert_int_equal(kv_stores_check_in_ms(stores) * 1000000, BURST_CHECK_NS);
-    put_mib(member, 19, 0);
-    assert_in_range(tidy_until_idle(member, 0), 26, 28);
+    put_mib(member, 15, 0);
+    assert_in_range(tidy_until_idle(member, 0), 25, 26);
     assert_in_range(tidy_until_idle(member, BURST_CHECK_NS), 16, 18);
     assert_int_equal(kv_stores_check_in_ms(stores), 0);
 }

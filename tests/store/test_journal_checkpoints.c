@@ -328,7 +328,6 @@ static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
     owner_release(&owner);
 }
 
-/* Lets the disk grow by so many bytes. */
 /* Asks a journal without a thread, which has these sizes, and the owner's last checkpoint. */
 static bool is_due_in_burst(struct owner *owner, uint64_t grown_mib, uint64_t state_mib)
 {
@@ -357,6 +356,7 @@ static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **stat
     owner_release(&owner);
 }
 
+/* Lets the disk grow by so many bytes. */
 static void limit_disk(struct owner *owner, uint64_t more)
 {
     uint64_t bytes = more;
