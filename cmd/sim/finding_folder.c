@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,32 +22,44 @@ static FILE *folder_open_draft(const char *folder, char draft[PATH_MAX])
     return fopen(draft, "we");
 }
 
-/* A failure shows when the folder itself is made. */
-static void folder_make_parents(const char *folder)
+/* Makes the folder and its parents. Returns how many are new, or a negative errno. */
+static int folder_make(const char *folder)
 {
-    char parent[PATH_MAX];
+    char path[PATH_MAX];
+    const char *at = folder;
+    int made = 0, error;
 
-    for (const char *at = folder; (at = strchr(at, '/')) != NULL;) {
+    do {
+        at += strcspn(at, "/");
         at += strspn(at, "/");
-        (void)snprintf(parent, sizeof(parent), "%.*s", (int)(at - folder), folder);
-        if (*at != '\0')
-            (void)mkdir(parent, 0777);
-    }
+        (void)snprintf(path, sizeof(path), "%.*s", (int)(at - folder), folder);
+        error = mkdir(path, 0777) == 0 ? 0 : errno;
+        made += error == 0;
+    } while (*at != '\0');
+    return error == 0 || error == EEXIST ? made : -error;
+}
+
+static void folder_unmake(const char *folder, int made)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof(path), "%s", folder);
+    for (char *last = path; made > 0 && rmdir(last) == 0; made--)
+        last = dirname(last);
 }
 
 const char *finding_folder_check(const char *folder)
 {
     char draft[PATH_MAX];
     const char *reason = NULL;
-    bool is_new;
     FILE *file;
+    int made;
 
     if (strlen(folder) > FOLDER_BYTES_MAX)
         return strerror(ENAMETOOLONG);
-    folder_make_parents(folder);
-    is_new = mkdir(folder, 0777) == 0;
-    if (!is_new && errno != EEXIST)
-        return strerror(errno);
+    made = folder_make(folder);
+    if (made < 0)
+        return strerror(-made);
     file = folder_open_draft(folder, draft);
     if (file == NULL) {
         reason = strerror(errno);
@@ -54,8 +67,7 @@ const char *finding_folder_check(const char *folder)
         (void)fclose(file);
         (void)unlink(draft);
     }
-    if (is_new)
-        (void)rmdir(folder);
+    folder_unmake(folder, made);
     return reason;
 }
 
@@ -120,13 +132,15 @@ const char *finding_folder_keep(const char *folder, const struct finding *findin
 {
     char group[GROUP_BYTES];
     const char *reason;
+    int made;
 
     assert(strlen(folder) <= FOLDER_BYTES_MAX);
     folder_name_group(finding, group);
     (void)snprintf(path, PATH_MAX, "%s/%s%" PRIu64 "-%06x.txt", folder, group, finding->seed,
                    folder_short_hash(finding->options));
-    if (mkdir(folder, 0777) != 0 && errno != EEXIST)
-        return strerror(errno);
+    made = folder_make(folder);
+    if (made < 0)
+        return strerror(-made);
     reason = access(path, F_OK) == 0 ? NULL : folder_check_room(folder, group);
     return reason != NULL ? reason : folder_write(folder, finding, path);
 }

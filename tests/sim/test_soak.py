@@ -174,7 +174,8 @@ class Soak(unittest.TestCase):
         self.assertTrue(out.startswith("FAILED"), out)
 
     def test_the_time_ends_a_soak(self):
-        summary, = self.soak(0, "--for", "50ms", "--kind", "log", *SHORT)
+        summary, = self.soak(0, "--for", "50ms", "--kind", "log", "--findings", self.folder / "a/b/c", *SHORT)
+        self.assertEqual(os.listdir(self.folder), [])
         self.assertEqual((summary["ended_by"], summary["runs"]), ("time", summary["next_seed"] - summary["first_seed"]))
         self.assertGreaterEqual(summary["seconds"], 0.05)
 
