@@ -471,7 +471,12 @@ static void files_unmap(void *context, const uint8_t *copy, size_t size)
 static void memory_is_bounded_if_the_disk_is_slow(void **state)
 {
     struct slow_files files = {0};
-    struct kv_slab_file_port port = {&files, 2, files_write, files_finish, files_unmap, 10, NULL};
+    struct kv_slab_file_port port = {.context = &files,
+                                     .slabs_in_memory = 2,
+                                     .write = files_write,
+                                     .finish = files_finish,
+                                     .unmap = files_unmap,
+                                     .slabs_waiting = 10};
     struct kv_options options = {.slab_files = &port};
     struct kv *kv = not_null(kv_new(NULL)), *copy;
     struct bytes bytes, expected;

@@ -115,6 +115,7 @@ static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(vo
 static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **state)
 {
     const size_t size = 3 * (size_t)FS_AHEAD_BYTES - FS_BLOCK_BYTES;
+    bool stores_zeros = lseek(file, 0, SEEK_HOLE) == (off_t)FILE_BYTES;
     struct stat status;
 
     (void)state;
@@ -125,8 +126,8 @@ static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **s
     assert_int_equal(fsync(file), 0);
     assert_int_equal(direct->attach(appender, path, end), 0);
     append_and_wait(FS_BLOCK_BYTES);
-    if (lseek(file, 0, SEEK_HOLE) == (off_t)size)
-        print_message("the file system reports no holes\n");
+    if (!stores_zeros || lseek(file, 0, SEEK_HOLE) == (off_t)size)
+        print_message("the holes of this file system do not show what was written\n");
     else
         assert_true(lseek(file, 0, SEEK_HOLE) >= (off_t)FS_AHEAD_BYTES);
     while (end + 3000 <= size)
