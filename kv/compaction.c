@@ -221,6 +221,8 @@ static void sweep_one(struct kv *kv)
         kv->swept++;
     if (kv->swept < kv->store.slab_count)
         rewrite_slab(kv, kv->swept++);
+    if (kv->swept >= kv->store.slab_count)
+        kv->swept = UINT32_MAX; /* later slabs have no waste */
 }
 
 bool kv_tidy(struct kv *kv)

@@ -227,6 +227,20 @@ static void a_walk_that_is_interrupted_begins_anew(void **state)
     kv_free(kv);
 }
 
+/* Otherwise the size of the store would be unknown during each later burst. */
+static void new_slabs_do_not_reopen_a_compaction(void **state)
+{
+    struct kv *kv = kv_new(NULL);
+
+    (void)state;
+    (void)put(kv, "key", "value");
+    (void)tidy_all(kv);
+    for (unsigned i = 0; i < MANY; i++)
+        (void)put(kv, "key", "value");
+    assert_true(kv_is_tidy(kv));
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +249,7 @@ int main(void)
         cmocka_unit_test(a_key_with_a_long_past_is_trimmed_a_bit_at_a_time),
         cmocka_unit_test(a_revision_with_many_changes_is_trimmed_a_bit_at_a_time),
         cmocka_unit_test(a_walk_that_is_interrupted_begins_anew),
+        cmocka_unit_test(new_slabs_do_not_reopen_a_compaction),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
