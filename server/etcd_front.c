@@ -2,7 +2,9 @@
 /* etcd_front.c -- see etcd_front.h. */
 #include "etcd_front.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "auth_state.h"
 #include "deferred_calls.h"
@@ -30,6 +32,7 @@
 #include "watch_hub.h"
 #include "web.h"
 
+#define DESCRIPTORS_AHEAD 32768u /* more than CONNECTIONS_MAX; 8 bytes each */
 #define CONNECTIONS_MAX 20000u
 #define RESERVED_DESCRIPTORS 256u
 #define WATCH_PROGRESS_MS (10u * 60 * 1000)
@@ -430,6 +433,17 @@ void etcd_front_free(struct etcd_front *front)
     free(front);
 }
 
+/* The kernel doubles the table of descriptors when it is full. In a process with threads it then waits for
+ * all cores, some 10 ms each time. */
+static void front_grow_descriptor_table(rlim_t limit)
+{
+    rlim_t count = limit < DESCRIPTORS_AHEAD ? limit : DESCRIPTORS_AHEAD;
+    int last = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)count - 1);
+
+    if (last >= 0)
+        close(last);
+}
+
 uint64_t etcd_front_raise_descriptors(void)
 {
     struct rlimit limit;
@@ -439,5 +453,6 @@ uint64_t etcd_front_raise_descriptors(void)
     limit.rlim_cur = limit.rlim_max;
     setrlimit(RLIMIT_NOFILE, &limit);
     getrlimit(RLIMIT_NOFILE, &limit);
+    front_grow_descriptor_table(limit.rlim_cur);
     return limit.rlim_cur;
 }

@@ -50,7 +50,8 @@ void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed
                       void *context);
 void etcd_front_free(struct etcd_front *front);
 
-/* Raises the process's limit of open descriptors as far as it may. Returns the limit. */
+/* Raises the process's limit of open descriptors as far as it may, and makes room for them. Call it before any
+ * thread starts. Returns the limit. */
 uint64_t etcd_front_raise_descriptors(void);
 
 #endif

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_abuse.py -- what strangers send to both ports: errors for them, nothing for anybody else."""
 import random
+import resource
 import socket
 
 import pytest
@@ -70,3 +71,9 @@ def test_many_connections(single):
         for connection in connections:
             connection.close()
     wait_until(lambda: node.client.put(b"a", b"c"), 60, "the node is well afterwards")
+
+
+def test_the_table_of_descriptors_need_not_grow_in_a_flood_of_connections(single):
+    with open(f"/proc/{single.nodes[0].process.pid}/status", encoding="ascii") as file:
+        room = next(int(line.split()[1]) for line in file if line.startswith("FDSize"))
+    assert room >= min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 20000)
