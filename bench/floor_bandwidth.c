@@ -5,6 +5,7 @@
  * Each member is a thread. It appends the values of 100 clients at a time, durably and past the page
  * cache, into space that is reserved. The run ends early when the files have 1 GiB each.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
@@ -57,9 +58,10 @@ static void *bandwidth_run(void *argument)
     struct bandwidth_member *member = argument;
     size_t bytes = member->batch_bytes;
 
-    do
+    do {
+        errno = ENOSPC; /* a short write sets none */
         floor_check(write(member->file, member->batch, bytes) == (ssize_t)bytes, "write");
-    while ((++member->batches + 1) * bytes <= FILE_BYTES && bandwidth_now() < member->ends);
+    } while ((++member->batches + 1) * bytes <= FILE_BYTES && bandwidth_now() < member->ends);
     return NULL;
 }
 
