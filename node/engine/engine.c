@@ -198,6 +198,17 @@ void engine_send_now(struct engine *engine, struct decree_message *message)
         engine->transport->ops->flush(engine->transport);
 }
 
+void engine_send_note(struct engine *engine, decree_node_id to, struct decree_value *bytes)
+{
+    struct decree_pvalue pvalue = {.slot = 1,
+                                   .ballot = {1, engine->self},
+                                   .command = {.origin = engine->self, .value = bytes}};
+    struct decree_message message = {
+        .type = DECREE_HEARTBEAT_ACK, .to = to, .pvalue_count = 1, .pvalues = &pvalue};
+
+    engine_send_now(engine, &message);
+}
+
 decree_lsn engine_sync_decided(struct engine *engine)
 {
     if (!paxos_has_recorded(engine->paxos))

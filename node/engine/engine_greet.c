@@ -29,7 +29,7 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
                  (members->config.is_volatile ? GREETING_VOLATILE : 0u) |
                  (standing->fresh ? GREETING_FRESH : 0u) |
                  (repair_wants_renewal(engine) ? GREETING_RENEW : 0u) | GREETING_USERS |
-                 GREETING_RUNS,
+                 GREETING_RUNS | GREETING_RELEASE_3,
         .identity = standing->roster.identity,
         .former = standing->roster.former,
         .epoch = standing->roster.epoch,
@@ -62,9 +62,7 @@ static void greet_peer(struct engine *engine, struct engine_peer *peer, bool ask
 {
     const struct roster *roster = engine_roster(engine);
     bool is_behind = peer->heard_ns != 0 && peer->greeting.epoch < roster->epoch;
-    struct decree_pvalue pvalue = {.slot = 1, .ballot = {1, engine->self}};
-    struct decree_message message = {
-        .type = DECREE_HEARTBEAT_ACK, .to = peer->id, .pvalue_count = 1, .pvalues = &pvalue};
+    struct decree_value *bytes;
     struct greeting greeting;
 
     greet_describe(engine, &greeting);
@@ -72,12 +70,11 @@ static void greet_peer(struct engine *engine, struct engine_peer *peer, bool ask
     greeting.your_run = peer->greeting.mark.run;
     greeting.your_folder = greet_expected_folder(engine->members, peer);
     greeting.your_earlier = peer->earlier;
-    pvalue.command.origin = engine->self;
-    pvalue.command.value = greeting_encode(&greeting, is_behind ? roster : NULL);
-    if (pvalue.command.value == NULL)
+    bytes = greeting_encode(&greeting, is_behind ? roster : NULL);
+    if (bytes == NULL)
         return;
-    engine_send_now(engine, &message);
-    decree_value_unref(pvalue.command.value);
+    engine_send_note(engine, peer->id, bytes);
+    decree_value_unref(bytes);
     peer->needs_answer = false;
     peer->greeted_ns = engine->now_ns;
 }

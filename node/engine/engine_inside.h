@@ -79,6 +79,10 @@ bool engine_send(struct engine *engine, const struct peer_message *message);
 /* Sends a message of the engine itself at once; fills in its sender. */
 void engine_send_now(struct engine *engine, struct decree_message *message);
 
+/* Sends bytes that only engines read, at once. They travel like a greeting, and their first byte is their kind
+ * (enum note_kind in greeting.h). Every release ignores the kinds that it does not know. bytes is borrowed. */
+void engine_send_note(struct engine *engine, decree_node_id to, struct decree_value *bytes);
+
 /* Has the journal sync all that the core knows. Returns the lsn to wait for; 0: ask after the next take. */
 decree_lsn engine_sync_decided(struct engine *engine);
 

@@ -113,6 +113,9 @@ bool engine_all_know_users(const struct engine *engine, const char **ret_name);
 /* Returns true if the last greeting of every other member says that it knows runs (register/run.h). */
 bool engine_all_know_runs(const struct engine *engine);
 
+/* Returns true if the last greeting of every other member says that it runs 0.3.0 or a later release. */
+bool engine_all_have_release_3(const struct engine *engine);
+
 struct engine_recovery {
     decree_slot decided; /* the node knew all slots up to this one as decided */
     uint64_t kept;       /* commands after it that the node had voted for */

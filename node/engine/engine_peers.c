@@ -229,16 +229,24 @@ bool engine_all_know_users(const struct engine *engine, const char **ret_name)
     return roster->identity != 0;
 }
 
-bool engine_all_know_runs(const struct engine *engine)
+static bool peers_all_have(const struct engine_members *members, enum greeting_flag flag)
 {
-    const struct engine_members *members = engine->members;
-
     for (uint32_t i = 0; i < members->peer_count; i++) {
         const struct engine_peer *peer = &members->peers[i];
 
         if (peer->is_member &&
-            ((peer->greeting.flags & GREETING_RUNS) == 0 || peer->state == PEER_OLD_RELEASE))
+            ((peer->greeting.flags & flag) == 0 || peer->state == PEER_OLD_RELEASE))
             return false;
     }
     return true;
+}
+
+bool engine_all_know_runs(const struct engine *engine)
+{
+    return peers_all_have(engine->members, GREETING_RUNS);
+}
+
+bool engine_all_have_release_3(const struct engine *engine)
+{
+    return peers_all_have(engine->members, GREETING_RELEASE_3);
 }

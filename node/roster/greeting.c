@@ -2,7 +2,6 @@
 /* greeting.c -- see greeting.h. */
 #include "greeting.h"
 
-#define GREETING_VERSION 1u
 #define INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
 
 #define GREETING_NUMBERS(X)     \
@@ -34,7 +33,7 @@ struct decree_value *greeting_encode(const struct greeting *greeting, const stru
 
     if (value == NULL)
         return NULL;
-    write_varint(&writer, GREETING_VERSION);
+    write_varint(&writer, NOTE_GREETING);
 #define GREETING_WRITE(field) write_varint(&writer, greeting->field);
     GREETING_NUMBERS(GREETING_WRITE)
 #undef GREETING_WRITE
@@ -50,7 +49,7 @@ bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting
     struct reader reader;
 
     reader_init(&reader, bytes->data, bytes->size);
-    if (read_varint(&reader) != GREETING_VERSION)
+    if (read_varint(&reader) != NOTE_GREETING)
         return false;
 #define GREETING_READ(field) greeting->field = read_varint(&reader);
     GREETING_NUMBERS(GREETING_READ)

@@ -4,13 +4,16 @@
  * A greeting is the value of a heartbeat_ack for round 0 (peer_message_is_greeting()). Releases without
  * greetings ignore such a message, whereas a new type of message would end their connection.
  *
- * BYTES. Varints: version: 1, then the numbers of struct greeting in their order; the sender's contact; and,
+ * BYTES. Varints: NOTE_GREETING, then the numbers of struct greeting in their order; the sender's contact; and,
  * if the receiver is behind, the sender's roster (roster.h).
  */
 #ifndef DECREE_NODE_GREETING_H
 #define DECREE_NODE_GREETING_H
 
 #include "roster.h"
+
+/* The first byte of the value. Other notes between engines travel like greetings. */
+enum note_kind { NOTE_GREETING = 1 };
 
 enum greeting_flag {
     GREETING_ASKS = 1 << 0,       /* for a greeting in return */
@@ -22,7 +25,9 @@ enum greeting_flag {
     GREETING_USERS =
         1 << 6, /* its release applies commands of users; see engine_all_know_users() */
     GREETING_VOLATILE = 1 << 7, /* see engine_members.h */
-    GREETING_RUNS = 1 << 8 /* its release knows runs of a register's versions; see register/run.h */
+    GREETING_RUNS =
+        1 << 8, /* its release knows runs of a register's versions; see register/run.h */
+    GREETING_RELEASE_3 = 1 << 9 /* its release is 0.3.0 or later */
 };
 
 struct greeting_mark {    /* how far a node's journal has come */
