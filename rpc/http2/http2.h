@@ -92,7 +92,7 @@ struct http2_limits {                    /* 0 takes the default */
     uint32_t connection_streams_max;     /* default 8192 */
     uint32_t header_bytes_max;           /* of one request, as HTTP/2 counts them; default 64 KiB */
     uint32_t header_count_max;           /* of one request; default 256 */
-    size_t request_bytes_max;            /* bodies kept, of all connections; default 512 MiB */
+    size_t request_bytes_max;            /* the budget of the whole port; default 512 MiB */
     size_t connection_request_bytes_max; /* default 64 MiB */
     size_t answer_bytes_max;             /* unsent, of all connections; default 1 GiB */
     size_t connection_answer_bytes_max;  /* default 16 MiB; one answer may be larger */
