@@ -301,6 +301,13 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
     return true;
 }
 
+/* The code is UNKNOWN so that other clients do not repeat the call. This one repeats only what does no harm
+ * twice, and treats the answer like any time-out. */
+static bool is_lost_change(const struct reply *reply)
+{
+    return reply->code == GRPC_UNKNOWN && strstr(reply->text, GRPC_OUTCOME_UNKNOWN_TEXT) != NULL;
+}
+
 void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
 {
     assert(client->connection_is_ready);
@@ -316,6 +323,8 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
         /* It may be stopped: the next call begins afresh. */
         disconnect(client, "no answer in time");
     }
+    if (is_lost_change(&call->reply))
+        call->reply.code = GRPC_DEADLINE_EXCEEDED;
 }
 
 /* One attempt at one endpoint. A call whose token is refused has changed nothing, so writes are repeated too. */

@@ -78,6 +78,12 @@ void http_port_log_dropped(struct http_port *port, const struct channel_peer *pe
     http_port_log(port, "client_dropped", peer, reason);
 }
 
+void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
+                           const char *reason)
+{
+    http_port_log(port, "request_refused", peer, reason);
+}
+
 static void newcomer_refuse_tls(struct newcomer *newcomer)
 {
     struct channel_peer peer;

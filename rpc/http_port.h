@@ -84,6 +84,10 @@ void http_port_close(struct http_port *port, void (*closed)(void *context), void
 void http_port_log_dropped(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
 
+/* Logs that a request is refused for lack of room. */
+void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
+                           const char *reason);
+
 /* How many connections were not given to the sink yet. */
 uint32_t http_port_newcomers(const struct http_port *port);
 

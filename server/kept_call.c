@@ -46,6 +46,15 @@ int kept_call_offered(struct grpc_call *call, int error)
     return 0;
 }
 
+int kept_call_offered_change(struct grpc_call *call, int error)
+{
+    if (kept_call_offered(call, error) == 0)
+        return 0;
+    grpc_log_refused(call, "too many changes of members are open");
+    etcd_fail(call, ETCD_NO_MEMORY); /* etcd's "too many requests" */
+    return 0;
+}
+
 int kept_call_read(struct grpc_call *call, decree_done *done)
 {
     struct backend *backend = call_backend(call);

@@ -29,6 +29,10 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
  * answered here. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);
 
+/* The same for a change of members, which does not wait for room: changes are made one at a time, so the wait would
+ * end in a time-out. */
+int kept_call_offered_change(struct grpc_call *call, int error);
+
 /* Keeps the call, and has done called when the store shows all that was decided before. Returns
  * what the handler has to return: 0, or FULL. */
 int kept_call_read(struct grpc_call *call, decree_done *done);

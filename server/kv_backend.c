@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine_registers.h"
 #include "host_metrics.h"
 #include "image.h"
 #include "snapshot_file.h"
@@ -28,6 +29,19 @@ static struct engine *backend_engine(struct backend *backend)
     struct host *host = kv_backend_of(backend)->host;
 
     return host == NULL ? NULL : host_engine(host);
+}
+
+static uint64_t register_bytes(struct backend *backend)
+{
+    const struct engine *engine = backend_engine(backend);
+
+    return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
+}
+
+static struct kv_quota *current_quota(struct kv_backend *backend)
+{
+    backend->quota.register_bytes = register_bytes(&backend->base);
+    return &backend->quota;
 }
 
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
@@ -122,8 +136,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
 
     *ret_status = (struct backend_status){0};
     kv_stats(backend->stores.kv, &stats);
-    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes;
-    ret_status->storage_in_use_bytes = stats.record_bytes;
+    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + register_bytes(base);
+    ret_status->storage_in_use_bytes = stats.record_bytes + register_bytes(base);
     ret_status->storage_quota_bytes = backend->quota.bytes;
     if (backend->host == NULL)
         return;
@@ -180,7 +194,7 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
 
 static bool room(struct backend *backend, size_t size)
 {
-    return kv_quota_room(&kv_backend_of(backend)->quota, size);
+    return kv_quota_room(current_quota(kv_backend_of(backend)), size);
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -373,7 +387,7 @@ bool kv_backend_tidy(struct kv_backend *backend)
     if (kv_tidy(backend->stores.kv))
         return true;
     if (backend->host != NULL)
-        kv_quota_check(&backend->quota);
+        kv_quota_check(current_quota(backend));
     return more;
 }
 

@@ -14,6 +14,8 @@
 #define HEALTH_HEARTBEATS 3u /* a member that has just started is heard within so many */
 /* So long the answer to a removal waits for the end of its move; less than the timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
+/* So long a request waits behind others; longer than the handover of the one before it. */
+#define QUEUE_NS UINT64_C(2000000000)
 
 struct change_request {
     struct change_request *next;
@@ -21,6 +23,7 @@ struct change_request {
     void *argument;
     uint64_t asked_ns, deadline_ns;
     bool is_proposed, is_reading, has_read;
+    bool was_first;  /* until then, nothing was done for it */
     bool hands_over; /* it has removed a voter, from which the others still copy */
     struct roster_outcome outcome;
     struct roster_change change;
@@ -130,6 +133,7 @@ static void change_try(struct engine *engine, struct change_request *request, bo
     struct engine_members *members = engine->members;
     bool accepted;
 
+    request->was_first = true;
     (void)steward_draft(engine);
     accepted = change_hears_old_release(engine)
                    ? roster_refuse(&request->outcome, ROSTER_REFUSED_OLD_RELEASE)
@@ -141,15 +145,25 @@ static void change_try(struct engine *engine, struct change_request *request, bo
         request->is_proposed = change_propose(engine);
 }
 
+/* A request that is still behind others gets a refusal, because its outcome is known. */
 static void change_expire(struct engine *engine)
 {
     struct change_request **link = &engine->members->requests;
 
+    if (*link != NULL)
+        (*link)->was_first = true;
     while (*link != NULL) {
-        if ((*link)->deadline_ns > engine->now_ns)
-            link = &(*link)->next;
-        else
-            change_finish(link, (*link)->outcome.refusal == ROSTER_REFUSED_BUSY ? 0 : DECREE_LOST);
+        struct change_request *request = *link;
+        bool is_late = request->deadline_ns <= engine->now_ns;
+
+        if (!request->was_first && (is_late || engine->now_ns - request->asked_ns >= QUEUE_NS)) {
+            (void)roster_refuse(&request->outcome, ROSTER_REFUSED_BUSY);
+            change_finish(link, 0);
+        } else if (is_late) {
+            change_finish(link, request->outcome.refusal == ROSTER_REFUSED_BUSY ? 0 : DECREE_LOST);
+        } else {
+            link = &request->next;
+        }
     }
 }
 

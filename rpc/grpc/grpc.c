@@ -76,6 +76,19 @@ void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text
         fail_as(call, "200", status, text);
 }
 
+void grpc_fail_unknown(struct grpc_call *call, const char *reason)
+{
+    char text[GRPC_ERROR_TEXT_BYTES_MAX];
+
+    (void)snprintf(text, sizeof(text), "%s; " GRPC_OUTCOME_UNKNOWN_TEXT, reason);
+    grpc_fail(call, GRPC_UNKNOWN, text);
+}
+
+void grpc_log_refused(const struct grpc_call *call, const char *reason)
+{
+    http2_log_refused(call->server->http2, grpc_call_peer(call), reason);
+}
+
 void grpc_fail_malformed(struct grpc_call *call)
 {
     grpc_fail(call, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message");
@@ -141,6 +154,9 @@ static void grpc_on_begin(struct http2_stream *stream)
     call->is_grpc = false;
     call->bad_timeout = false;
     call->has_timeout = false;
+    call->is_taken = false;
+    call->was_full = false;
+    call->is_once_only = false;
     call->requires_leader = false;
     call->is_own = false;
     call->has_admission = false;
@@ -270,7 +286,7 @@ static void grpc_on_head(struct http2_stream *stream)
     else if (call->has_timeout && call->timeout_ms == 0)
         grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     else if (call->has_timeout)
-        grpc_deadline_arm(call, call->timeout_ms, false);
+        grpc_deadline_arm_for_client(call);
     if (call->method != NULL && call->method->stream != NULL && !stream->answered)
         http2_take_parts(stream);
 }
@@ -354,7 +370,6 @@ static int grpc_on_request(struct http2_stream *stream)
     struct grpc_call *call = call_of(stream);
     struct grpc_server *server = call->server;
     size_t size = stream->in.size;
-    int error;
 
     assert(!stream->answered);
     if (stream->in_parts) {
@@ -372,11 +387,8 @@ static int grpc_on_request(struct http2_stream *stream)
     }
     if (!server->options.admit(call) || (stream->in.data[0] == 1 && !grpc_inflate_request(call)))
         return 0;
-    error = call->method->handle(call, stream->in.data + GRPC_PREFIX_BYTES,
-                                 stream->in.size - GRPC_PREFIX_BYTES);
-    arena_reset(&server->arena);
-    assert(error == 0 || error == DECREE_FULL);
-    return error;
+    return grpc_handle_message(call, stream->in.data + GRPC_PREFIX_BYTES,
+                               stream->in.size - GRPC_PREFIX_BYTES);
 }
 
 static void grpc_on_stream_closed(struct http2_stream *stream)

@@ -63,6 +63,9 @@ struct grpc_call {
     bool is_post, is_grpc;
     bool bad_timeout;
     bool has_timeout;
+    bool is_taken;     /* its handler has not returned FULL */
+    bool was_full;     /* ... but has done so before */
+    bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
     bool requires_leader;
     bool has_token;
     bool has_admission;           /* set by admit() when it first writes to admission */
@@ -78,6 +81,7 @@ struct grpc_call {
     struct grpc_ending *ending;   /* a stream's trailers, if they are not the usual ones */
     uint64_t timeout_ms;
     uint64_t started_ms;
+    uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */
     struct grpc_token *token;
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
@@ -249,6 +253,14 @@ void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message);
 /* Answers with an error; what was begun of a reply is dropped. text may have any bytes but zero; a
  * long one is shortened. A stream that was ended before stays as it is. */
 void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text);
+
+/* Answers a change whose outcome is unknown, with the code UNKNOWN. etcd's Go client repeats any call that gets
+ * DEADLINE_EXCEEDED before its own deadline, and retry policies of gRPC usually name UNAVAILABLE. The server's
+ * own deadline ends a call with is_once_only in the same way. */
+void grpc_fail_unknown(struct grpc_call *call, const char *reason);
+
+/* Logs that the call is refused for lack of room, at a bounded rate. */
+void grpc_log_refused(const struct grpc_call *call, const char *reason);
 
 /* Decodes the message; it lives until the handler returns. NULL: it was malformed or too costly,
  * and the call is answered. */

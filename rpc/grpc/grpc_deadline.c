@@ -1,9 +1,30 @@
 /* SPDX-License-Identifier: MIT */
 /* grpc_deadline.c -- how long a call may take: until the client's deadline or the server's own time limit,
- * whichever comes first. */
+ * whichever comes first.
+ *
+ * The server's limit is for a cluster that does not answer, and not for a client that is fast. So a call does not
+ * run out of time while it waits in a queue that moves, and its time begins again when its handler takes it.
+ */
 #include "grpc_inside.h"
 
 #include <assert.h>
+
+#include <decree/error.h>
+
+#define MS_NS 1000000u
+#define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
+
+static bool grpc_queue_moves(const struct grpc_server *server)
+{
+    return server->moved_ms != 0 &&
+           uv_now(server->loop) - server->moved_ms < server->options.request_timeout_ms;
+}
+
+static void grpc_restart_own_deadline(struct grpc_call *call)
+{
+    grpc_lift_own_deadline(call);
+    grpc_restore_own_deadline(call);
+}
 
 static void grpc_deadline_expired(void *context, struct deadline *deadline)
 {
@@ -12,10 +33,38 @@ static void grpc_deadline_expired(void *context, struct deadline *deadline)
     assert(call->server == context);
     if (call->stream.answered)
         return;
-    if (call->own_deadline)
-        grpc_fail(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
-    else
+    if (!call->own_deadline) {
         grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+    } else if (call->is_once_only) {
+        grpc_fail_unknown(call, "the request timed out");
+    } else if (!call->is_taken && call->method->stream == NULL && grpc_may_answer(call) &&
+               grpc_queue_moves(call->server)) {
+        grpc_deadline_arm(call, call->server->options.request_timeout_ms, true);
+        if (call->has_timeout && call->ends_ms < call->deadline.at_ms)
+            grpc_lift_own_deadline(call);
+    } else {
+        if (call->was_full && !call->is_taken)
+            grpc_log_refused(call, "the queue of requests has not moved; nothing was done");
+        grpc_fail(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
+    }
+}
+
+int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct grpc_server *server = call->server;
+    int error;
+
+    if (!call->is_taken && grpc_queue_moves(server))
+        grpc_restart_own_deadline(call);
+    error = call->method->handle(call, message, size);
+    arena_reset(&server->arena);
+    assert(error == 0 || error == DECREE_FULL);
+    call->is_taken = error == 0;
+    if (error != 0)
+        call->was_full = true;
+    else if (call->was_full && !call->stream.answered)
+        server->moved_ms = uv_now(server->loop);
+    return error;
 }
 
 void grpc_deadlines_check(void *context)
@@ -41,15 +90,23 @@ void grpc_deadline_arm(struct grpc_call *call, uint64_t timeout_ms, bool own)
     deadline_arm(&server->wheel, &call->deadline, at_ms);
 }
 
+/* etcd's Go client repeats even a put if DEADLINE_EXCEEDED comes before its own timer has run out. The loop's
+ * time is that of the turn's beginning, which may be before the client has sent the call. */
+void grpc_deadline_arm_for_client(struct grpc_call *call)
+{
+    call->ends_ms = uv_hrtime() / MS_NS + 1 + call->timeout_ms + call->timeout_ms / DRIFT_PARTS;
+    grpc_deadline_arm(call, call->ends_ms - uv_now(call->server->loop), false);
+}
+
 void grpc_lift_own_deadline(struct grpc_call *call)
 {
-    uint64_t now_ms = uv_now(call->server->loop), ends_ms = call->started_ms + call->timeout_ms;
+    uint64_t now_ms = uv_now(call->server->loop);
 
     if (list_alone(&call->deadline.link) || !call->own_deadline)
         return;
     deadline_disarm(&call->server->wheel, &call->deadline);
     if (call->has_timeout)
-        grpc_deadline_arm(call, ends_ms > now_ms ? ends_ms - now_ms : 0, false);
+        grpc_deadline_arm(call, call->ends_ms > now_ms ? call->ends_ms - now_ms : 0, false);
 }
 
 void grpc_restore_own_deadline(struct grpc_call *call)

@@ -65,6 +65,7 @@ struct grpc_server {
     struct list_link locals_open;    /* local calls under way */
     struct list_link locals_stalled; /* ... that the handler has had no room for */
     struct list_link locals_ready;   /* ... with something to report; they keep the loop awake */
+    uint64_t moved_ms;               /* when a handler last took a call that had to wait */
     struct arena arena;
     struct grpc_token *spare_tokens;
     uint32_t spare_token_count;
@@ -97,6 +98,9 @@ void grpc_count_sent(struct grpc_call *call, size_t size);
 /* grpc_deadline.c */
 void grpc_deadlines_check(void *context); /* of the loop part */
 void grpc_deadline_arm(struct grpc_call *call, uint64_t timeout_ms, bool own);
+void grpc_deadline_arm_for_client(struct grpc_call *call);
+/* Gives a message to the call's handler. Returns 0 or FULL. */
+int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
 
 /* grpc_encoding.c: false means that the call was answered with an error. */
 bool grpc_encoding_check(struct grpc_call *call);

@@ -125,9 +125,7 @@ static void local_offer(struct grpc_local *local)
     }
     if (!server->options.admit(call))
         return;
-    error = call->method->handle(call, call->stream.in.data, call->stream.in.size);
-    arena_reset(&server->arena);
-    assert(error == 0 || error == DECREE_FULL);
+    error = grpc_handle_message(call, call->stream.in.data, call->stream.in.size);
     if (call->stream.answered || error == 0)
         return;
     list_remove(&local->link);

@@ -38,4 +38,7 @@ enum grpc_status grpc_status_parse(const char *text);
 /* The code that stands for an HTTP answer without a grpc-status, by gRPC's own table. */
 enum grpc_status grpc_status_of_http(unsigned http_status);
 
+/* Ends the text of an UNKNOWN that answers a change which has run out of time. */
+#define GRPC_OUTCOME_UNKNOWN_TEXT "the change may or may not have been performed"
+
 #endif

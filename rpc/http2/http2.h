@@ -134,6 +134,10 @@ void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
 
+/* Logs that a request is refused for lack of room, at a bounded rate. */
+void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
+                       const char *reason);
+
 /* The client of a stream; borrowed until handler.closed(). From then on its fields are empty. */
 const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 

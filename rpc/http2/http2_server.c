@@ -408,6 +408,12 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
     http2_server_close_without_connections(server);
 }
 
+void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
+                       const char *reason)
+{
+    http_port_log_refused(&server->port, peer, reason);
+}
+
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters)
 {
     *ret_counters = server->counters;

@@ -21,7 +21,7 @@ static bool fits(const struct kv_quota *quota, size_t size)
     if (quota->bytes < 0)
         return true;
     kv_stats(quota->backend->ops->kv(quota->backend), &stats);
-    return stats.record_bytes + size <= (uint64_t)quota->bytes;
+    return stats.record_bytes + quota->register_bytes + size <= (uint64_t)quota->bytes;
 }
 
 /* Whoever raised it: one alarm is enough to stop the writes of all. */

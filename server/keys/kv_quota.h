@@ -17,6 +17,7 @@
 struct kv_quota {
     struct backend *backend;
     int64_t bytes; /* negative: no quota */
+    uint64_t register_bytes; /* count too; the owner sets them before it asks */
     bool raising;  /* the alarm is on its way through the log */
 };
 

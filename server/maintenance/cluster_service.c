@@ -199,7 +199,7 @@ static int change_begin(struct grpc_call *call, struct roster_change *change)
                                          on_members_changed, pending);
     if (error != 0)
         free(pending);
-    return kept_call_offered(call, error);
+    return kept_call_offered_change(call, error);
 }
 
 /* Returns false if the call is answered with an error. */

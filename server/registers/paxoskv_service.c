@@ -248,10 +248,13 @@ static int paxoskv_ask(struct grpc_call *call, const struct decree_register_mess
     struct backend *backend = call_backend(call);
     int error = DECREE_MISUSE;
 
+    if (!register_has_space(call, message->key.size + DIGITS_MAX))
+        return 0;
     paxoskv_call_of(call)->ballot = message->ballot;
     grpc_keep(call);
     if (backend->ops->call_acceptor != NULL)
         error = backend->ops->call_acceptor(backend, message, replied, call);
+    call->is_once_only = error == 0;
     return register_offered(call, error);
 }
 

@@ -7,10 +7,8 @@
 
 #include <decree/error.h>
 
-/* Also used, rarely, for a change at a version that was compacted while it was under way. */
-#define LOST_CHANGE_TEXT     \
-    KEPT_CALL_NO_QUORUM_TEXT \
-    ", or the version was compacted meanwhile; the change may or may not have been performed"
+/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. */
+#define FULL_WAIT_MS 500u
 
 static const struct register_error {
     int error;
@@ -24,12 +22,19 @@ static const struct register_error {
      "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
     {DECREE_TOO_LARGE, GRPC_INVALID_ARGUMENT, "the value is too large"},
     {DECREE_NOMEM, GRPC_RESOURCE_EXHAUSTED, "out of memory"},
-    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
+    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests; nothing was done, so try again later"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
     {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
+
+/* The other errors are decisions of the registers. */
+static bool leaves_outcome_unknown(int error)
+{
+    return error == DECREE_LOST || error == DECREE_CLOSED || error == DECREE_NOMEM ||
+           error == DECREE_FULL;
+}
 
 void register_fail(struct grpc_call *call, int error, bool may_be_done)
 {
@@ -38,8 +43,43 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
     assert(error < 0);
     while (row->error != 0 && row->error != error)
         row++;
-    grpc_fail(call, row->status,
-              error == DECREE_LOST && may_be_done ? LOST_CHANGE_TEXT : row->text);
+    if (error == DECREE_FULL)
+        grpc_log_refused(call, "too many calls of registers are open");
+    if (!may_be_done || !leaves_outcome_unknown(error))
+        grpc_fail(call, row->status, row->text);
+    else if (error == DECREE_LOST)
+        grpc_fail_unknown(call, KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
+    else
+        grpc_fail_unknown(call, error == DECREE_FULL ? "too many requests" : row->text);
+}
+
+static bool has_no_space_alarm(const struct kv *kv)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (alarms[i].type == ALARM_NOSPACE)
+            return true;
+    return false;
+}
+
+bool register_has_space(struct grpc_call *call, size_t size)
+{
+    struct backend *backend = call_backend(call);
+
+    if (!has_no_space_alarm(call_kv(call)) && backend->ops->room(backend, size))
+        return true;
+    etcd_fail(call, ETCD_NO_SPACE);
+    return false;
+}
+
+/* The refusal has to reach the client before its deadline. */
+static bool may_wait_for_room(const struct grpc_call *call)
+{
+    uint64_t age_ms = grpc_age_ms(call);
+
+    return age_ms < FULL_WAIT_MS && age_ms < kept_call_quorum_ms(call);
 }
 
 int register_offered(struct grpc_call *call, int error)
@@ -48,7 +88,9 @@ int register_offered(struct grpc_call *call, int error)
     case KEPT_CALL_WAITS:
         return 0;
     case KEPT_CALL_FULL:
-        return DECREE_FULL;
+        if (may_wait_for_room(call))
+            return DECREE_FULL;
+        break;
     case KEPT_CALL_REFUSED:
         break;
     }

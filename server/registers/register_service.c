@@ -71,6 +71,8 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
     }
     if (!rights_pass(call, register_judge(call, request)))
         return 0;
+    if (value != NULL && !register_has_space(call, request->key.size + value->len))
+        return 0;
     request->deadline_ns = uv_hrtime() + kept_call_quorum_ms(call) * MS_NS;
     if (value != NULL && error == 0) {
         request->value = decree_value_copy(value->data, (uint32_t)value->len);
@@ -80,6 +82,7 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
     if (error == 0)
         error = backend->ops->ask_register(backend, request, done, call);
     decree_value_unref(request->value);
+    call->is_once_only = error == 0 && register_access(request) != AUTH_READ;
     return register_offered(call, error);
 }
 
