@@ -370,6 +370,19 @@ int http_port_listen(struct http_port *port, const char *host, uint16_t number,
 
 /* ---- opening and closing ---- */
 
+bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *delivery,
+                        const struct channel *channel, bool has_unsent)
+{
+    uint64_t now_ms = uv_now(channel->tcp.loop), age_ms = now_ms - grace->began_ms;
+    uint64_t acked_bytes = socket_acked(&channel->tcp);
+
+    if (acked_bytes != delivery->acked_bytes && (has_unsent || socket_waiting(&channel->tcp) > 0))
+        delivery->moved_ms = now_ms;
+    delivery->acked_bytes = acked_bytes;
+    return age_ms >= grace->ms && (now_ms - delivery->moved_ms >= grace->ms ||
+                                   age_ms >= (uint64_t)HTTP_PORT_GRACES_MAX * grace->ms);
+}
+
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms)
 {

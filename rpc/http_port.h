@@ -24,9 +24,11 @@
 #include "logger.h"
 #include "loop_part.h"
 #include "refusal_log.h"
+#include "request_budget.h"
 
-#define HTTP_PORT_READ_BYTES 65536u
+#define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES /* no budget counts a newcomer's bytes yet */
 #define HTTP_PORT_LISTENERS_MAX 16u
+#define HTTP_PORT_GRACES_MAX 5u
 
 struct http_port;
 
@@ -66,6 +68,23 @@ struct http_port {
     uint32_t newcomer_count;
     uint8_t read_bytes[HTTP_PORT_READ_BYTES];
 };
+
+/* The time that a closing server gives its connections. */
+struct http_grace {
+    uint64_t began_ms;
+    uint32_t ms;
+};
+
+/* How far the client of a closing server has received its answers. All zero at first. */
+struct http_delivery {
+    uint64_t acked_bytes;
+    uint64_t moved_ms;
+};
+
+/* To be called several times within the grace, and after it. Returns true if the connection has to close now. After
+ * the grace it stays while its answers arrive. has_unsent: the server has bytes that the kernel has not taken. */
+bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *delivery,
+                        const struct channel *channel, bool has_unsent);
 
 /* logger is borrowed. */
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,

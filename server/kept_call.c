@@ -81,3 +81,9 @@ uint64_t kept_call_quorum_ms(const struct grpc_call *call)
     timeout_ms -= timeout_ms / 8;
     return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
 }
+
+uint64_t kept_call_register_ms(const struct grpc_call *call)
+{
+    return call->has_timeout ? kept_call_quorum_ms(call)
+                             : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
+}

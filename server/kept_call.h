@@ -47,6 +47,10 @@ bool kept_call_resume(struct grpc_call *call, int error);
  * client's deadline, so that the client gets the text above. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
 
+/* The same for a call that is given to the registers now. Without a deadline of the client's, the time for which
+ * flow control has held the request back does not count. */
+uint64_t kept_call_register_ms(const struct grpc_call *call);
+
 /* etcd's error for an error of the backend. */
 enum etcd_error etcd_error_of_backend(int error);
 

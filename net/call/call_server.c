@@ -39,8 +39,7 @@ static int open_grpc(struct call_transport *transport)
 {
     struct http2_limits limits = {.connections_max = CONNECTIONS_MAX,
                                   .request_bytes_max = REQUESTS_BYTES_MAX,
-                                  .request_ms = REQUEST_MS,
-                                  .connection_request_bytes_max = REQUESTS_BYTES_MAX};
+                                  .request_ms = REQUEST_MS};
     struct grpc_options options = {.context = transport,
                                    .services = grpc_inbound_services,
                                    .routes = grpc_inbound_routes,

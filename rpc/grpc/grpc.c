@@ -10,7 +10,6 @@
 #include "grpc_parse.h"
 #include "utf8.h"
 
-#define EXPECTED_TIMES 4u /* see grpc_expect_rest() */
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
@@ -311,28 +310,17 @@ bool grpc_check_prefix(struct grpc_call *call, size_t at)
     return !call->stream.answered;
 }
 
-/* Makes room for the rest of a message, so that its beginning is not moved again and again. The length is
- * only the client's word, so the room is in proportion to the bytes that have come. */
-static void grpc_expect_rest(struct byte_buffer *in)
-{
-    size_t rest = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(in->data) - in->size;
-
-    if (rest > 0 && rest <= EXPECTED_TIMES * in->size)
-        (void)byte_buffer_reserve(in, rest); /* a failure ends the call at its next bytes */
-}
-
 static void grpc_on_body(struct http2_stream *stream)
 {
     struct grpc_call *call = call_of(stream);
 
     if (stream->in.size < GRPC_PREFIX_BYTES || !grpc_check_prefix(call, 0))
         return;
+    stream->expected_bytes = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(stream->in.data);
     if (stream->in_parts)
         grpc_stream_on_body(call);
-    else if (stream->in.size - GRPC_PREFIX_BYTES > grpc_prefix_length(stream->in.data))
+    else if (stream->in.size > stream->expected_bytes)
         grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
-    else
-        grpc_expect_rest(&stream->in);
 }
 
 /* The server's own time limit begins when the whole request has come. */

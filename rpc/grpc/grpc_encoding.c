@@ -64,6 +64,10 @@ bool grpc_inflate_request(struct grpc_call *call)
     struct byte_buffer plain = {0};
     bool has_room;
 
+    if (!http2_may_inflate(&call->stream)) {
+        call->was_full = true;
+        return false;
+    }
     if (!grpc_inflate(call, 0, &plain))
         return false;
     grpc_wipe_request(call); /* both forms may hold a password */

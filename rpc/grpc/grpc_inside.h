@@ -104,7 +104,8 @@ int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* grpc_encoding.c: false means that the call was answered with an error. */
 bool grpc_encoding_check(struct grpc_call *call);
-bool grpc_inflate_request(struct grpc_call *call); /* replaces the one message in stream.in */
+/* Replaces the one message in stream.in. Also false if the call waits for room, and is offered again. */
+bool grpc_inflate_request(struct grpc_call *call);
 /* Writes the message at this place of stream.in to an empty buffer, with a prefix. */
 bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *plain);
 

@@ -88,6 +88,11 @@ static void hand_on_messages(struct grpc_call *call)
     if (stream->answered)
         return;
     http2_drop_part(stream, at);
+    if (stream->in.size >= GRPC_PREFIX_BYTES && !full && !has_message(call, 0)) {
+        if (!grpc_check_prefix(call, 0))
+            return;
+        stream->expected_bytes = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(stream->in.data);
+    }
     http2_pause(stream, full);
 }
 

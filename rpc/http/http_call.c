@@ -187,6 +187,13 @@ void http_call_fail(struct http_call *call, unsigned status, const char *text)
     http_call_answer(call, status, HTTP_TEXT_TYPE, line, (size_t)size);
 }
 
+void http_call_drop_body(struct http_call *call)
+{
+    call->request.body = NULL;
+    call->request.body_size = 0;
+    call->carrier->drop_body(call);
+}
+
 void http_call_keep(struct http_call *call)
 {
     call->kept++;

@@ -69,6 +69,10 @@ void http_call_answer(struct http_call *call, unsigned status, const char *conte
 /* Answers with a sentence, text/plain. */
 void http_call_fail(struct http_call *call, unsigned status, const char *text);
 
+/* Frees the body, for a handler that keeps a copy of it. The port's budget counts the copy in its place until the
+ * call is answered. */
+void http_call_drop_body(struct http_call *call);
+
 /* The call will be answered later: it lives until http_call_resume(). */
 void http_call_keep(struct http_call *call);
 

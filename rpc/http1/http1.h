@@ -11,7 +11,7 @@
  *
  * What is wrong with a request is answered with a status of 4xx or 5xx and a sentence in the body,
  * text/plain. Headers, bodies, the time that a request may take to come, and the time that an answer
- * may go unread are bounded.
+ * may go unread are bounded. A body that the port's budget has no room for waits in the client's socket.
  *
  * Handlers see the calls of http_call.h.
  *
@@ -32,13 +32,14 @@
 
 struct http1_server;
 struct http_site;
+struct request_budget;
 
 struct http1_limits {          /* 0 takes the default */
     uint32_t connections_max;  /* default 20,000 */
     uint32_t header_bytes_max; /* request line and headers; default 32 KiB */
     uint32_t header_count_max; /* of one request; default 256 */
     uint32_t body_bytes_max;   /* of one request; default 4 MiB */
-    size_t request_bytes_max;  /* bodies kept, of all connections; default 256 MiB */
+    size_t request_bytes_max;  /* the budget, unless it is shared; default 256 MiB */
     size_t unsent_bytes_max;   /* of a stream, and of pipelined answers; default 1 MiB */
     uint32_t request_ms;       /* for a request to come whole; default 30,000 */
     uint32_t unread_ms;        /* for the client to read something; default 30,000 */
@@ -65,8 +66,8 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
 int http1_listen(struct http1_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port);
 
-/* Stops to accept, closes what is idle, lets open calls end for at most grace_ms, then closes.
- * closed(context) is called from the loop when no connection is left. */
+/* Stops to accept, closes what is idle, lets open calls end for at most grace_ms, then closes. A client that is
+ * still receiving an answer gets longer, as in http2_close(). closed(context) is called from the loop when no connection is left. */
 void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
@@ -83,6 +84,9 @@ uint64_t http1_broken(const struct http1_server *server);
  * here on, see http_port.h. */
 void http1_adopt(struct http1_server *server, struct channel *channel, const uint8_t *bytes,
                  size_t size);
+
+/* For a port that is shared, before its first connection. budget is borrowed until the server is closed. */
+void http1_share_budget(struct http1_server *server, struct request_budget *budget);
 
 /* For a port that is shared: the routes and limits that HTTP/2 serves too; borrowed until http1_free(). */
 const struct http_site *http1_site(const struct http1_server *server);

@@ -119,6 +119,11 @@ void http1_answer_wrong(struct http1_connection *connection)
     give(connection, connection->wrong_status, HTTP_TEXT_TYPE, line, (size_t)size);
 }
 
+static void http1_carry_drop_body(struct http_call *call)
+{
+    byte_buffer_reset(&connection_of(call)->body, BUDGET_FREE_BYTES);
+}
+
 static bool http1_carry_resume(struct http_call *call)
 {
     struct http1_connection *connection = connection_of(call);
@@ -188,6 +193,7 @@ static void http1_carry_stream_break(struct http_call *call)
 
 const struct http_carrier http1_carrier = {
     .answer = http1_carry_answer,
+    .drop_body = http1_carry_drop_body,
     .resume = http1_carry_resume,
     .stream_begin = http1_carry_stream_begin,
     .stream_write = http1_carry_stream_write,

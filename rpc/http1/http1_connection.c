@@ -26,11 +26,35 @@ size_t http1_connection_unsent(const struct http1_connection *connection)
     return connection->out.size + connection->writing.size - connection->writing_at;
 }
 
+/* The time for which the server has held the client back is not the client's fault. */
+static void on_granted(struct budget_claim *claim)
+{
+    struct http1_connection *connection = list_owner(claim, struct http1_connection, claim);
+
+    connection->since_ms = uv_now(connection->server->loop);
+    http1_connection_flush(connection);
+}
+
+bool http1_connection_keep_body(struct http1_connection *connection, const void *bytes, size_t size)
+{
+    const struct http1_head *head = &connection->reader.head;
+    struct budget_claim *claim = &connection->claim;
+    size_t bytes_max = connection->server->limits.body_bytes_max;
+    size_t expected = !head->is_chunked && head->content_length <= bytes_max
+                          ? (size_t)head->content_length
+                          : 0;
+
+    if (!budget_claim_append(claim, &connection->body, bytes, size, expected))
+        return false;
+    if (!budget_claim_waits(claim) && budget_account_is_over(&connection->account))
+        budget_claim_await_grant(claim, expected > 0 ? expected : bytes_max, on_granted);
+    return true;
+}
+
 void http1_connection_forget_body(struct http1_connection *connection)
 {
-    assert(connection->server->request_bytes >= connection->body.size);
-    connection->server->request_bytes -= connection->body.size;
-    connection->body.size = 0;
+    budget_claim_release(&connection->claim);
+    byte_buffer_reset(&connection->body, BUDGET_SMALL_BYTES);
     connection->call.request.body = NULL;
     connection->call.request.body_size = 0;
 }
@@ -93,10 +117,14 @@ static void take_leave(struct http1_connection *connection)
 
 static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
-    struct http1_server *server = connection_of(handle)->server;
+    const struct http1_connection *connection = connection_of(handle);
+    struct http1_server *server = connection->server;
+    bool is_careful = request_budget_is_tight(server->budget) &&
+                      budget_claim_granted(&connection->claim) == 0;
 
     (void)suggested;
-    *ret_buffer = uv_buf_init(server->read_bytes, sizeof(server->read_bytes));
+    *ret_buffer = uv_buf_init(server->read_bytes,
+                              is_careful ? BUDGET_SMALL_BYTES : HTTP1_READ_BYTES);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer);
@@ -104,7 +132,7 @@ static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer);
 static void pace_reading(struct http1_connection *connection)
 {
     size_t waiting = connection->pending.size - connection->pending_at;
-    bool read = !connection->saw_end &&
+    bool read = !connection->saw_end && !budget_claim_waits(&connection->claim) &&
                 (connection->phase == HTTP1_LEAVING || waiting < HTTP1_PENDING_BYTES_MAX);
 
     if (read == connection->reading)
@@ -326,6 +354,8 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
     connection->phase = HTTP1_READING;
     connection->since_ms = uv_now(server->loop);
     connection->progress_ms = connection->since_ms;
+    budget_account_init(&connection->account, server->budget);
+    budget_claim_init(&connection->claim, &connection->account);
     list_init(&connection->link);
     list_append(&server->connections, &connection->link);
     http1_parse_init(connection);

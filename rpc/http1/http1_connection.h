@@ -22,6 +22,7 @@
 #include "http_port.h"
 #include "linked_list.h"
 
+#define HTTP1_READ_BYTES 65536u
 #define HTTP1_PENDING_BYTES_MAX 65536u /* that came while a request was under way */
 #define HTTP1_LINGER_MS 2000u          /* for the client to stop sending, after the last answer */
 
@@ -37,12 +38,12 @@ struct http1_server {
     struct list_link connections;
     uint32_t connection_count;
     uint64_t broken_count; /* connections closed for what they sent */
-    size_t request_bytes;  /* bodies kept */
+    struct request_budget own_budget, *budget;
     bool closing;
-    uint64_t grace_until_ms;
+    struct http_grace grace;
     void (*closed)(void *context);
     void *closed_context;
-    char read_bytes[HTTP_PORT_READ_BYTES];
+    char read_bytes[HTTP1_READ_BYTES];
 };
 
 struct http1_connection {
@@ -57,6 +58,9 @@ struct http1_connection {
     struct byte_buffer head; /* see http1_parse.c */
     enum http1_part part;    /* of the head: what came last */
     struct byte_buffer body;
+    struct budget_account account;
+    struct budget_claim claim; /* the memory of body; while it waits, the socket is not read */
+    struct http_delivery delivery;
     struct byte_buffer pending; /* came while a request was under way; parsed up to pending_at */
     size_t pending_at;
     struct byte_buffer out;     /* not offered to the socket yet */
@@ -88,6 +92,9 @@ void http1_connection_flush(struct http1_connection *connection);
 void http1_connection_close(struct http1_connection *connection);
 void http1_connection_free(struct http1_connection *connection);
 size_t http1_connection_unsent(const struct http1_connection *connection);
+/* Returns false if memory runs out. */
+bool http1_connection_keep_body(struct http1_connection *connection, const void *bytes,
+                                size_t size);
 void http1_connection_forget_body(struct http1_connection *connection);
 
 /* http1_parse.c */

@@ -58,7 +58,6 @@ static int on_begin(void *context)
 
     byte_buffer_reset(&connection->head, KEPT_BYTES_MAX);
     assert(connection->body.size == 0);
-    byte_buffer_reset(&connection->body, KEPT_BYTES_MAX);
     connection->call.request = (struct http_request){0};
     connection->header_bytes = 0;
     connection->header_count = 0;
@@ -168,13 +167,10 @@ static int on_body(void *context, const char *bytes, size_t size)
     if (size > server->limits.body_bytes_max - connection->body.size)
         return wrong(connection, 413, "the body has more than %u bytes",
                      server->limits.body_bytes_max);
-    if (size > server->limits.request_bytes_max - server->request_bytes)
-        return wrong(connection, 503, "this server is receiving too much data; try again");
-    byte_buffer_append(&connection->body, bytes, size);
-    if (connection->body.failed)
-        return wrong(connection, 503, "out of memory");
-    server->request_bytes += size;
-    return 0;
+    if (http1_connection_keep_body(connection, bytes, size))
+        return 0;
+    http_port_log_refused(&server->port, &connection->peer, "out of memory");
+    return wrong(connection, 503, "out of memory");
 }
 
 void http1_parse_init(struct http1_connection *connection)
@@ -214,6 +210,7 @@ void http1_dispatch(struct http1_connection *connection)
 {
     assert(connection->phase == HTTP1_READING);
     connection->phase = HTTP1_ASKED;
+    budget_claim_end_body(&connection->claim, &connection->body);
     http_call_dispatch(&connection->call, connection->body.data, connection->body.size);
     assert(connection->phase != HTTP1_ASKED || connection->call.kept > 0 ||
            connection->call.events != NULL);

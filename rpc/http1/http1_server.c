@@ -59,7 +59,7 @@ static void check_time_limits(struct http1_connection *connection, uint64_t now_
         if (!unread && age_ms >= HTTP1_LINGER_MS)
             http1_connection_close(connection);
     } else if (connection->phase == HTTP1_READING && connection->begun) {
-        if (age_ms < limits->request_ms)
+        if (age_ms < limits->request_ms || budget_claim_waits(&connection->claim))
             return;
         connection->wrong_status = 408;
         snprintf(connection->wrong, sizeof(connection->wrong),
@@ -70,11 +70,34 @@ static void check_time_limits(struct http1_connection *connection, uint64_t now_
     }
 }
 
+static void check_stall(struct http1_connection *connection)
+{
+    bool is_awaited = connection->phase == HTTP1_READING && connection->claim.bytes > 0 &&
+                      !budget_claim_waits(&connection->claim) && !connection->closing;
+
+    if (!budget_account_check_stall(&connection->account, is_awaited))
+        return;
+    connection->wrong_status = 408;
+    (void)snprintf(connection->wrong, sizeof(connection->wrong), BUDGET_STALLED_TEXT);
+    http1_answer_wrong(connection);
+}
+
+static bool is_after_grace(struct http1_connection *connection)
+{
+    return !connection->closing &&
+           http_grace_is_over(&connection->server->grace, &connection->delivery,
+                              connection->channel, http1_connection_unsent(connection) > 0);
+}
+
+static void http1_server_on_turn(void *context)
+{
+    request_budget_turn(((struct http1_server *)context)->budget);
+}
+
 static void http1_server_on_timer(void *context)
 {
     struct http1_server *server = context;
     uint64_t now_ms = uv_now(server->loop);
-    bool over = server->closing && now_ms >= server->grace_until_ms;
     struct list_link *next;
 
     for (struct list_link *link = server->connections.next; link != &server->connections;
@@ -82,10 +105,11 @@ static void http1_server_on_timer(void *context)
         struct http1_connection *connection = list_owner(link, struct http1_connection, link);
 
         next = link->next;
-        if (over)
+        if (!server->closing)
+            check_stall(connection);
+        else if (is_after_grace(connection))
             http1_connection_close(connection);
-        else
-            check_time_limits(connection, now_ms);
+        check_time_limits(connection, now_ms);
     }
 }
 
@@ -106,7 +130,7 @@ static void http1_server_take(void *context, struct channel *channel, bool is_ht
 int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                const struct http1_options *options)
 {
-    static const struct loop_part_calls calls = {.timer = http1_server_on_timer};
+    static const struct loop_part_calls calls = {http1_server_on_turn, http1_server_on_timer};
     struct http1_server *server = calloc(1, sizeof(*server));
     struct http_port_sink sink = {server, http1_server_count_connections, http1_server_take, false};
 
@@ -124,6 +148,8 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                                       .body_bytes_max = server->limits.body_bytes_max,
                                       .unsent_bytes_max = server->limits.unsent_bytes_max,
                                       .unread_ms = server->limits.unread_ms};
+    request_budget_init(&server->own_budget, server->limits.request_bytes_max);
+    server->budget = &server->own_budget;
     list_init(&server->connections);
     http_port_init(&server->port, loop, &sink, options->logger, server->limits.connections_max,
                    GREETING_MS);
@@ -136,6 +162,12 @@ int http1_listen(struct http1_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port)
 {
     return http_port_listen(&server->port, host, port, tls, ret_port);
+}
+
+void http1_share_budget(struct http1_server *server, struct request_budget *budget)
+{
+    assert(server->connection_count == 0);
+    server->budget = budget;
 }
 
 const struct http_site *http1_site(const struct http1_server *server)
@@ -185,7 +217,7 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
     server->closing = true;
     server->closed = closed;
     server->closed_context = context;
-    server->grace_until_ms = uv_now(server->loop) + grace_ms;
+    server->grace = (struct http_grace){.began_ms = uv_now(server->loop), .ms = grace_ms};
     loop_part_hold(&server->part);
     http_port_close(&server->port, loop_part_inner_closed, &server->part);
     loop_part_set_timer(&server->part, CLOSING_TIMER_MS, CLOSING_TIMER_MS);
@@ -205,6 +237,6 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
 void http1_free(struct http1_server *server)
 {
     assert(server->part.holds == 0);
-    assert(server->request_bytes == 0);
+    assert(request_budget_used(&server->own_budget) == 0);
     free(server);
 }

@@ -10,6 +10,8 @@
  * and only while the connection's answers are being read, so that who asks much and reads little
  * waits for himself.
  *
+ * Bodies stay within the port's budget (request_budget.h). Flow control holds back a client that is too fast.
+ *
  * On a port that is shared with HTTP/1.1, a request that the handler does not claim by its headers goes to
  * that server's routes, see http2_web.h. The handler then gets closed() in place of head().
  *
@@ -28,6 +30,7 @@
 #include "channel.h"
 #include "linked_list.h"
 #include "logger.h"
+#include "request_budget.h"
 
 struct http1_server;
 struct http2_server;
@@ -50,8 +53,13 @@ struct http2_stream {
     uint64_t began_ms;
     size_t header_bytes;
     uint32_t header_count;
-    size_t unconsumed; /* of what came, not given back to the client's window yet */
-    uint32_t refs;     /* the connection's, and one for each operation under way */
+    struct budget_claim claim;   /* the memory of in */
+    struct list_link spent_link; /* those of the server whose in is to be freed */
+    /* The handler sets these when it knows them; 0 at first. They say how much room a client waits for. */
+    size_t expected_bytes; /* of the body, or of its first part */
+    size_t body_bytes_max; /* of a body whose size is not announced */
+    int64_t unconsumed;    /* bytes that came, less those added to the client's window */
+    uint32_t refs;         /* the connection's, and one for each operation under way */
     int32_t id;
     bool claimed;    /* set by handler.header(): the request is for the handler */
     bool has_head;   /* all header fields have come */
@@ -86,18 +94,17 @@ struct http2_handler {
     void (*closed)(struct http2_stream *stream);
 };
 
-struct http2_limits {                    /* 0 takes the default */
-    uint32_t connections_max;            /* default 20,000 */
-    uint32_t streams_max;                /* of all connections; default 262,144 */
-    uint32_t connection_streams_max;     /* default 8192 */
-    uint32_t header_bytes_max;           /* of one request, as HTTP/2 counts them; default 64 KiB */
-    uint32_t header_count_max;           /* of one request; default 256 */
-    size_t request_bytes_max;            /* the budget of the whole port; default 512 MiB */
-    size_t connection_request_bytes_max; /* default 64 MiB */
-    size_t answer_bytes_max;             /* unsent, of all connections; default 1 GiB */
-    size_t connection_answer_bytes_max;  /* default 16 MiB; one answer may be larger */
-    uint32_t control_frames_max;         /* in a second that nothing was asked in; default 10,000 */
-    uint32_t greeting_ms;                /* for the client's preface to arrive; default 10,000 */
+struct http2_limits {                   /* 0 takes the default */
+    uint32_t connections_max;           /* default 20,000 */
+    uint32_t streams_max;               /* of all connections; default 262,144 */
+    uint32_t connection_streams_max;    /* default 8192 */
+    uint32_t header_bytes_max;          /* of one request, as HTTP/2 counts them; default 64 KiB */
+    uint32_t header_count_max;          /* of one request; default 256 */
+    size_t request_bytes_max;           /* the budget of the whole port; default 512 MiB */
+    size_t answer_bytes_max;            /* unsent, of all connections; default 1 GiB */
+    size_t connection_answer_bytes_max; /* default 16 MiB; one answer may be larger */
+    uint32_t control_frames_max;        /* in a second that nothing was asked in; default 10,000 */
+    uint32_t greeting_ms;               /* for the client's preface to arrive; default 10,000 */
     uint32_t request_ms; /* for headers, and a body that is not in pieces; default 30,000 */
 };
 
@@ -125,7 +132,7 @@ int http2_listen(struct http2_server *server, const char *host, uint16_t port,
 void http2_flush(struct http2_server *server);
 
 /* Stops to accept, tells the clients to go away, lets open streams end for at most grace_ms, then
- * closes. closed(context) is called from the loop when no connection is left. */
+ * closes. A client that is still receiving an answer gets up to HTTP_PORT_GRACES_MAX times as long. closed(context) is called from the loop when no connection is left. */
 void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
@@ -157,7 +164,10 @@ void http2_offer(struct http2_stream *stream);
 /* Drops the request's body: it is not needed any more. */
 void http2_forget_request(struct http2_stream *stream);
 
-/* Replaces the request's body. Returns false if the limits leave no room for the new one. */
+/* Whether the budget has room for an inflated body. If not, the stream is offered again when it has. */
+bool http2_may_inflate(struct http2_stream *stream);
+
+/* Replaces the request's body with its inflated form. Returns false if memory runs out. */
 bool http2_replace_request(struct http2_stream *stream, const uint8_t *data, size_t size);
 
 /* Counts work that the size of a request does not show. When the connection has spent its share of this

@@ -51,8 +51,10 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *data, si
     assert(stream->id == id);
     if (size > left)
         size = left;
-    if (size > 0)
+    if (size > 0) {
         memcpy(data, stream->out.data + stream->out_sent, size);
+        http2_limit_earn_frames(connection, size);
+    }
     stream->out_sent += size;
     connection->answer_bytes -= size;
     connection->server->counters.answer_bytes -= size;

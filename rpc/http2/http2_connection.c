@@ -12,6 +12,11 @@
 
 #include <decree/error.h>
 
+#include "socket_progress.h"
+
+#define BULK_BYTES 16384u /* in one write */
+#define BULK_MS 5000u     /* so long a client may need to read what its kernel has received */
+
 static struct http2_connection *http2_connection_of(void *handle)
 {
     struct http2_connection *connection = ((uv_handle_t *)handle)->data;
@@ -137,6 +142,8 @@ static void send_frames(struct http2_connection *connection)
 
         if (size == 0)
             return;
+        if (size >= BULK_BYTES)
+            connection->bulk_ms = uv_now(connection->server->loop);
         http2_connection_write_out(connection, connection->server->write_bytes, size);
     }
     if (connection->writing == NULL)
@@ -148,10 +155,11 @@ static void send_frames(struct http2_connection *connection)
 static void http2_connection_on_allocate(uv_handle_t *handle, size_t suggested,
                                          uv_buf_t *ret_buffer)
 {
-    struct http2_server *server = http2_connection_of(handle)->server;
+    struct http2_connection *connection = http2_connection_of(handle);
 
     (void)suggested;
-    *ret_buffer = uv_buf_init((char *)server->read_bytes, sizeof(server->read_bytes));
+    *ret_buffer = uv_buf_init((char *)connection->server->read_bytes,
+                              (unsigned)http2_flow_read_bytes(connection));
 }
 
 /* The peer broke the protocol beyond repair. It gets a GOAWAY, if the socket has room. */
@@ -164,16 +172,7 @@ static void break_off(struct http2_connection *connection, int error)
     http2_connection_close(connection);
 }
 
-/* Returns the received bytes to the connection's window, whether they are kept or dropped: other limits
- * bound the bytes that are kept. */
-static void http2_connection_update_window(struct http2_connection *connection)
-{
-    if (connection->unconsumed < HTTP2_CONNECTION_WINDOW_BYTES / 8)
-        return;
-    if (nghttp2_session_consume_connection(connection->session, connection->unconsumed) != 0)
-        connection->failed = true;
-    connection->unconsumed = 0;
-}
+static void http2_connection_pace_reading(struct http2_connection *connection);
 
 static void http2_connection_take_in(struct http2_connection *connection, const uint8_t *bytes,
                                      size_t size)
@@ -184,12 +183,14 @@ static void http2_connection_take_in(struct http2_connection *connection, const 
         break_off(connection, (int)taken);
         return;
     }
-    http2_connection_update_window(connection);
+    http2_flow_renew_connection(connection);
     hand_on(
         connection); /* now, not at the flush: who orders and stores them may do so in this turn */
     http2_server_note_dirty(connection->server, connection);
     if (nghttp2_session_get_outbound_queue_size(connection->session) > HTTP2_QUEUED_FRAMES_MAX)
         http2_connection_flush(connection);
+    else if (connection->is_narrowed)
+        http2_connection_pace_reading(connection);
 }
 
 static void http2_connection_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
@@ -198,7 +199,7 @@ static void http2_connection_on_read(uv_stream_t *stream, ssize_t count, const u
 
     if (count < 0)
         http2_server_note_gone(connection->server, connection);
-    else if (count > 0)
+    else if (count > 0 && !connection->is_leaving)
         http2_connection_take_in(connection, (const uint8_t *)buffer->base, (size_t)count);
 }
 
@@ -207,6 +208,7 @@ static void http2_connection_pace_reading(struct http2_connection *connection)
     bool read = connection->writing == NULL || nghttp2_session_get_outbound_queue_size(
                                                    connection->session) <= HTTP2_QUEUED_FRAMES_MAX;
 
+    read = http2_flow_may_read(connection) && read;
     if (read == connection->reading)
         return;
     connection->reading = read;
@@ -224,9 +226,31 @@ static bool has_nothing_to_do(const struct http2_connection *connection)
     if (connection->writing != NULL)
         return false;
     if (connection->server->closing && connection->stream_count == 0)
-        return true;
+        return !nghttp2_session_want_write(connection->session);
     return !nghttp2_session_want_read(connection->session) &&
            !nghttp2_session_want_write(connection->session);
+}
+
+static void http2_connection_on_shut(uv_shutdown_t *shutdown, int status)
+{
+    struct http2_connection *connection = http2_connection_of(shutdown->handle);
+
+    if (status != 0)
+        http2_connection_close(connection);
+}
+
+/* A closed socket answers any frame of the client, such as a WINDOW_UPDATE, with a reset, and the reset discards the
+ * answers that the client has not read. So while there may be some, the server only ends its own side. */
+static void take_leave(struct http2_connection *connection)
+{
+    bool was_bulk = connection->bulk_ms != 0 &&
+                    uv_now(connection->server->loop) - connection->bulk_ms < BULK_MS;
+
+    connection->is_leaving = connection->server->closing && !connection->broken &&
+                             (was_bulk || socket_waiting(&connection->channel->tcp) > 0);
+    if (!connection->is_leaving ||
+        channel_shutdown(&connection->shutdown, connection->channel, http2_connection_on_shut) != 0)
+        http2_connection_close(connection);
 }
 
 /* One turn: hands on whole requests, then sends frames. */
@@ -237,14 +261,20 @@ void http2_connection_flush(struct http2_connection *connection)
     if (connection->closing)
         return;
     list_remove(&connection->turn_link);
+    if (connection->is_leaving)
+        return;
     connection->charged_bytes = 0;
     room = hand_on(connection);
     if (!connection->failed)
         send_frames(connection);
     if (!connection->failed)
         http2_connection_pace_reading(connection);
-    if (connection->failed || has_nothing_to_do(connection)) {
+    if (connection->failed) {
         http2_connection_close(connection);
+        return;
+    }
+    if (has_nothing_to_do(connection)) {
+        take_leave(connection);
         return;
     }
     if (connection->web_client != NULL)
@@ -280,6 +310,7 @@ void http2_connection_close(struct http2_connection *connection)
     list_remove(&connection->turn_link);
     while (!list_alone(&connection->streams))
         http2_stream_detach(list_owner(connection->streams.next, struct http2_stream, link));
+    budget_claim_release(&connection->burst);
     if (connection->web_client != NULL)
         http2_web_client_detach(connection->web_client);
     channel_close(connection->channel, http2_connection_on_closed);
@@ -317,7 +348,7 @@ static int open_session(struct http2_connection *connection)
     if (error != 0)
         return error;
     return nghttp2_session_set_local_window_size(connection->session, NGHTTP2_FLAG_NONE, 0,
-                                                 HTTP2_CONNECTION_WINDOW_BYTES);
+                                                 (int32_t)http2_flow_window_bytes(server));
 }
 
 static struct http2_connection *new_connection(struct http2_server *server, struct channel *channel)
@@ -333,6 +364,9 @@ static struct http2_connection *new_connection(struct http2_server *server, stru
     list_init(&connection->turn_link);
     list_init(&connection->streams);
     list_init(&connection->ready);
+    budget_account_init(&connection->account, &server->budget);
+    budget_claim_init(&connection->burst, &connection->account);
+    connection->settings_unacked = 1;
     channel->tcp.data = connection;
     channel_peer(channel, &connection->peer);
     list_append(&server->newcomers, &connection->link);

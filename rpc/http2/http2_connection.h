@@ -5,6 +5,7 @@
  *     http2_connection.c  bytes between socket and nghttp2; the hand-over of whole requests
  *     http2_stream.c      nghttp2's callbacks: what a peer's frames do to streams
  *     http2_answer.c      answers, in one piece and in many
+ *     http2_flow.c        bodies, and the windows that keep them within the budget
  *     http2_limits.c      limits on frames, headers and time
  *     http2_web*.c        requests for the routes of HTTP/1.1, see http2_web.h
  *
@@ -24,7 +25,7 @@
 #define HTTP2_READ_BYTES (256u * 1024)
 #define HTTP2_WRITE_BYTES (256u * 1024)    /* collected for one write */
 #define HTTP2_FRAME_BYTES_MAX (32u * 1024) /* nghttp2 hands out no more at a time */
-#define HTTP2_CONNECTION_WINDOW_BYTES (8 * 1024 * 1024)
+#define HTTP2_KEPT_BYTES_MAX 4096u         /* of each buffer of a free stream */
 #define HTTP2_STREAM_WINDOW_BYTES (1024 * 1024)
 #define HTTP2_QUEUED_FRAMES_MAX \
     16384u                         /* with these queued and a full socket, nothing more is read */
@@ -54,11 +55,13 @@ struct http2_server {
     uint64_t releases_then;       /* ... when the stalled requests were last offered */
     uint64_t asked_ms;            /* when that was */
     struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
+    struct list_link spent;       /* streams with large bodies that nobody needs any more */
+    struct request_budget budget; /* of http1 too */
     struct list_link free_streams;
     uint32_t free_stream_count;
     struct http2_web web;
     bool closing;
-    uint64_t grace_until_ms;
+    struct http_grace grace;
     void (*closed)(void *context);
     void *closed_context;
     uint8_t read_bytes[HTTP2_READ_BYTES];
@@ -68,6 +71,7 @@ struct http2_server {
 struct http2_connection {
     struct channel *channel; /* allocated by the port; the connection frees it */
     uv_write_t write;
+    uv_shutdown_t shutdown;
     struct http2_server *server;
     nghttp2_session *session;
     struct list_link link;
@@ -76,19 +80,27 @@ struct http2_connection {
     struct list_link ready;      /* whole requests, by arrival */
     struct http2_stream *latest; /* the stream that a frame was last for */
     uint8_t *writing;            /* bytes that the socket did not take yet; NULL: none */
-    size_t request_bytes, answer_bytes;
+    struct budget_account account;
+    struct budget_claim burst;
+    struct http_delivery delivery;
+    size_t answer_bytes;
     size_t charged_bytes; /* since the last flush; see http2_charge() */
     size_t unconsumed;    /* received bytes, not returned to the client's window yet */
     uint64_t accepted_ms;
     uint64_t resets, reset_ms; /* of unanswered requests, less those forgiven; the last one */
     uint64_t control_since_ms;
+    uint64_t bulk_ms; /* when a large part of an answer was last sent; 0: never */
     uint32_t control_frames;
+    uint32_t earned_frames; /* see http2_limit_earn_frames() */
+    uint32_t settings_unacked;
     uint32_t stream_count;
     bool greeted;
     bool reading;
-    bool broken;  /* by its client, which is counted */
-    bool failed;  /* to be closed */
-    bool closing; /* its handle is */
+    bool is_narrowed; /* see http2_flow.c */
+    bool is_leaving;  /* all is sent, and the client is to close first */
+    bool broken;      /* by its client, which is counted */
+    bool failed;      /* to be closed */
+    bool closing;     /* its handle is */
     struct channel_peer peer;
     struct http2_web_head web_head;
     struct http2_web_client *web_client; /* NULL until the first request for a route */
@@ -110,7 +122,21 @@ void http2_connection_flush(struct http2_connection *connection);
 void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);
 
+/* http2_flow.c */
+size_t http2_flow_window_bytes(const struct http2_server *server); /* of a connection */
+bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
+                     size_t size);                 /* false: NOMEM */
+void http2_flow_pace(struct http2_stream *stream); /* renews its window, or waits for room */
+void http2_flow_on_settings_ack(struct http2_connection *connection);
+void http2_flow_renew_connection(struct http2_connection *connection);
+bool http2_flow_may_read(struct http2_connection *connection); /* false: it waits for room */
+size_t http2_flow_read_bytes(const struct http2_connection *connection);
+void http2_flow_check(struct http2_connection *connection); /* once a second */
+void http2_flow_free_spent(struct http2_server *server);
+
 /* http2_limits.c */
+void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes);
+void http2_limit_restart_time(struct http2_stream *stream);
 void http2_connection_note_broken(struct http2_connection *connection, const char *reason);
 void http2_limit_control_frame(struct http2_connection *connection);
 void http2_limit_reset(struct http2_stream *stream);
@@ -120,6 +146,7 @@ void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 /* http2_stream.c */
 void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks);
 void http2_stream_reset(struct http2_stream *stream, uint32_t code);
+void http2_stream_refuse(struct http2_stream *stream, const char *reason);
 void http2_stream_detach(struct http2_stream *stream);
 
 #endif

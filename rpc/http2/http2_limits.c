@@ -8,6 +8,9 @@
 #define HEADER_OVERHEAD_BYTES 32u /* as HTTP/2 counts */
 #define RESETS_SPARE 10000u
 #define RESETS_PER_MS 2u
+#define EARNED_FRAMES 4u   /* two WINDOW_UPDATE, a PING that measures the link, and an end */
+#define EARNING_BYTES 512u /* a client may renew its windows after each small read */
+#define EARNED_FRAMES_MAX 262144u
 
 void http2_connection_note_broken(struct http2_connection *connection, const char *reason)
 {
@@ -37,6 +40,13 @@ static void limit_exceeded(struct http2_connection *connection, const char *what
     http2_server_note_dirty(connection->server, connection);
 }
 
+/* A client has to answer the frames of an answer with frames of its own, or the answer stops. */
+void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes)
+{
+    if (connection->earned_frames < EARNED_FRAMES_MAX)
+        connection->earned_frames += EARNED_FRAMES + (uint32_t)(data_bytes / EARNING_BYTES);
+}
+
 /* Frames without a request cost the sender little and the server much, so their number between two requests
  * is bounded. */
 void http2_limit_control_frame(struct http2_connection *connection)
@@ -44,6 +54,10 @@ void http2_limit_control_frame(struct http2_connection *connection)
     uint32_t limit = connection->server->limits.control_frames_max;
     uint64_t now_ms = uv_now(connection->server->loop);
 
+    if (connection->earned_frames > 0) {
+        connection->earned_frames--;
+        return;
+    }
     if (now_ms - connection->control_since_ms >= 1000) {
         connection->control_since_ms = now_ms;
         connection->control_frames = 0;
@@ -84,6 +98,18 @@ void http2_limit_header(struct http2_stream *stream, size_t size)
         limit_exceeded(connection, "headers in one request", limits->header_count_max);
 }
 
+/* The time for which the server has held a client back is not the client's fault. */
+void http2_limit_restart_time(struct http2_stream *stream)
+{
+    struct http2_server *server = stream->connection->server;
+
+    if (list_alone(&stream->arriving_link))
+        return;
+    stream->began_ms = uv_now(server->loop);
+    list_remove(&stream->arriving_link);
+    list_append(&server->arriving, &stream->arriving_link);
+}
+
 /* Unfinished headers block their whole connection; an unfinished body concerns only its request. */
 void http2_limit_time(struct http2_server *server, uint64_t now_ms)
 {
@@ -94,6 +120,10 @@ void http2_limit_time(struct http2_server *server, uint64_t now_ms)
         assert(stream->connection != NULL);
         if (now_ms - stream->began_ms < server->limits.request_ms)
             return;
+        if (budget_claim_waits(&stream->claim) || stream->connection->account.is_parked) {
+            http2_limit_restart_time(stream);
+            continue;
+        }
         list_remove(&stream->arriving_link);
         if (!stream->has_head)
             limit_exceeded(stream->connection, "ms for the headers of one request",

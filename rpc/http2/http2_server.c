@@ -20,7 +20,6 @@
 #define CLOSING_TIMER_MS 50u
 #define FREE_STREAMS_MAX 16384u
 #define POOL_BYTES_MAX (16u * 1024 * 1024)
-#define KEPT_BYTES_MAX 4096u /* of each buffer of a free stream */
 
 static const struct http2_limits DEFAULTS = {
     .connections_max = 20000,
@@ -29,7 +28,6 @@ static const struct http2_limits DEFAULTS = {
     .header_bytes_max = 64 * 1024,
     .header_count_max = 256,
     .request_bytes_max = (size_t)512 * 1024 * 1024,
-    .connection_request_bytes_max = (size_t)64 * 1024 * 1024,
     .answer_bytes_max = (size_t)1024 * 1024 * 1024,
     .connection_answer_bytes_max = (size_t)16 * 1024 * 1024,
     .control_frames_max = 10000,
@@ -48,7 +46,6 @@ static void http2_fill_limits(struct http2_limits *limits)
     OR_DEFAULT(limits, header_bytes_max);
     OR_DEFAULT(limits, header_count_max);
     OR_DEFAULT(limits, request_bytes_max);
-    OR_DEFAULT(limits, connection_request_bytes_max);
     OR_DEFAULT(limits, answer_bytes_max);
     OR_DEFAULT(limits, connection_answer_bytes_max);
     OR_DEFAULT(limits, control_frames_max);
@@ -75,6 +72,7 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
         list_init(&stream->link);
         list_init(&stream->arriving_link);
         list_init(&stream->ready_link);
+        list_init(&stream->spent_link);
     }
     server->counters.streams++;
     stream->handler = server->handler;
@@ -91,6 +89,8 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
     stream->header_bytes = 0;
     stream->header_count = 0;
     stream->unconsumed = 0;
+    stream->expected_bytes = 0;
+    stream->body_bytes_max = 0;
     stream->out_sent = 0;
     return stream;
 }
@@ -108,12 +108,13 @@ void http2_server_give_stream(struct http2_server *server, struct http2_stream *
     assert(server->counters.streams > 0);
     server->counters.streams--;
     server->releases++;
+    list_remove(&stream->spent_link);
     if (server->free_stream_count >= FREE_STREAMS_MAX) {
         free_stream(stream);
         return;
     }
-    byte_buffer_reset(&stream->in, KEPT_BYTES_MAX);
-    byte_buffer_reset(&stream->out, KEPT_BYTES_MAX);
+    byte_buffer_reset(&stream->in, HTTP2_KEPT_BYTES_MAX);
+    byte_buffer_reset(&stream->out, HTTP2_KEPT_BYTES_MAX);
     list_append(&server->free_streams, &stream->link);
     server->free_stream_count++;
 }
@@ -175,13 +176,15 @@ void http2_flush(struct http2_server *server)
     struct list_link turn;
 
     list_init(&turn);
-    list_move_all(&turn, &server->dirty);
-    if (may_find_room(server))
+    if (may_find_room(server)) /* first, or the connections that get answers would take all room */
         list_move_all(&turn, &server->stalled);
+    list_move_all(&turn, &server->dirty);
     loop_part_stay_awake(&server->part, !list_alone(&server->web.ready));
     while (!list_alone(&turn))
         http2_connection_flush(list_owner(turn.next, struct http2_connection, turn_link));
     close_gone(server);
+    http2_flow_free_spent(server);
+    request_budget_turn(&server->budget);
 }
 
 /* Handlers may have left work for parts whose turn is over, so another turn follows at once. */
@@ -294,14 +297,19 @@ void http2_server_connection_gone(struct http2_server *server)
     http2_server_close_without_connections(server);
 }
 
-static void close_all(struct list_link *connections)
+static void visit_all(struct list_link *connections,
+                      void (*visit)(struct http2_connection *connection))
 {
-    struct list_link *next;
+    for (struct list_link *link = connections->next; link != connections; link = link->next)
+        visit(list_owner(link, struct http2_connection, link));
+}
 
-    for (struct list_link *link = connections->next; link != connections; link = next) {
-        next = link->next;
-        http2_connection_close(list_owner(link, struct http2_connection, link));
-    }
+static void close_after_grace(struct http2_connection *connection)
+{
+    if (!connection->closing &&
+        http_grace_is_over(&connection->server->grace, &connection->delivery, connection->channel,
+                           connection->answer_bytes > 0 || connection->writing != NULL))
+        http2_connection_close(connection);
 }
 
 static void http2_server_on_timer(void *context)
@@ -309,11 +317,12 @@ static void http2_server_on_timer(void *context)
     struct http2_server *server = context;
     uint64_t now_ms = uv_now(server->loop);
 
-    if (server->closing && now_ms >= server->grace_until_ms) {
-        close_all(&server->newcomers);
-        close_all(&server->connections);
+    if (server->closing) {
+        visit_all(&server->newcomers, close_after_grace);
+        visit_all(&server->connections, close_after_grace);
         return;
     }
+    visit_all(&server->connections, http2_flow_check);
     http2_limit_time(server, now_ms);
     http2_web_limit_time(server, now_ms);
     for (struct list_link *link = server->newcomers.next; link != &server->newcomers;
@@ -369,6 +378,8 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     list_init(&server->stalled);
     list_init(&server->gone);
     list_init(&server->arriving);
+    list_init(&server->spent);
+    request_budget_init(&server->budget, server->limits.request_bytes_max);
     list_init(&server->web.calls);
     list_init(&server->web.ready);
     list_init(&server->free_streams);
@@ -376,6 +387,8 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
         free_server(server);
         return DECREE_NOMEM;
     }
+    if (http1 != NULL)
+        http1_share_budget(http1, &server->budget);
     http_port_init(&server->port, loop, &sink, logger, server->limits.connections_max,
                    server->limits.greeting_ms);
     loop_part_start(&server->part, loop, &calls, server);
@@ -391,20 +404,16 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
     server->closing = true;
     server->closed = closed;
     server->closed_context = context;
-    server->grace_until_ms = uv_now(server->loop) + grace_ms;
+    server->grace = (struct http_grace){.began_ms = uv_now(server->loop), .ms = grace_ms};
     loop_part_hold(&server->part);
     http_port_close(&server->port, loop_part_inner_closed, &server->part);
     if (server->http1 != NULL) {
         loop_part_hold(&server->part);
         http1_close(server->http1, grace_ms, loop_part_inner_closed, &server->part);
     }
-    loop_part_set_timer(&server->part, grace_ms, CLOSING_TIMER_MS);
-    for (struct list_link *link = server->newcomers.next; link != &server->newcomers;
-         link = link->next)
-        http2_connection_go_away(list_owner(link, struct http2_connection, link));
-    for (struct list_link *link = server->connections.next; link != &server->connections;
-         link = link->next)
-        http2_connection_go_away(list_owner(link, struct http2_connection, link));
+    loop_part_set_timer(&server->part, grace_ms > 0 ? CLOSING_TIMER_MS : 0, CLOSING_TIMER_MS);
+    visit_all(&server->newcomers, http2_connection_go_away);
+    visit_all(&server->connections, http2_connection_go_away);
     http2_server_close_without_connections(server);
 }
 
@@ -417,6 +426,7 @@ void http2_log_refused(struct http2_server *server, const struct channel_peer *p
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters)
 {
     *ret_counters = server->counters;
+    ret_counters->request_bytes = request_budget_used(&server->budget);
     ret_counters->accepted = server->port.accepted;
     ret_counters->refused = server->port.refused;
     ret_counters->broken += server->port.broken;

@@ -10,8 +10,8 @@
  *     out is sent     trailers, END_STREAM
  *     closed          closed; the object goes back to the pool with its last reference
  *
- * A peer may reset a stream at any of these points. The memory that it can occupy is bounded: streams,
- * header bytes and body bytes have limits, for each connection and for all together.
+ * A peer may reset a stream at any of these points. The memory that it can occupy is bounded: streams
+ * and header bytes have limits, and bodies have a budget (http2_flow.c).
  */
 #include "http2_connection.h"
 
@@ -74,6 +74,8 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     }
     stream->connection = connection;
     stream->id = frame->hd.stream_id;
+    budget_claim_init(&stream->claim, &connection->account);
+    http2_limit_earn_frames(connection, 0);
     list_append(&connection->streams, &stream->link);
     stream->began_ms = uv_now(server->loop);
     list_append(&server->arriving, &stream->arriving_link);
@@ -124,6 +126,7 @@ static void note_complete(struct http2_stream *stream)
     list_remove(&stream->arriving_link);
     if (stream->answered)
         return;
+    budget_claim_end_body(&stream->claim, &stream->in);
     if (list_alone(&stream->ready_link))
         list_append(&stream->connection->ready, &stream->ready_link);
     stream->handler->whole(stream);
@@ -146,14 +149,21 @@ static void on_data_frame(struct http2_connection *connection, const nghttp2_fra
 {
     struct http2_stream *stream = find_stream(connection, frame->hd.stream_id);
 
-    if (stream != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+    if (stream == NULL)
+        return;
+    stream->unconsumed += (int64_t)frame->data.padlen;
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
         note_complete(stream);
+    else
+        http2_flow_pace(stream);
 }
 
-static void on_settings_frame(struct http2_connection *connection)
+static void on_settings_frame(struct http2_connection *connection, const nghttp2_frame *frame)
 {
     struct http2_server *server = connection->server;
 
+    if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
+        http2_flow_on_settings_ack(connection);
     if (!connection->greeted) {
         connection->greeted = true;
         list_remove(&connection->link);
@@ -176,7 +186,7 @@ static int on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, v
         on_data_frame(connection, frame);
         break;
     case NGHTTP2_SETTINGS:
-        on_settings_frame(connection);
+        on_settings_frame(connection, frame);
         break;
     default:
         break;
@@ -184,43 +194,16 @@ static int on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, v
     return 0;
 }
 
-/* The request's body has no room: the request gets no answer. */
-static void refuse(struct http2_stream *stream)
+/* Ends a request whose body is not kept. Clients repeat a call after REFUSED_STREAM, so a stream whose first parts
+ * were handed on gets another code. */
+void http2_stream_refuse(struct http2_stream *stream, const char *reason)
 {
+    http2_log_refused(stream->connection->server, &stream->connection->peer, reason);
     stream->answered = true;
     list_remove(&stream->ready_link);
     http2_forget_request(stream);
-    reset(stream->connection, stream->id, NGHTTP2_ENHANCE_YOUR_CALM);
-}
-
-static bool keep_body(struct http2_stream *stream, const uint8_t *data, size_t size)
-{
-    struct http2_connection *connection = stream->connection;
-    struct http2_server *server = connection->server;
-
-    if (connection->request_bytes + size > server->limits.connection_request_bytes_max ||
-        server->counters.request_bytes + size > server->limits.request_bytes_max ||
-        byte_buffer_reserve(&stream->in, size) == NULL)
-        return false;
-    byte_buffer_append(&stream->in, data, size);
-    connection->request_bytes += size;
-    server->counters.request_bytes += size;
-    return true;
-}
-
-/* Returns received bytes to the stream's window, unless the client has to wait. It does so in large pieces:
- * most requests end before the first one. */
-static void give_back(struct http2_stream *stream)
-{
-    struct http2_connection *connection = stream->connection;
-    bool hold = stream->in_parts && (stream->paused || !list_alone(&stream->ready_link));
-
-    if (hold || stream->unconsumed < HTTP2_STREAM_WINDOW_BYTES / 4)
-        return;
-    if (nghttp2_session_consume_stream(connection->session, stream->id, stream->unconsumed) != 0)
-        connection->failed = true;
-    stream->unconsumed = 0;
-    http2_server_note_dirty(connection->server, connection);
+    http2_stream_reset(stream,
+                       stream->in_parts ? NGHTTP2_ENHANCE_YOUR_CALM : NGHTTP2_REFUSED_STREAM);
 }
 
 static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
@@ -234,30 +217,12 @@ static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, co
     connection->unconsumed += size;
     if (stream == NULL || stream->answered || connection->broken)
         return 0;
-    stream->unconsumed += size;
-    if (keep_body(stream, data, size))
+    stream->unconsumed += (int64_t)size;
+    if (http2_flow_keep(stream, data, size))
         stream->handler->body(stream);
     else
-        refuse(stream);
-    give_back(stream);
+        http2_stream_refuse(stream, "out of memory");
     return 0;
-}
-
-void http2_forget_request(struct http2_stream *stream)
-{
-    struct http2_connection *connection = stream->connection;
-
-    assert(connection != NULL);
-    assert(connection->request_bytes >= stream->in.size);
-    connection->request_bytes -= stream->in.size;
-    connection->server->counters.request_bytes -= stream->in.size;
-    stream->in.size = 0;
-}
-
-bool http2_replace_request(struct http2_stream *stream, const uint8_t *data, size_t size)
-{
-    http2_forget_request(stream);
-    return keep_body(stream, data, size);
 }
 
 void http2_take_parts(struct http2_stream *stream)
@@ -275,23 +240,11 @@ void http2_offer(struct http2_stream *stream)
     http2_server_note_dirty(stream->connection->server, stream->connection);
 }
 
-void http2_drop_part(struct http2_stream *stream, size_t size)
-{
-    struct http2_connection *connection = stream->connection;
-
-    assert(stream->in_parts);
-    assert(size <= stream->in.size);
-    if (size < stream->in.size)
-        memmove(stream->in.data, stream->in.data + size, stream->in.size - size);
-    stream->in.size -= size;
-    connection->request_bytes -= size;
-    connection->server->counters.request_bytes -= size;
-}
-
 void http2_pause(struct http2_stream *stream, bool paused)
 {
     stream->paused = paused;
-    give_back(stream);
+    if (stream->connection != NULL)
+        http2_flow_pace(stream);
 }
 
 /* Separates the stream from its connection. */

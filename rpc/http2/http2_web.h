@@ -46,12 +46,13 @@ struct http2_web_call {
     struct http2_stream *stream; /* NULL once it is closed */
     struct list_link link, queue_link;
     struct byte_buffer head; /* the texts of the request */
-    uint64_t body_size;      /* as announced, or HTTP_SIZE_UNKNOWN */
-    uint64_t written_bytes;  /* of the answer's body */
-    uint64_t sent_bytes;     /* of these, at the last check */
-    uint64_t since_ms;       /* of the last progress */
-    bool is_lasting;         /* its handler began to wait or to stream at once */
-    bool is_working;         /* its handler has answered or kept it */
+    struct budget_claim head_claim;
+    uint64_t body_size;     /* as announced, or HTTP_SIZE_UNKNOWN */
+    uint64_t written_bytes; /* of the answer's body */
+    uint64_t sent_bytes;    /* of these, at the last check */
+    uint64_t since_ms;      /* of the last progress */
+    bool is_lasting;        /* its handler began to wait or to stream at once */
+    bool is_working;        /* its handler has answered or kept it */
     bool is_reset;
 };
 

@@ -91,6 +91,11 @@ static void http2_carry_answer(struct http_call *shared, unsigned status, const 
     web_call_end_request(call);
 }
 
+static void http2_carry_drop_body(struct http_call *shared)
+{
+    byte_buffer_reset(&web_call_of(shared)->stream->in, BUDGET_FREE_BYTES);
+}
+
 static bool http2_carry_resume(struct http_call *shared)
 {
     struct http2_web_call *call = web_call_of(shared);
@@ -149,6 +154,7 @@ static void http2_carry_stream_break(struct http_call *shared)
 
 const struct http_carrier http2_carrier = {
     .answer = http2_carry_answer,
+    .drop_body = http2_carry_drop_body,
     .resume = http2_carry_resume,
     .stream_begin = http2_carry_stream_begin,
     .stream_write = http2_carry_stream_write,

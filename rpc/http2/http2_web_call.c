@@ -23,6 +23,7 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
     call->shared = (struct http_call){
         .carrier = &http2_carrier, .site = http1_site(server->http1), .peer = &call->client->peer};
     call->stream = stream;
+    budget_claim_init(&call->head_claim, &stream->connection->account);
     call->since_ms = stream->began_ms;
     list_init(&call->queue_link);
     list_init(&call->link);
@@ -51,18 +52,13 @@ void http2_web_call_free_if_unused(struct http2_web_call *call)
 static bool web_call_count_head(struct http2_web_call *call)
 {
     struct http2_connection *connection = call->stream->connection;
-    struct http2_server *server = connection->server;
-    size_t size = call->head.capacity;
 
-    if (call->head.failed ||
-        connection->request_bytes + size > server->limits.connection_request_bytes_max ||
-        server->counters.request_bytes + size > server->limits.request_bytes_max) {
-        web_call_forget_head(call);
-        return false;
-    }
-    connection->request_bytes += size;
-    server->counters.request_bytes += size;
-    return true;
+    if (!call->head.failed && budget_claim_take_head(&call->head_claim, call->head.capacity))
+        return true;
+    http2_log_refused(connection->server, &connection->peer,
+                      "the headers of open requests take too much memory");
+    web_call_forget_head(call);
+    return false;
 }
 
 static void web_call_judge(struct http2_web_call *call)
@@ -70,6 +66,9 @@ static void web_call_judge(struct http2_web_call *call)
     char text[HTTP_REFUSAL_BYTES];
     unsigned status = http_call_judge(&call->shared, call->body_size, text);
 
+    call->stream->body_bytes_max = call->shared.site->body_bytes_max;
+    if (status == 0 && call->body_size != HTTP_SIZE_UNKNOWN)
+        call->stream->expected_bytes = (size_t)call->body_size;
     if (status != 0 && text[0] != '\0')
         http_call_fail(&call->shared, status, text);
     else if (status != 0)
@@ -103,6 +102,10 @@ static void web_on_body(struct http2_stream *stream)
     struct http_call *call = &stream->web_call->shared;
     char text[HTTP_REFUSAL_BYTES];
 
+    if (stream->in.size > stream->web_call->body_size) {
+        http_call_fail(call, 400, "the size of the body differs from content-length");
+        return;
+    }
     if (stream->in.size <= call->site->body_bytes_max)
         return;
     (void)snprintf(text, sizeof(text), "the body has more than %u bytes",
@@ -148,8 +151,7 @@ static void web_on_closed(struct http2_stream *stream)
     if (call == NULL)
         return;
     connection = call->client->connection;
-    connection->request_bytes -= call->head.capacity;
-    connection->server->counters.request_bytes -= call->head.capacity;
+    budget_claim_release(&call->head_claim);
     connection->server->web.open_count -= call->is_working || call->is_lasting;
     list_remove(&call->link);
     list_remove(&call->queue_link);
@@ -212,6 +214,8 @@ void http2_web_limit_time(struct http2_server *server, uint64_t now_ms)
             web_call_check_answer(call, now_ms);
         } else if (now_ms - call->since_ms >= server->limits.request_ms) {
             list_remove(&call->queue_link);
+            http2_log_refused(server, &call->client->peer,
+                              "earlier requests of this connection took too long");
             http_call_fail(&call->shared, 503,
                            "earlier requests of this connection took too long; try again");
         }

@@ -87,6 +87,13 @@ static void client_dispatch(struct http2_web_client *client, struct http2_web_ca
     client->connection->server->web.open_count++;
 }
 
+static void client_refuse(const struct http2_web_client *client, struct http2_web_call *call,
+                          unsigned status, const char *text)
+{
+    http2_log_refused(client->connection->server, &client->peer, text);
+    http_call_fail(&call->shared, status, text);
+}
+
 static void client_start(struct http2_web_client *client, struct http2_web_call *call)
 {
     const struct http2_server *server = client->connection->server;
@@ -95,10 +102,10 @@ static void client_start(struct http2_web_client *client, struct http2_web_call 
     if (server->closing)
         http_call_fail(&call->shared, 503, "this server is stopping; try another");
     else if (server->web.open_count >= call->shared.site->calls_max)
-        http_call_fail(&call->shared, 503, "this server has too many open requests; try again");
+        client_refuse(client, call, 503, "this server has too many open requests; try again");
     else if (client->lasting_count >= CLIENT_LASTING_MAX)
-        http_call_fail(&call->shared, 429,
-                       "this connection has too many streams and waiting calls; open another");
+        client_refuse(client, call, 429,
+                      "this connection has too many streams and waiting calls; open another");
     else
         client_dispatch(client, call);
 }

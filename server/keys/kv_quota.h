@@ -16,9 +16,9 @@
 
 struct kv_quota {
     struct backend *backend;
-    int64_t bytes; /* negative: no quota */
+    int64_t bytes;           /* negative: no quota */
     uint64_t register_bytes; /* count too; the owner sets them before it asks */
-    bool raising;  /* the alarm is on its way through the log */
+    bool raising;            /* the alarm is on its way through the log */
 };
 
 /* bytes: 0 takes the default. backend is borrowed. */

@@ -95,8 +95,9 @@ static int members_change(struct grpc_call *call, struct roster_change *change)
     struct backend *backend = call_backend(call);
 
     grpc_keep(call);
-    return kept_call_offered_change(call, backend->ops->change_members(backend, change, CHANGE_TIMEOUT_NS,
-                                                                members_on_changed, call));
+    return kept_call_offered_change(
+        call,
+        backend->ops->change_members(backend, change, CHANGE_TIMEOUT_NS, members_on_changed, call));
 }
 
 /* Reads the contacts of a change. Returns false if the call is answered. */

@@ -22,7 +22,8 @@ static const struct register_error {
      "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
     {DECREE_TOO_LARGE, GRPC_INVALID_ARGUMENT, "the value is too large"},
     {DECREE_NOMEM, GRPC_RESOURCE_EXHAUSTED, "out of memory"},
-    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests; nothing was done, so try again later"},
+    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED,
+     "too many requests; nothing was done, so try again later"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
     {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
@@ -48,7 +49,8 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
     if (!may_be_done || !leaves_outcome_unknown(error))
         grpc_fail(call, row->status, row->text);
     else if (error == DECREE_LOST)
-        grpc_fail_unknown(call, KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
+        grpc_fail_unknown(call,
+                          KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
     else
         grpc_fail_unknown(call, error == DECREE_FULL ? "too many requests" : row->text);
 }

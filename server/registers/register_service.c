@@ -73,7 +73,7 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
         return 0;
     if (value != NULL && !register_has_space(call, request->key.size + value->len))
         return 0;
-    request->deadline_ns = uv_hrtime() + kept_call_quorum_ms(call) * MS_NS;
+    request->deadline_ns = uv_hrtime() + kept_call_register_ms(call) * MS_NS;
     if (value != NULL && error == 0) {
         request->value = decree_value_copy(value->data, (uint32_t)value->len);
         error = request->value == NULL ? DECREE_NOMEM : 0;

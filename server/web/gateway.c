@@ -330,6 +330,7 @@ void gateway_handle(struct gateway *gateway, struct http_call *call)
     arena_reset(&gateway->arena);
     if (message == NULL)
         return;
+    http_call_drop_body(call);
     ask(gateway, call, route->method, descriptor, message, size);
     if (password_field(descriptor->input) != NULL)
         explicit_bzero(message, size);

@@ -158,6 +158,7 @@ class RegisterLoad:
                     version = nodes[at].set(key, value, timeout=2)
                 except rpc.Failure as failure:
                     assert (failure.code.name in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED")
+                            or failure.text.endswith("may or may not have been performed")
                             or failure.text.endswith("for learner")), failure
                     at = (at + 1) % len(nodes)
                     self.must_stop.wait(0.01)

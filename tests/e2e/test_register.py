@@ -348,9 +348,8 @@ def test_a_minority_alone_sets_nothing(cluster):
     registers = Registers(cluster.nodes[0])
     with pytest.raises(rpc.Failure) as failure:
         registers.set(b"k", b"v", timeout=2)
-    assert failure.value.code.name == "DEADLINE_EXCEEDED"
     # The server says so before the time is up; on a busy machine the client may not wait for it.
-    assert "quorum" in failure.value.text or failure.value.text == "Deadline Exceeded"
+    assert (failure.value.code.name, "quorum" in failure.value.text) in (("UNKNOWN", True), ("DEADLINE_EXCEEDED", False))
     assert code_of(registers.get, b"k", timeout=1) == "DEADLINE_EXCEEDED"
     cluster.start(*cluster.nodes[1:])
     wait_until(lambda: answers(cluster.nodes[1]), 60, "it is back")
@@ -473,3 +472,28 @@ def test_the_help_teaches():
                   ["compact", "--help"]):
         done = subprocess.run([DECREE, "register", *words], capture_output=True, timeout=60)
         assert done.returncode == 0 and b"decree register" in done.stdout and b"Examples:" in done.stdout
+
+
+# ---- the quota ----
+
+def test_registers_count_for_the_quota(make_cluster):
+    node = make_cluster(1, ["--quota-backend-bytes", str(4 << 20)]).started().nodes[0]
+    registers, value = Registers(node), bytes(1_000_000)
+    assert [registers.set(b"k", value) for _ in range(4)] == [0, 1, 2, 3]
+    status = node.client.status()
+    assert status.dbSize >= status.dbSizeInUse >= 4_000_000
+    assert code_of(node.client.put, b"keys share it", value) == "RESOURCE_EXHAUSTED"
+    wait_until(lambda: any("NOSPACE" in error for error in node.client.status().errors), 30, "the alarm is raised")
+
+    proposal = paxoskv.Proposer(Id=paxoskv.PaxosInstanceId(Key="p"), Bal=paxoskv.BallotNum(N=1), Val=paxoskv.Value(Vi64=1))
+    for call in (lambda: registers.set(b"small", b"v"), lambda: registers.compare_and_set(b"k", 3, b"v"),
+                 lambda: node.client.call("/paxoskv.PaxosKV/Prepare", proposal, paxoskv.Acceptor, 20),
+                 lambda: node.client.call("/paxoskv.PaxosKV/Accept", proposal, paxoskv.Acceptor, 20)):
+        with pytest.raises(rpc.Failure, match="database space exceeded"):
+            call()
+    assert registers.get(b"k") == (3, value)
+    registers.compact(b"k", 3)
+    wait_until(lambda: node.client.status().dbSizeInUse < 2_000_000, 30, "the compaction has made room")
+    subprocess.run([DECREE, "alarm", "disarm", "--endpoints", node.endpoint], check=True)
+    assert registers.set(b"k", value) == 4
+    assert code_of(lambda: [registers.set(b"k", value) for _ in range(4)]) == "RESOURCE_EXHAUSTED"

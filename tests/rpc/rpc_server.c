@@ -2,7 +2,7 @@
 /* rpc_server.c -- gRPC and HTTP/1.1 on one port, to be tried by programs and people.
  *
  *     rpc_server [grpc=0] [http1=0] [header=N] [body=N] [request=N] [unread=N] [idle=N] [unsent=N]
- *                [fields=N] [streams=N] [connections=N] [fail=N] [log=1]
+ *                [fields=N] [streams=N] [connections=N] [budget=N] [control=N] [grace=N] [fail=N] [log=1]
  *                [cert=FILE key=FILE [ca=FILE] [plain=1]]
  *
  * Prints "listening on PORT"; ends well on SIGTERM. fail: of what is allocated while it serves, the
@@ -142,6 +142,8 @@ static int open_grpc(struct rpc_server *server, char **argv)
 {
     struct http2_limits limits = {
         .connections_max = (uint32_t)option(argv, "connections", 0),
+        .request_bytes_max = option(argv, "budget", 0),
+        .control_frames_max = (uint32_t)option(argv, "control", 0),
         .connection_streams_max = (uint32_t)option(argv, "streams", 0),
         .header_bytes_max = (uint32_t)option(argv, "header", 0),
         .header_count_max = (uint32_t)option(argv, "fields", 0),

@@ -37,6 +37,15 @@ static int say(struct grpc_call *call, const uint8_t *message, size_t size)
     return 0;
 }
 
+/* Stops the loop for a while. */
+static int nap(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    puts("napping");
+    fflush(stdout);
+    uv_sleep(300);
+    return say(call, message, size);
+}
+
 static void open_stream(struct grpc_call *call)
 {
     struct rpc_server *server = grpc_context(call);
@@ -173,14 +182,15 @@ static void refuse(struct grpc_call *call)
 /* ---- the tables ---- */
 
 static const ProtobufCMethodDescriptor METHODS[] = {
-    {"Say", NULL, NULL},  {"Echo", NULL, NULL},   {"Flood", NULL, NULL},
-    {"Hold", NULL, NULL}, {"Refuse", NULL, NULL}, {"Nothing", NULL, NULL},
+    {"Say", NULL, NULL},    {"Echo", NULL, NULL},    {"Flood", NULL, NULL}, {"Hold", NULL, NULL},
+    {"Refuse", NULL, NULL}, {"Nothing", NULL, NULL}, {"Nap", NULL, NULL},
 };
 static const ProtobufCServiceDescriptor SERVICE = {
     .name = "test.Test", .n_methods = sizeof(METHODS) / sizeof(METHODS[0]), .methods = METHODS};
 const ProtobufCServiceDescriptor *const rpc_server_services[] = {&SERVICE, NULL};
 
-static const struct grpc_route ROUTES[] = {{"/test.Test/Say", say}, {NULL, NULL}};
+static const struct grpc_route ROUTES[] = {
+    {"/test.Test/Say", say}, {"/test.Test/Nap", nap}, {NULL, NULL}};
 const struct grpc_route *const rpc_server_routes[] = {ROUTES, NULL};
 
 static const struct grpc_stream_handler ECHO_STREAM = {false,      open_stream, echo,

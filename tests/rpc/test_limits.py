@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_limits.py -- limits on headers, open requests, cancellations and time: the client and the log get the reason."""
+import os
 import select
+import signal
+import time
 
 import pytest
 
@@ -111,3 +114,71 @@ def test_a_client_may_cancel_all_of_its_calls(server):
         connection.send(b"".join(map(cancel, streams)))
         say(connection, 16001)
         say(connection, 16003)
+
+
+def window_update(stream, size):
+    return frame(h2.WINDOW_UPDATE, 0, stream, size.to_bytes(4, "big"))
+
+
+def read_answer(connection, stream, pause=lambda: None):
+    """Renews the default windows in small steps, as a client with a small buffer does. Returns the size of the body."""
+    size = 0
+    while True:
+        got = connection.next_frame()
+        assert got is not None, f"the connection has ended after {size} bytes"
+        kind, flags, _, payload = got
+        assert kind != h2.GOAWAY or payload[4:8] == bytes(4), payload
+        if kind == HEADERS and flags & h2.END_STREAM:
+            return size
+        if kind == DATA:
+            size += len(payload)
+            steps = [min(1024, len(payload) - at) for at in range(0, len(payload), 1024)]
+            assert connection.send(b"".join(window_update(0, step) + window_update(stream, step) for step in steps))
+            pause()
+
+
+def ask_for_one_large_answer(connection, size):
+    body = h2.message(bytes(size))
+    connection.send(opening(1, SAY))
+    for at in range(0, len(body), 16000):
+        connection.send(frame(DATA, h2.END_STREAM if at + 16000 >= len(body) else 0, 1, body[at:at + 16000]))
+
+
+def test_window_updates_during_a_large_answer_are_no_flood(start):
+    with Connection(start("control=100").port) as connection:
+        ask_for_one_large_answer(connection, 1_000_000)
+        assert read_answer(connection, 1) == 1_000_005
+        connection.send(window_update(0, 1) * 1000)
+        assert reason_of_end(connection) == "more than 100 frames without a request in one second"
+
+
+@pytest.mark.parametrize("window, grace", [(0, 1000), (1 << 30, 10000)], ids=["beyond the grace", "in the socket"])
+def test_an_answer_arrives_after_sigterm(start, window, grace):
+    server = start(f"grace={grace}")
+    with Connection(server.port, receive_bytes=32768) as connection:
+        if window:
+            connection.send(frame(h2.SETTINGS, 0, 0, b"\0\4" + window.to_bytes(4, "big")) + window_update(0, window))
+        ask_for_one_large_answer(connection, 1_000_000)
+        connection.wait_for(lambda kind, *_: kind == HEADERS)
+        server.process.terminate()
+        server.stopped = True
+        assert read_answer(connection, 1, lambda: time.sleep(0.002 if window else 0.025)) == 1_000_005  # a slow link
+    assert server.process.wait(20) == 0
+
+
+def test_a_deadline_does_not_end_before_the_clients(server):
+    """etcd's Go client would repeat the call. The loop reads the call in a turn that began before it was sent."""
+    with Connection(server.port) as busy, Connection(server.port) as connection:
+        say(busy, 1)
+        say(connection, 1)
+        server.process.send_signal(signal.SIGSTOP)
+        os.waitpid(server.process.pid, os.WUNTRACED)
+        busy.send(h2.request(3, "/test.Test/Nap"))
+        connection.send(frame(h2.PING, 0, 0, bytes(8)))
+        server.process.send_signal(signal.SIGCONT)
+        assert server.process.stdout.readline() == "napping\n"
+        time.sleep(0.1)
+        sent = time.monotonic()
+        connection.send(frame(HEADERS, END_HEADERS, 3, h2.request_fields(ECHO, more=[("grpc-timeout", "400m")])))
+        assert connection.wait_for_end(3)["grpc-status"] == "4"
+        assert time.monotonic() - sent >= 0.4

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_server.c -- the front over a memory backend, to be tried by programs and people.
  *
- *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [held=1] [leaderless=1] [fail=N] [election=N] [step=N] [receiving=1]
+ *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [budget=N] [held=1] [leaderless=1] [fail=N] [election=N] [step=N] [receiving=1]
  *
  * election: the election timeout, in milliseconds. On SIGUSR1 there is no leader any more. Prints
  * "listening on PORT", and at the end how often the backend was full; ends well on SIGTERM. room:
@@ -194,7 +194,9 @@ int main(int argc, char **argv)
 {
     struct logger logger = {.level = DECREE_LOG_INFO, .write = write_line};
     struct program *program = calloc(1, sizeof(*program));
-    struct etcd_front_options options = {.backend = &program->backend.base, .logger = &logger};
+    struct http2_limits limits = {.request_bytes_max = option(argv, "budget")};
+    struct etcd_front_options options = {
+        .backend = &program->backend.base, .logger = &logger, .limits = &limits};
     struct kv_options store = {.resize = resize_of_store};
     uint16_t port = (uint16_t)option(argv, "port");
     char error_text[SENTENCE_BYTES];

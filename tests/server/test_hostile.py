@@ -209,7 +209,7 @@ def test_too_many_streams(server):
 
 
 def test_bodies_that_never_end(server):
-    """No more than 64 MiB of them are kept for a connection."""
+    """A client that ignores flow control loses its connection."""
     before = server.resident_bytes()
     with Connection(server.port) as connection:
         body = struct.pack(">BI", 0, 2 * 1024 * 1024) + bytes(1000 * 1000)
@@ -217,10 +217,9 @@ def test_bodies_that_never_end(server):
             connection.send(frame(HEADERS, END_HEADERS, stream, h2.request_fields(h2.PUT)))
             for at in range(0, len(body), 16000):
                 connection.send(frame(DATA, 0, stream, body[at:at + 16000]))
-        reset = connection.wait_for(lambda kind, *_: kind == h2.RST_STREAM)[-1]
-        assert 120 < reset[2] < 140 and int.from_bytes(reset[3], "big") == h2.ENHANCE_YOUR_CALM
-        assert server.resident_bytes() - before < 160 * 1024 * 1024
-        assert_serves(server)
+            assert server.resident_bytes() - before < 160 * 1024 * 1024
+        assert connection.wait_for_close() in (h2.FLOW_CONTROL_ERROR, None)
+    assert_serves(server)
 
 
 def test_a_reader_that_does_not_read(server):

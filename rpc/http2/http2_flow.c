@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_flow.c -- the bodies of requests, and the windows that keep them within the port's budget.
+ *
+ *     WIDE --its account is over--> NARROWING --the client's ACK--> NARROW --a calm second--> WIDE
+ *
+ * WIDE: each stream has a large window, and received bytes are returned to it. A request needs no round trip.
+ *
+ * NARROWING: SETTINGS have reduced the windows of all streams to BUDGET_FREE_BYTES. The client may send the rest of
+ * the connection's window before it hears that. So this window is not renewed, and the connection is read only when
+ * the budget has room for all of it.
+ *
+ * NARROW: a stream with a larger message waits for a grant, and then gets a window for the whole message.
+ *
+ * The connection's window alone cannot do this work. gRPC sends its streams in turns, so they would all stop half
+ * way, and none would ever free its memory.
+ */
+#include "http2_connection.h"
+
+#include <assert.h>
+
+#define CONNECTION_WINDOW_BYTES_MIN ((size_t)NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE)
+#define CONNECTION_WINDOW_BYTES_MAX ((size_t)8 << 20)
+
+static bool flow_is_narrow(const struct http2_connection *connection)
+{
+    return connection->is_narrowed && connection->settings_unacked == 0;
+}
+
+static bool flow_is_narrowing(const struct http2_connection *connection)
+{
+    return connection->is_narrowed && connection->settings_unacked > 0;
+}
+
+size_t http2_flow_window_bytes(const struct http2_server *server)
+{
+    size_t bytes = request_budget_burst_bytes(&server->budget);
+
+    if (bytes < CONNECTION_WINDOW_BYTES_MIN)
+        return CONNECTION_WINDOW_BYTES_MIN;
+    return bytes < CONNECTION_WINDOW_BYTES_MAX ? bytes : CONNECTION_WINDOW_BYTES_MAX;
+}
+
+/* ---- the window of a stream ---- */
+
+static void flow_add_window(struct http2_stream *stream, int64_t bytes)
+{
+    struct http2_connection *connection = stream->connection;
+
+    assert(bytes > 0);
+    if (bytes > NGHTTP2_MAX_WINDOW_SIZE / 2)
+        bytes = NGHTTP2_MAX_WINDOW_SIZE / 2; /* the rest follows when these have come */
+    if (nghttp2_submit_window_update(connection->session, NGHTTP2_FLAG_NONE, stream->id,
+                                     (int32_t)bytes) != 0)
+        connection->failed = true;
+    stream->unconsumed -= bytes;
+    http2_server_note_dirty(connection->server, connection);
+}
+
+static void flow_on_granted(struct budget_claim *claim)
+{
+    struct http2_stream *stream = list_owner(claim, struct http2_stream, claim);
+
+    http2_limit_restart_time(stream);
+    http2_flow_pace(stream);
+}
+
+/* A window has one byte more than its message, because some clients send no END_STREAM without a window. */
+static void flow_pace_narrow(struct http2_stream *stream)
+{
+    size_t granted = budget_claim_granted(&stream->claim);
+    size_t allowed = granted > BUDGET_FREE_BYTES ? granted : BUDGET_FREE_BYTES;
+    size_t size = stream->in.size > stream->expected_bytes ? stream->in.size
+                                                           : stream->expected_bytes;
+    int64_t window = (int64_t)BUDGET_FREE_BYTES - stream->unconsumed;
+    int64_t wanted = (int64_t)allowed - (int64_t)stream->in.size;
+
+    if (budget_claim_waits(&stream->claim))
+        return;
+    if (size >= allowed) {
+        if (stream->expected_bytes == 0 && size < stream->body_bytes_max)
+            size = stream->body_bytes_max;
+        budget_claim_await_grant(&stream->claim, size + 1, flow_on_granted);
+    } else if (window < wanted && window <= wanted / 2) {
+        flow_add_window(stream, wanted - window);
+    }
+}
+
+/* A wide window is renewed in large pieces: most requests end before the first one. */
+void http2_flow_pace(struct http2_stream *stream)
+{
+    const struct http2_connection *connection = stream->connection;
+
+    if (stream->complete || stream->answered ||
+        (stream->in_parts && (stream->paused || !list_alone(&stream->ready_link))))
+        return;
+    if (flow_is_narrow(connection))
+        flow_pace_narrow(stream);
+    else if (!connection->is_narrowed && stream->unconsumed >= HTTP2_STREAM_WINDOW_BYTES / 4)
+        flow_add_window(stream, stream->unconsumed);
+}
+
+/* ---- the state of a connection ---- */
+
+static void flow_pace_all(struct http2_connection *connection)
+{
+    for (struct list_link *link = connection->streams.next; link != &connection->streams;
+         link = link->next)
+        http2_flow_pace(list_owner(link, struct http2_stream, link));
+}
+
+static void flow_set_narrowed(struct http2_connection *connection, bool is_narrowed)
+{
+    nghttp2_settings_entry setting = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                      is_narrowed ? BUDGET_FREE_BYTES : HTTP2_STREAM_WINDOW_BYTES};
+
+    assert(connection->is_narrowed != is_narrowed);
+    connection->is_narrowed = is_narrowed;
+    connection->settings_unacked++;
+    if (nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, &setting, 1) != 0)
+        connection->failed = true;
+    http2_server_note_dirty(connection->server, connection);
+}
+
+void http2_flow_on_settings_ack(struct http2_connection *connection)
+{
+    assert(connection->settings_unacked > 0); /* nghttp2 refuses an ACK that nothing asked for */
+    connection->settings_unacked--;
+    if (!flow_is_narrow(connection))
+        return;
+    budget_claim_release(&connection->burst);
+    flow_pace_all(connection);
+}
+
+void http2_flow_renew_connection(struct http2_connection *connection)
+{
+    if (connection->unconsumed < CONNECTION_WINDOW_BYTES_MIN / 8 || flow_is_narrowing(connection))
+        return;
+    if (nghttp2_session_consume_connection(connection->session, connection->unconsumed) != 0)
+        connection->failed = true;
+    connection->unconsumed = 0;
+}
+
+static void flow_on_burst(struct budget_claim *claim)
+{
+    struct http2_connection *connection = list_owner(claim, struct http2_connection, burst);
+
+    for (struct list_link *link = connection->streams.next; link != &connection->streams;
+         link = link->next)
+        http2_limit_restart_time(list_owner(link, struct http2_stream, link));
+    http2_server_note_dirty(connection->server, connection);
+}
+
+bool http2_flow_may_read(struct http2_connection *connection)
+{
+    struct budget_claim *burst = &connection->burst;
+
+    if (!flow_is_narrowing(connection))
+        return true;
+    if (connection->account.bytes[BUDGET_LOOSE] <= BUDGET_SMALL_BYTES)
+        budget_claim_release(burst);
+    else if (burst->bytes == 0 && !budget_claim_waits(burst))
+        budget_claim_await_burst(burst, http2_flow_window_bytes(connection->server), flow_on_burst);
+    return !budget_claim_waits(burst);
+}
+
+size_t http2_flow_read_bytes(const struct http2_connection *connection)
+{
+    bool is_covered = flow_is_narrow(connection) || connection->burst.bytes > 0;
+    bool is_careful = connection->is_narrowed ||
+                      request_budget_is_tight(&connection->server->budget);
+
+    return is_careful && !is_covered ? BUDGET_SMALL_BYTES : HTTP2_READ_BYTES;
+}
+
+/* ---- bodies ---- */
+
+bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data, size_t size)
+{
+    struct http2_connection *connection = stream->connection;
+
+    if (!budget_claim_append(&stream->claim, &stream->in, data, size, stream->expected_bytes))
+        return false;
+    if (stream->claim.bytes > 0 && !connection->is_narrowed &&
+        budget_account_is_over(&connection->account))
+        flow_set_narrowed(connection, true);
+    return true;
+}
+
+/* The handler that answers may still be reading the body, so the next flush frees it. */
+void http2_forget_request(struct http2_stream *stream)
+{
+    assert(stream->connection != NULL);
+    stream->in.size = 0;
+    budget_claim_release(&stream->claim);
+    if (stream->in.capacity > HTTP2_KEPT_BYTES_MAX && list_alone(&stream->spent_link))
+        list_append(&stream->connection->server->spent, &stream->spent_link);
+}
+
+void http2_flow_free_spent(struct http2_server *server)
+{
+    while (!list_alone(&server->spent)) {
+        struct http2_stream *stream = list_owner(server->spent.next, struct http2_stream,
+                                                 spent_link);
+
+        list_remove(&stream->spent_link);
+        if (stream->in.size == 0)
+            byte_buffer_release(&stream->in);
+    }
+}
+
+static void flow_on_room_to_inflate(struct budget_claim *claim)
+{
+    http2_offer(list_owner(claim, struct http2_stream, claim));
+}
+
+bool http2_may_inflate(struct http2_stream *stream)
+{
+    return budget_claim_may_inflate(&stream->claim, flow_on_room_to_inflate);
+}
+
+bool http2_replace_request(struct http2_stream *stream, const uint8_t *data, size_t size)
+{
+    stream->in.size = 0;
+    budget_claim_set(&stream->claim, BUDGET_INFLATED, 0);
+    return budget_claim_append(&stream->claim, &stream->in, data, size, size);
+}
+
+void http2_drop_part(struct http2_stream *stream, size_t size)
+{
+    struct budget_claim *claim = &stream->claim;
+
+    assert(stream->in_parts);
+    assert(size <= stream->in.size);
+    if (size == 0)
+        return;
+    if (size < stream->in.size)
+        memmove(stream->in.data, stream->in.data + size, stream->in.size - size);
+    stream->in.size -= size;
+    stream->expected_bytes = 0;
+    if (claim->bytes > 0 || budget_claim_waits(claim)) {
+        budget_claim_release(claim);
+        budget_claim_trim(claim, &stream->in);
+    }
+}
+
+/* ---- once a second ---- */
+
+/* Whether the stream has memory of the budget, and only its client can free it. */
+static bool flow_awaits_client(const struct http2_stream *stream)
+{
+    if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))
+        return false;
+    if (stream->in_parts && stream->paused)
+        return stream->wants_room;
+    return !stream->complete || stream->in_parts;
+}
+
+static bool flow_is_stalled(struct http2_connection *connection)
+{
+    bool is_awaited = false;
+
+    if (connection->server->budget.waiting_count > 0 && !connection->account.is_parked)
+        for (struct list_link *link = connection->streams.next;
+             link != &connection->streams && !is_awaited; link = link->next)
+            is_awaited = flow_awaits_client(list_owner(link, struct http2_stream, link));
+    return budget_account_check_stall(&connection->account, is_awaited);
+}
+
+/* The streams that wait for a grant end too: each would stall in its turn. */
+static void flow_refuse_stalled(struct http2_connection *connection)
+{
+    for (struct list_link *link = connection->streams.next; link != &connection->streams;
+         link = link->next) {
+        struct http2_stream *stream = list_owner(link, struct http2_stream, link);
+
+        if (flow_awaits_client(stream) || (!stream->complete && budget_claim_waits(&stream->claim)))
+            http2_stream_refuse(stream, BUDGET_STALLED_TEXT);
+    }
+}
+
+void http2_flow_check(struct http2_connection *connection)
+{
+    if (connection->closing || connection->failed)
+        return;
+    if (flow_is_stalled(connection)) {
+        flow_refuse_stalled(connection);
+    } else if (flow_is_narrow(connection) && budget_account_is_idle(&connection->account) &&
+               !request_budget_is_tight(&connection->server->budget)) {
+        flow_set_narrowed(connection, false);
+        flow_pace_all(connection);
+    }
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+/* request_budget.h -- the memory for the incoming requests of one port, whatever their protocol.
+ *
+ * Each connection has an account, and each request a claim. The budget is divided into pools:
+ *
+ *     pool       16ths   holds
+ *     LOOSE      4       bodies that clients have sent without waiting
+ *     BURST      4       what clients may still send before they have heard that they must wait
+ *     GRANTED    5       room for whole bodies, which clients have waited for
+ *     INFLATED   2       compressed bodies after their inflation
+ *     HEADS      1       large headers of web requests over HTTP/2
+ *
+ * Usually all bodies are loose. When that pool is full, or one account has half of it, the account is *over*, and
+ * its protocol holds the client back. From then on a body arrives only after a grant of its whole size. So half
+ * bodies never wait for each other: a granted body needs no more memory to arrive, and its answer frees the grant.
+ * Accounts get their grants in turns, and one account has at most half of the pool. An empty pool grants any size.
+ *
+ * An HTTP/2 client may send a whole window before it hears that it must wait. Its connection is not read until
+ * BURST has room for that window; the account is *parked* meanwhile. Parked accounts have at most the pool LOOSE,
+ * and all others at most the pool BURST, so the loose bytes of parked accounts block nobody.
+ *
+ * Two small amounts are outside of the budget: BUDGET_FREE_BYTES of each request, and twice BUDGET_SMALL_BYTES of
+ * each connection. So small requests never wait.
+ *
+ * No function calls back, except request_budget_turn().
+ */
+#ifndef DECREE_RPC_REQUEST_BUDGET_H
+#define DECREE_RPC_REQUEST_BUDGET_H
+
+#include <stdint.h>
+
+#include "byte_buffer.h"
+#include "linked_list.h"
+
+#define BUDGET_FREE_BYTES BYTE_BUFFER_FIRST_BYTES
+#define BUDGET_SMALL_BYTES \
+    4096u /* an account with no more is never over; also the size of careful reads */
+#define BUDGET_STALLED_TEXT "the client has stopped sending a request, and others need its memory"
+
+enum budget_pool {
+    BUDGET_LOOSE = 1,
+    BUDGET_BURST,
+    BUDGET_GRANTED,
+    BUDGET_INFLATED,
+    BUDGET_HEADS,
+    BUDGET_POOLS
+};
+
+struct request_budget {
+    size_t bytes_max;
+    size_t bytes[BUDGET_POOLS];
+    size_t parked_bytes;        /* the loose bytes of parked accounts */
+    struct list_link accounts;  /* those whose next grant depends only on the pool, in turns */
+    struct list_link bursts;    /* claims that wait, oldest first */
+    struct list_link inflaters; /* likewise */
+    uint32_t waiting_count;     /* of all claims */
+};
+
+struct budget_account {
+    struct request_budget *budget;
+    size_t bytes[BUDGET_POOLS];
+    struct list_link link;
+    struct list_link claims; /* those that wait for a grant, oldest first */
+    size_t received_bytes;   /* since the last check for a stall */
+    uint32_t stalled_checks;
+    bool is_parked;
+};
+
+struct budget_claim;
+
+/* The claim does not wait any more. */
+typedef void budget_ready(struct budget_claim *claim);
+
+struct budget_claim {
+    struct budget_account *account;
+    struct list_link link;
+    budget_ready *ready; /* NULL: it does not wait */
+    size_t bytes, wanted_bytes;
+    enum budget_pool pool, wanted_pool;
+};
+
+void request_budget_init(struct request_budget *budget, size_t bytes_max);
+
+/* Ends the waits that can end. To be called in each turn of the loop. */
+void request_budget_turn(struct request_budget *budget);
+
+/* The bytes of requests; room for bursts is not among them. */
+size_t request_budget_used(const struct request_budget *budget);
+
+/* Whether the pool LOOSE is full. Connections are then read in pieces of BUDGET_SMALL_BYTES. */
+bool request_budget_is_tight(const struct request_budget *budget);
+
+/* The largest burst that an account may ask for. */
+size_t request_budget_burst_bytes(const struct request_budget *budget);
+
+/* An account needs no release, once its claims are released. */
+void budget_account_init(struct budget_account *account, struct request_budget *budget);
+bool budget_account_is_over(const struct budget_account *account);
+bool budget_account_is_idle(const struct budget_account *account); /* it has and awaits no body */
+
+/* To be called once a second. is_awaited: the account has memory for bytes that only its client delays. Returns true
+ * if the client has sent next to nothing for some seconds, while claims were waiting. */
+bool budget_account_check_stall(struct budget_account *account, bool is_awaited);
+
+void budget_claim_init(struct budget_claim *claim, struct budget_account *account);
+void budget_claim_release(struct budget_claim *claim); /* ends its wait too; it may be used again */
+
+/* Counts memory that is there already, in place of the claim's earlier bytes. */
+void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t bytes);
+
+/* Appends to the claim's body, and counts its memory. expected_bytes: of the whole body, by the client's word; 0:
+ * unknown. Returns false if memory runs out. */
+bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, const void *data,
+                         size_t size, size_t expected_bytes);
+
+/* Frees the memory that the body does not use, and counts the rest in the claim's pool. */
+void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
+
+/* The body is whole: the claim waits no longer, and gives back the part of its grant that the body does not use. */
+void budget_claim_end_body(struct budget_claim *claim, struct byte_buffer *body);
+
+/* These wait. The first two then have so many bytes in their pool, in place of the earlier ones. */
+void budget_claim_await_grant(struct budget_claim *claim, size_t bytes, budget_ready *ready);
+void budget_claim_await_burst(struct budget_claim *claim, size_t bytes, budget_ready *ready);
+
+/* Returns true if a body may be inflated now. Otherwise the claim waits, and has to ask again when it is ready. */
+bool budget_claim_may_inflate(struct budget_claim *claim, budget_ready *ready);
+
+/* Counts headers. Returns false if they have no room; they cannot wait, because no window holds them back. */
+bool budget_claim_take_head(struct budget_claim *claim, size_t bytes);
+
+static inline bool budget_claim_waits(const struct budget_claim *claim)
+{
+    return claim->ready != NULL;
+}
+
+static inline size_t budget_claim_granted(const struct budget_claim *claim)
+{
+    return claim->pool == BUDGET_GRANTED ? claim->bytes : 0;
+}
+
+#endif
