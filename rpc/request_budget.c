@@ -70,9 +70,9 @@ bool budget_account_is_idle(const struct budget_account *account)
 bool budget_account_check_stall(struct budget_account *account, bool is_awaited)
 {
     bool is_stalled = is_awaited && account->budget->waiting_count > 0 &&
-                      account->received_bytes < BUDGET_SMALL_BYTES;
+                      account->moved_bytes < BUDGET_SMALL_BYTES;
 
-    account->received_bytes = 0;
+    account->moved_bytes = 0;
     account->stalled_checks = is_stalled ? account->stalled_checks + 1 : 0;
     return account->stalled_checks >= STALLED_CHECKS_MAX;
 }
@@ -241,7 +241,7 @@ bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, c
 {
     size_t new_size = body->size + size;
 
-    claim->account->received_bytes += size;
+    claim->account->moved_bytes += size;
     if (new_size > BUDGET_FREE_BYTES) {
         if (new_size > body->capacity &&
             !body_resize(body, body_capacity(claim, new_size, expected_bytes)))

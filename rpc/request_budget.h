@@ -35,7 +35,7 @@
 #define BUDGET_FREE_BYTES BYTE_BUFFER_FIRST_BYTES
 #define BUDGET_SMALL_BYTES \
     4096u /* an account with no more is never over; also the size of careful reads */
-#define BUDGET_STALLED_TEXT "the client has stopped sending a request, and others need its memory"
+#define BUDGET_STALLED_TEXT "the client has stalled in a request, and others need its memory"
 
 enum budget_pool {
     BUDGET_LOOSE = 1,
@@ -61,7 +61,7 @@ struct budget_account {
     size_t bytes[BUDGET_POOLS];
     struct list_link link;
     struct list_link claims; /* those that wait for a grant, oldest first */
-    size_t received_bytes;   /* since the last check for a stall */
+    size_t moved_bytes; /* of its requests and their answers, since the last check for a stall */
     uint32_t stalled_checks;
     bool is_parked;
 };

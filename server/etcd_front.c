@@ -21,6 +21,7 @@
 #include "reflection.pb-c.h"
 #include "reflection_v1alpha.pb-c.h"
 #include "register.pb-c.h"
+#include "register_load.h"
 #include "request_inflate.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
@@ -62,6 +63,7 @@ struct etcd_front {
     void *closed_context;
     struct auth_state auth;
     struct rights rights;
+    struct register_load register_load;
 };
 
 static const ProtobufCServiceDescriptor *const SERVICES[] = {
@@ -242,6 +244,7 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->members_observers = &front->members_observers;
     services->shared_flags = options->shared_flags;
     services->rights = &front->rights;
+    services->register_load = &front->register_load;
     front->web.auth = &front->auth;
     auth_state_start(&front->auth);
     front->rights.public_member_list = options->auth.public_member_list;

@@ -30,6 +30,7 @@ struct services {
     struct members_observers *members_observers;
     const char *shared_flags; /* see etcd_front_options.h */
     int64_t lease_seconds_min;
+    struct register_load *register_load;
     size_t request_bytes_max; /* of a request that goes into the log */
     size_t txn_ops_max;
     uint32_t request_timeout_ms;

@@ -54,6 +54,8 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *data, si
     if (size > 0) {
         memcpy(data, stream->out.data + stream->out_sent, size);
         http2_limit_earn_frames(connection, size);
+        if (stream->claim.bytes > 0)
+            connection->account.moved_bytes += size;
     }
     stream->out_sent += size;
     connection->answer_bytes -= size;

@@ -7,10 +7,12 @@
 
 #include "kept_call.h"
 #include "kv_auth.h"
+#include "register_errors.h"
 #include "services.h"
 
 #define CHECK_MS 10u
 #define BRIEF_MS 1000u
+#define REGISTER_WAITERS_MAX 4096u /* as many as the registers take; later ones are a flood */
 
 /* grpc_call.waits has a bit for each kind of wait that the request has passed, and this one. */
 #define IS_WAITING 1u
@@ -177,11 +179,15 @@ static void barrier_check_waiters(void *context)
 {
     struct rights_barrier *barrier = context;
     struct barrier_view view = barrier_survey(barrier->backend);
+    uint32_t registers = 0;
 
     for (struct list_link *at = barrier->waiters.next, *next; at != &barrier->waiters; at = next) {
         struct rights_waiter *waiter = list_owner(at, struct rights_waiter, link);
 
         next = at->next;
+        if ((waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE) &&
+            ++registers > REGISTER_WAITERS_MAX)
+            register_refuse_if_late(waiter->call);
         if (waiter->read > barrier->read_done)
             waiter_check(waiter, &view, uv_now(barrier->loop) - waiter->since_ms);
     }

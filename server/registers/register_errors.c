@@ -7,8 +7,10 @@
 
 #include <decree/error.h>
 
-/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. */
-#define FULL_WAIT_MS 500u
+/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
+ * requests may wait longer, because flow control bounds their number. */
+#define FULL_WAIT_MS 1000u
+#define LARGE_BYTES 65536u
 
 static const struct register_error {
     int error;
@@ -76,12 +78,19 @@ bool register_has_space(struct grpc_call *call, size_t size)
     return false;
 }
 
-/* The refusal has to reach the client before its deadline. */
+/* A call that the registers take keeps at least half of its client's time. */
 static bool may_wait_for_room(const struct grpc_call *call)
 {
     uint64_t age_ms = grpc_age_ms(call);
 
-    return age_ms < FULL_WAIT_MS && age_ms < kept_call_quorum_ms(call);
+    return (age_ms < FULL_WAIT_MS || call->stream.in.size >= LARGE_BYTES) &&
+           (!call->has_timeout || age_ms < call->timeout_ms / 2);
+}
+
+void register_refuse_if_late(struct grpc_call *call)
+{
+    if (grpc_is_awaited(call) && !may_wait_for_room(call))
+        register_fail(call, DECREE_FULL, false);
 }
 
 int register_offered(struct grpc_call *call, int error)

@@ -15,10 +15,38 @@
 #include "kept_call.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
+#include "register_load.h"
 #include "rights.h"
 #include "service_routes.h"
 
 #define MS_NS UINT64_C(1000000)
+
+/* Bounds the memory for clients that do not read: if too many responses before this one are unread,
+ * this one is dropped, and read again when its turn comes. The request's bytes stay until the call
+ * is answered. */
+struct read_call {
+    grpc_handle *handle;
+    const uint8_t *message;
+    size_t size;
+    uint64_t rights_version; /* at which the request was judged */
+};
+
+struct register_state {
+    struct read_call read;
+    struct register_work work;
+    decree_register_done *done;
+};
+
+static struct register_state *register_state_of(struct grpc_call *call)
+{
+    _Static_assert(sizeof(struct register_state) <= GRPC_STATE_BYTES, "a call has room for it");
+    return (struct register_state *)(void *)call->state;
+}
+
+static struct read_call *read_call_of(struct grpc_call *call)
+{
+    return &register_state_of(call)->read;
+}
 
 static uint64_t core_version(uint64_t on_wire)
 {
@@ -52,6 +80,42 @@ static enum etcd_error register_judge(const struct grpc_call *call,
     return rights_on_keys(call, register_access(request), key, (struct kv_bytes){0});
 }
 
+static void register_on_answer(void *argument, const struct decree_register_answer *answer)
+{
+    const struct register_state *state = register_state_of(argument);
+
+    register_load_remove(call_services(argument)->register_load, state->work);
+    state->done(argument, answer);
+}
+
+/* Errors, without a call of done: as ask_register of the backend. */
+static int register_send(struct grpc_call *call, struct decree_register_request *request,
+                         const ProtobufCBinaryData *value, decree_register_done *done)
+{
+    struct backend *backend = call_backend(call);
+    struct register_load *load = call_services(call)->register_load;
+    struct register_state *state = register_state_of(call);
+    int error;
+
+    if (backend->ops->ask_register == NULL)
+        return DECREE_MISUSE;
+    state->work = register_work_of(request, value != NULL ? (uint32_t)value->len : 0);
+    state->done = done;
+    if (!register_load_has_room(load, state->work))
+        return DECREE_FULL;
+    if (value != NULL) {
+        request->value = decree_value_copy(value->data, (uint32_t)value->len);
+        if (request->value == NULL)
+            return DECREE_NOMEM;
+    }
+    request->deadline_ns = uv_hrtime() + kept_call_register_ms(call) * MS_NS;
+    error = backend->ops->ask_register(backend, request, register_on_answer, call);
+    decree_value_unref(request->value);
+    if (error == 0)
+        register_load_add(load, state->work);
+    return error;
+}
+
 static struct decree_register_key key_of(ProtobufCBinaryData key)
 {
     return (struct decree_register_key){key.data,
@@ -62,8 +126,7 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
 static int register_ask(struct grpc_call *call, struct decree_register_request *request,
                         const ProtobufCBinaryData *value, decree_register_done *done)
 {
-    struct backend *backend = call_backend(call);
-    int error = backend->ops->ask_register == NULL ? DECREE_MISUSE : 0;
+    int error;
 
     if (request->key.size == 0 || request->key.size > DECREE_REGISTER_KEY_BYTES_MAX) {
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "a register's key must have 1 to 4096 bytes");
@@ -73,36 +136,13 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
         return 0;
     if (value != NULL && !register_has_space(call, request->key.size + value->len))
         return 0;
-    request->deadline_ns = uv_hrtime() + kept_call_register_ms(call) * MS_NS;
-    if (value != NULL && error == 0) {
-        request->value = decree_value_copy(value->data, (uint32_t)value->len);
-        error = request->value == NULL ? DECREE_NOMEM : 0;
-    }
     grpc_keep(call);
-    if (error == 0)
-        error = backend->ops->ask_register(backend, request, done, call);
-    decree_value_unref(request->value);
+    error = register_send(call, request, value, done);
     call->is_once_only = error == 0 && register_access(request) != AUTH_READ;
     return register_offered(call, error);
 }
 
 /* ---- large answers ---- */
-
-/* Bounds the memory for clients that do not read: if too many responses before this one are unread,
- * this one is dropped, and read again when its turn comes. The request's bytes stay until the call
- * is answered. */
-struct read_call {
-    grpc_handle *handle;
-    const uint8_t *message;
-    size_t size;
-    uint64_t rights_version; /* at which the request was judged */
-};
-
-static struct read_call *read_call_of(struct grpc_call *call)
-{
-    _Static_assert(sizeof(struct read_call) <= GRPC_STATE_BYTES, "a call has room for it");
-    return (struct read_call *)(void *)call->state;
-}
 
 static void ask_again(struct grpc_call *call)
 {

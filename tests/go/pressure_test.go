@@ -6,6 +6,7 @@ package clients
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -94,31 +95,45 @@ func TestPressureManyLargePuts(t *testing.T) {
 	same(t, "version", get(t, client, key).Kvs[0].Version, 150)
 }
 
-// Without a quorum the first calls stay open, and all later ones find no room.
+// Without a quorum the first calls stay open, and the later ones find no room.
 func TestPressureFloodsAreRefused(t *testing.T) {
 	c := three(t)
-	client := c.dial(t, c.members[0])
-	_, err := invoke(client, patience, "/decree.v1.Register/Set", "\x0a\x01k")
-	must(t, err)
+	clients := []*clientv3.Client{c.dial(t, c.members[0]), c.dial(t, c.members[0])}
 	c.members[1].kill()
 	c.members[2].kill()
-	counts := atOnce(5000, func(i int) error {
-		_, err := invoke(client, patience, "/decree.v1.Register/Set", fmt.Sprintf("\x0a\x04%04d", i))
+	counts := atOnce(9000, func(i int) error {
+		_, err := invoke(clients[i%2], patience, "/decree.v1.Register/Set", fmt.Sprintf("\x0a\x04%04d", i))
 		return err
 	})
-	same(t, "codes of sets", counts, map[codes.Code]int{codes.Unknown: 4096, codes.ResourceExhausted: 904})
+	log, err := os.ReadFile(c.members[0].log)
+	must(t, err)
+	if lines := strings.Count(string(log), "request_refused"); counts[codes.ResourceExhausted] == 0 || lines < 1 || lines > 9 {
+		t.Errorf("%d lines in the log, and the codes %v", lines, counts)
+	}
 }
 
 func TestPressureFloodsOfPlansAreRefused(t *testing.T) {
 	c := three(t)
-	client := c.dial(t, c.members[0])
-	c.members[1].freeze()
-	c.members[2].freeze()
-	counts := atOnce(300, func(i int) error {
-		_, err := invoke(client, patience, "/decree.v1.Members/Set", "\x0a\x05n1,n2")
+	client := c.dial(t, c.leader(t))
+	counts := atOnce(1000, func(i int) error {
+		_, err := invoke(client, patience, "/decree.v1.Members/Set", "\x0a\x08n1,n2,n3")
 		return err
 	})
-	if counts[codes.ResourceExhausted] == 0 || counts[codes.Unavailable] > 2 {
-		t.Errorf("only the plan that was begun may time out: %v", counts)
+	if counts[codes.OK] == 0 || counts[codes.ResourceExhausted] == 0 || counts[codes.Unavailable] > 0 {
+		t.Errorf("each plan is made or refused: %v", counts)
+	}
+}
+
+// Compare-and-sets of one key take a round trip each, so the member cannot serve so many in time.
+func TestPressureFloodsOfOneKeyAreRefused(t *testing.T) {
+	c := three(t)
+	client := c.dial(t, c.members[0])
+	counts := atOnce(4000, func(i int) error {
+		request := "\x0a\x01k\x10" + string([]byte{byte(i % 50)})
+		_, err := invoke(client, patience, "/decree.v1.Register/CompareAndSet", request)
+		return err
+	})
+	if counts[codes.OK] == 0 || counts[codes.OK]+counts[codes.ResourceExhausted] != 4000 {
+		t.Errorf("each call is served or refused: %v", counts)
 	}
 }

@@ -343,6 +343,27 @@ static int tear_down(void **state)
 
 /* ---- tests ---- */
 
+static void a_change_behind_a_stuck_one_is_refused(void **state)
+{
+    struct roster_change add = {.kind = ROSTER_ADD,
+                                .learner = true,
+                                .count = 1,
+                                .contacts = {{.name = "late", .host = "127.0.0.1", .port = 1}}};
+    static int ends[2];
+
+    (void)state;
+    found(2);
+    stop(n2);
+    for (size_t i = 0; i < 2; i++) {
+        ends[i] = INT32_MAX;
+        assert_int_equal(
+            engine_change(host_engine(n1->host), &add, TIMEOUT_NS, keep_refusal, &ends[i]), 0);
+    }
+    UNTIL(ends[1] != INT32_MAX);
+    assert_int_equal(ends[1], ROSTER_REFUSED_BUSY);
+    assert_int_equal(ends[0], INT32_MAX);
+}
+
 static void a_sole_member_gets_an_address_and_grows(void **state)
 {
     struct roster_change add = {
@@ -763,6 +784,7 @@ int main(void)
         OVER("http", a_sole_member_gets_an_address_and_grows),
         OVER("tcp", a_member_that_was_removed_in_its_absence_ends),
         OVER("http", a_member_that_was_removed_in_its_absence_ends),
+        OVER("tcp", a_change_behind_a_stuck_one_is_refused),
         OVER("tcp", a_removed_member_can_be_switched_off_at_once),
         OVER("grpc", an_emptied_member_is_refused_and_replaced),
         OVER("tcp", a_damaged_member_repairs_itself),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_server.c -- the front over a memory backend, to be tried by programs and people.
  *
- *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [budget=N] [held=1] [leaderless=1] [fail=N] [election=N] [step=N] [receiving=1]
+ *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [budget=N] [pause=N] [held=1] [leaderless=1] [fail=N] [election=N] [step=N] [receiving=1]
  *
  * election: the election timeout, in milliseconds. On SIGUSR1 there is no leader any more. Prints
  * "listening on PORT", and at the end how often the backend was full; ends well on SIGTERM. room:
@@ -14,6 +14,8 @@
  * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
  * name of a member that does not know users. cut_off: the member hears no other one. repairing,
  * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
+ *
+ * budget: bytes of incoming requests. pause: the milliseconds that a turn of the backend takes.
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
@@ -219,6 +221,7 @@ int main(int argc, char **argv)
         program->backend.room = (uint32_t)option(argv, "room");
     kv_quota_init(&program->backend.quota, &program->backend.base, (int64_t)option(argv, "quota"));
     program->backend.old_member = text_option(argv, "old_member");
+    program->backend.pause_ms = (uint32_t)option(argv, "pause");
     program->backend.held = option(argv, "held") != 0;
     program->backend.leaderless = option(argv, "leaderless") != 0;
     program->backend.receiving = option(argv, "receiving") != 0;

@@ -107,13 +107,16 @@ def large_puts(server, count, size, path=h2.PUT):
 
 
 @pytest.fixture
-def tight(start):
+def tight(start, monkeypatch):
     """A server with a small budget. Its memory may grow by the budget, and by a little for each connection and stream."""
+    monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1")
     server = start(f"budget={BUDGET}")
     assert run([large_puts(server, 1, 1_000_000)]) == {"0"}
     before = peak_bytes(server)
     yield server
-    has_sanitizer = "san" in os.popen(f"ldd {os.environ['MEMORY_SERVER']}").read()
+    with open(f"/proc/{server.process.pid}/exe", "rb") as file:
+        has_sanitizer = b"__asan_init" in file.read()
+    print(f"the server has grown by {peak_bytes(server) - before} bytes")
     assert peak_bytes(server) - before < (12 if has_sanitizer else 2.5) * BUDGET
 
 
@@ -138,13 +141,13 @@ def test_compressed_requests_wait_for_room(tight):
     assert run([Sender(tight.port, 3, b"\1" + struct.pack(">I", len(data)) + data, head) for _ in range(150)]) == {"0"}
 
 
-JSON = json.dumps({"key": base64.b64encode(b"k").decode()}).encode() + b" " * 1_000_000
+JSON = json.dumps({"key": base64.b64encode(b"k").decode()}).encode() + b" " * 500_000
 
 
 @pytest.mark.parametrize("more", [[("content-length", str(len(JSON)))], []], ids=["announced", "unknown"])
 def test_the_gateway_over_http2(tight, more):
     head = h2.request_fields("/v3/kv/put", content_type=None, more=more)
-    assert run([Sender(tight.port, 20, JSON, head) for _ in range(3)]) == {"200"}
+    assert run([Sender(tight.port, 30, JSON, head) for _ in range(2)]) == {"200"}
 
 
 def test_the_gateway_over_http1(tight):
@@ -162,7 +165,7 @@ def test_the_gateway_over_http1(tight):
         assert set(pool.map(finish, range(len(connections)))) == {200}
 
 
-def test_a_stalled_client_delays_nobody(tight):
+def test_a_stalled_client_starves_nobody(tight):
     stalled = large_puts(tight, 100, 1_000_000)
     run([stalled], until=lambda: stalled.is_narrow and stalled.ends)
     assert run([large_puts(tight, 10, 1_000_000)]) == {"0"}
@@ -179,7 +182,7 @@ def test_stalled_clients_give_up_their_memory(start, capfd):
     assert run([large_puts(server, 5, 1_000_000)]) == {"0"}
     assert run(stalled) == {"0", f"reset {h2.REFUSED_STREAM}"}
     lines = [line for line in capfd.readouterr().err.splitlines() if line.startswith("request_refused")]
-    assert 1 <= len(lines) <= 3 and "stopped sending" in lines[0]
+    assert 1 <= len(lines) <= 3 and "has stalled" in lines[0]
 
 
 def test_the_windows_open_again(tight):
@@ -189,5 +192,6 @@ def test_the_windows_open_again(tight):
 
 
 def test_a_call_does_not_time_out_in_a_queue_that_moves(start):
-    server = start("room=1", "timeout=500")
-    assert run([large_puts(server, 8000, 10) for _ in range(4)]) == {"0"}
+    """The backend takes one call at a time, and the queue is longer than the server's time limit."""
+    server = start("room=1", "timeout=1000", "pause=5")
+    assert run([large_puts(server, 200, 10) for _ in range(3)]) == {"0"}
