@@ -7,6 +7,10 @@
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
+/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
+ * requests may wait longer, because flow control bounds their number. */
+#define FULL_WAIT_MS 1000u
+#define LARGE_BYTES 65536u
 
 enum etcd_error etcd_error_of_backend(int error)
 {
@@ -86,4 +90,20 @@ uint64_t kept_call_register_ms(const struct grpc_call *call)
 {
     return call->has_timeout ? kept_call_quorum_ms(call)
                              : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
+}
+
+/* A call that the registers take keeps at least half of its client's time. */
+bool kept_call_may_wait(const struct grpc_call *call)
+{
+    uint64_t age_ms = grpc_age_ms(call);
+
+    return (age_ms < FULL_WAIT_MS || call->stream.in.size >= LARGE_BYTES) &&
+           (!call->has_timeout || age_ms < call->timeout_ms / 2);
+}
+
+void kept_call_refuse_flood(struct grpc_call *call)
+{
+    grpc_log_refused(call, "too many calls of registers are open");
+    grpc_fail(call, GRPC_RESOURCE_EXHAUSTED,
+              "too many requests; nothing was done, so try again later");
 }

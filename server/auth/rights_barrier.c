@@ -7,7 +7,6 @@
 
 #include "kept_call.h"
 #include "kv_auth.h"
-#include "register_errors.h"
 #include "services.h"
 
 #define CHECK_MS 10u
@@ -186,8 +185,9 @@ static void barrier_check_waiters(void *context)
 
         next = at->next;
         if ((waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE) &&
-            ++registers > REGISTER_WAITERS_MAX)
-            register_refuse_if_late(waiter->call);
+            ++registers > REGISTER_WAITERS_MAX && grpc_is_awaited(waiter->call) &&
+            !kept_call_may_wait(waiter->call))
+            kept_call_refuse_flood(waiter->call);
         if (waiter->read > barrier->read_done)
             waiter_check(waiter, &view, uv_now(barrier->loop) - waiter->since_ms);
     }

@@ -7,11 +7,6 @@
 
 #include <decree/error.h>
 
-/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
- * requests may wait longer, because flow control bounds their number. */
-#define FULL_WAIT_MS 1000u
-#define LARGE_BYTES 65536u
-
 static const struct register_error {
     int error;
     enum grpc_status status;
@@ -24,8 +19,7 @@ static const struct register_error {
      "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
     {DECREE_TOO_LARGE, GRPC_INVALID_ARGUMENT, "the value is too large"},
     {DECREE_NOMEM, GRPC_RESOURCE_EXHAUSTED, "out of memory"},
-    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED,
-     "too many requests; nothing was done, so try again later"},
+    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
     {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
@@ -46,15 +40,15 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
     assert(error < 0);
     while (row->error != 0 && row->error != error)
         row++;
-    if (error == DECREE_FULL)
-        grpc_log_refused(call, "too many calls of registers are open");
-    if (!may_be_done || !leaves_outcome_unknown(error))
+    if (error == DECREE_FULL && !may_be_done)
+        kept_call_refuse_flood(call);
+    else if (!may_be_done || !leaves_outcome_unknown(error))
         grpc_fail(call, row->status, row->text);
     else if (error == DECREE_LOST)
         grpc_fail_unknown(call,
                           KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
     else
-        grpc_fail_unknown(call, error == DECREE_FULL ? "too many requests" : row->text);
+        grpc_fail_unknown(call, row->text);
 }
 
 static bool has_no_space_alarm(const struct kv *kv)
@@ -78,28 +72,13 @@ bool register_has_space(struct grpc_call *call, size_t size)
     return false;
 }
 
-/* A call that the registers take keeps at least half of its client's time. */
-static bool may_wait_for_room(const struct grpc_call *call)
-{
-    uint64_t age_ms = grpc_age_ms(call);
-
-    return (age_ms < FULL_WAIT_MS || call->stream.in.size >= LARGE_BYTES) &&
-           (!call->has_timeout || age_ms < call->timeout_ms / 2);
-}
-
-void register_refuse_if_late(struct grpc_call *call)
-{
-    if (grpc_is_awaited(call) && !may_wait_for_room(call))
-        register_fail(call, DECREE_FULL, false);
-}
-
 int register_offered(struct grpc_call *call, int error)
 {
     switch (kept_call_settle(call, error)) {
     case KEPT_CALL_WAITS:
         return 0;
     case KEPT_CALL_FULL:
-        if (may_wait_for_room(call))
+        if (kept_call_may_wait(call))
             return DECREE_FULL;
         break;
     case KEPT_CALL_REFUSED:

@@ -16,9 +16,6 @@ bool register_has_space(struct grpc_call *call, size_t size);
 /* Does what kept_call_offered() does, with these errors. A call waits only briefly for room. */
 int register_offered(struct grpc_call *call, int error);
 
-/* For a kept call that waits in a flood: refuses it when it has waited briefly. */
-void register_refuse_if_late(struct grpc_call *call);
-
 /* Does what kept_call_resume() does, with these errors. */
 bool register_resume(struct grpc_call *call, int error, bool may_be_done);
 

@@ -14,7 +14,8 @@ os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_s
 
 class Server:
     def __init__(self, *options):
-        self.process = subprocess.Popen([os.environ["RPC_SERVER"], *options], stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([os.environ["RPC_SERVER"], *options], stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, text=True)
         line = self.process.stdout.readline()
         assert line.startswith("listening on "), line
         self.port = int(line.split()[-1])
@@ -54,6 +55,7 @@ def start():
         for server in servers:
             server.process.kill()
             server.process.wait()
+            server.process.stdin.close()
             server.process.stdout.close()
 
 

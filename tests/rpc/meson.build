@@ -23,6 +23,7 @@ rpc_server = executable('rpc_server', 'rpc_server.c', 'rpc_server_grpc.c', 'rpc_
 rpc_python = import('python').find_installation()
 foreach name : ['grpc_streams', 'http1', 'http2_web', 'limits', 'no_memory', 'tls']
   test('rpc-' + name, rpc_python, suite: ['rpc', 'processes'], timeout: 120, depends: rpc_server,
-    env: {'RPC_SERVER': rpc_server.full_path(), 'PYTHONDONTWRITEBYTECODE': '1', 'PYTHONPATH': meson.project_source_root() / 'tests'},
+    env: {'RPC_SERVER': rpc_server.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
+      'PYTHONPATH': ':'.join([meson.project_source_root() / 'tests', meson.project_source_root() / 'tests' / 'e2e'])},
     args: ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider', files('test_' + name + '.py')])
 endforeach

@@ -37,12 +37,12 @@ static int say(struct grpc_call *call, const uint8_t *message, size_t size)
     return 0;
 }
 
-/* Stops the loop for a while. */
+/* Stops the loop until a byte comes on standard input. */
 static int nap(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     puts("napping");
     fflush(stdout);
-    uv_sleep(300);
+    (void)getchar();
     return say(call, message, size);
 }
 

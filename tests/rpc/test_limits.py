@@ -9,6 +9,7 @@ import pytest
 
 import h2
 from h2 import DATA, END_HEADERS, HEADERS, Connection, frame
+from wait import pass_time
 
 SAY, ECHO = "/test.Test/Say", "/test.Test/Echo"
 
@@ -162,7 +163,7 @@ def test_an_answer_arrives_after_sigterm(start, window, grace):
         connection.wait_for(lambda kind, *_: kind == HEADERS)
         server.process.terminate()
         server.stopped = True
-        assert read_answer(connection, 1, lambda: time.sleep(0.002 if window else 0.025)) == 1_000_005  # a slow link
+        assert read_answer(connection, 1, lambda: pass_time(0.002 if window else 0.025)) == 1_000_005  # a slow link
     assert server.process.wait(20) == 0
 
 
@@ -177,8 +178,9 @@ def test_a_deadline_does_not_end_before_the_clients(server):
         connection.send(frame(h2.PING, 0, 0, bytes(8)))
         server.process.send_signal(signal.SIGCONT)
         assert server.process.stdout.readline() == "napping\n"
-        time.sleep(0.1)
+        pass_time(0.2)
         sent = time.monotonic()
         connection.send(frame(HEADERS, END_HEADERS, 3, h2.request_fields(ECHO, more=[("grpc-timeout", "400m")])))
+        server.process.stdin.close()
         assert connection.wait_for_end(3)["grpc-status"] == "4"
         assert time.monotonic() - sent >= 0.4

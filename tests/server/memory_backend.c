@@ -80,9 +80,10 @@ static void on_check(uv_check_t *check)
 {
     struct memory_backend *backend = check->data;
 
+    if (uv_now(check->loop) < backend->worked_ms + backend->pause_ms)
+        return;
+    backend->worked_ms = uv_now(check->loop);
     uv_idle_stop(&backend->awake);
-    if (backend->count > 0 && backend->pause_ms > 0)
-        uv_sleep(backend->pause_ms);
     while (backend->count > 0 && !backend->held && !is_behind(backend))
         finish_first(backend, 0);
 }

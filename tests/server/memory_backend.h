@@ -27,8 +27,9 @@ struct memory_backend {
     uint32_t first, count;
     uint32_t room;         /* FULL past it */
     unsigned long refused; /* how often it was */
-    uint32_t pause_ms;     /* that each turn with work takes */
-    bool held;             /* nothing is done */
+    uint32_t pause_ms;     /* at least, between two turns with work */
+    uint64_t worked_ms;
+    bool held; /* nothing is done */
     bool lags; /* the next change of users is decided but not applied, and all later work waits */
     bool leaderless;
     bool is_cut_off;      /* no other member is heard */

@@ -15,7 +15,7 @@
  * name of a member that does not know users. cut_off: the member hears no other one. repairing,
  * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
  *
- * budget: bytes of incoming requests. pause: the milliseconds that a turn of the backend takes.
+ * budget: bytes of incoming requests. pause: the milliseconds between two turns of the backend.
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
