@@ -134,6 +134,12 @@ static inline bool budget_claim_waits(const struct budget_claim *claim)
     return claim->ready != NULL;
 }
 
+/* Most requests are small, and their claims stay empty. */
+static inline bool budget_claim_is_empty(const struct budget_claim *claim)
+{
+    return claim->bytes == 0 && claim->ready == NULL;
+}
+
 static inline size_t budget_claim_granted(const struct budget_claim *claim)
 {
     return claim->pool == BUDGET_GRANTED ? claim->bytes : 0;

@@ -11,7 +11,7 @@
 
 #include <decree/error.h>
 
-#define MS_NS 1000000u
+#define CLOCK_STEPS_MS 2u /* the loop's clock is coarse, and rounded down */
 #define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
 
 static bool grpc_queue_moves(const struct grpc_server *server)
@@ -90,12 +90,13 @@ void grpc_deadline_arm(struct grpc_call *call, uint64_t timeout_ms, bool own)
     deadline_arm(&server->wheel, &call->deadline, at_ms);
 }
 
-/* etcd's Go client repeats even a put if DEADLINE_EXCEEDED comes before its own timer has run out. The loop's
- * time is that of the turn's beginning, which may be before the client has sent the call. */
+/* etcd's Go client repeats even a put if DEADLINE_EXCEEDED comes before its own timer has run out. */
 void grpc_deadline_arm_for_client(struct grpc_call *call)
 {
-    call->ends_ms = uv_hrtime() / MS_NS + 1 + call->timeout_ms + call->timeout_ms / DRIFT_PARTS;
-    grpc_deadline_arm(call, call->ends_ms - uv_now(call->server->loop), false);
+    uint64_t timeout_ms = call->timeout_ms + call->timeout_ms / DRIFT_PARTS + CLOCK_STEPS_MS;
+
+    call->ends_ms = uv_now(call->server->loop) + timeout_ms;
+    grpc_deadline_arm(call, timeout_ms, false);
 }
 
 void grpc_lift_own_deadline(struct grpc_call *call)

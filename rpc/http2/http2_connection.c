@@ -177,8 +177,11 @@ static void http2_connection_pace_reading(struct http2_connection *connection);
 static void http2_connection_take_in(struct http2_connection *connection, const uint8_t *bytes,
                                      size_t size)
 {
-    ssize_t taken = nghttp2_session_mem_recv(connection->session, bytes, size);
+    ssize_t taken;
 
+    /* The turn may have begun before these bytes were sent, and the deadlines of calls would end too early. */
+    uv_update_time(connection->server->loop);
+    taken = nghttp2_session_mem_recv(connection->session, bytes, size);
     if (taken < 0) {
         break_off(connection, (int)taken);
         return;

@@ -191,6 +191,8 @@ void http2_forget_request(struct http2_stream *stream)
 {
     assert(stream->connection != NULL);
     stream->in.size = 0;
+    if (budget_claim_is_empty(&stream->claim))
+        return;
     budget_claim_release(&stream->claim);
     if (stream->in.capacity > HTTP2_KEPT_BYTES_MAX && list_alone(&stream->spent_link))
         list_append(&stream->connection->server->spent, &stream->spent_link);
@@ -237,7 +239,7 @@ void http2_drop_part(struct http2_stream *stream, size_t size)
         memmove(stream->in.data, stream->in.data + size, stream->in.size - size);
     stream->in.size -= size;
     stream->expected_bytes = 0;
-    if (claim->bytes > 0 || budget_claim_waits(claim)) {
+    if (!budget_claim_is_empty(claim)) {
         budget_claim_release(claim);
         budget_claim_trim(claim, &stream->in);
     }

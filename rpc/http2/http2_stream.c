@@ -126,7 +126,8 @@ static void note_complete(struct http2_stream *stream)
     list_remove(&stream->arriving_link);
     if (stream->answered)
         return;
-    budget_claim_end_body(&stream->claim, &stream->in);
+    if (!budget_claim_is_empty(&stream->claim))
+        budget_claim_end_body(&stream->claim, &stream->in);
     if (list_alone(&stream->ready_link))
         list_append(&stream->connection->ready, &stream->ready_link);
     stream->handler->whole(stream);
