@@ -38,12 +38,6 @@ static uint64_t register_bytes(struct backend *backend)
     return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
 }
 
-static struct kv_quota *current_quota(struct kv_backend *backend)
-{
-    backend->quota.register_bytes = register_bytes(&backend->base);
-    return &backend->quota;
-}
-
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
  * alone. */
 static int note_full(struct backend *backend, int error)
@@ -194,7 +188,7 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
 
 static bool room(struct backend *backend, size_t size)
 {
-    return kv_quota_room(current_quota(kv_backend_of(backend)), size);
+    return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -302,6 +296,11 @@ void kv_backend_follow_roster(struct kv_backend *backend)
     backend->era = roster->era;
 }
 
+void kv_backend_follow_registers(struct kv_backend *backend)
+{
+    backend->quota.register_bytes = register_bytes(&backend->base);
+}
+
 /* ---- saving and loading; see struct decree_machine ---- */
 
 static void *save_begin(void *context)
@@ -387,7 +386,7 @@ bool kv_backend_tidy(struct kv_backend *backend)
     if (kv_tidy(backend->stores.kv))
         return true;
     if (backend->host != NULL)
-        kv_quota_check(current_quota(backend));
+        kv_quota_check(&backend->quota);
     return more;
 }
 

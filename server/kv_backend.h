@@ -54,6 +54,9 @@ void kv_backend_attach(struct kv_backend *backend, struct host *host,
 /* To be called after each turn of the node: updates this member's role. */
 void kv_backend_follow_roster(struct kv_backend *backend);
 
+/* To be called after each turn of the node: the quota counts the registers too. */
+void kv_backend_follow_registers(struct kv_backend *backend);
+
 /* Frees a slice of what compaction left, and of old stores, or checks the quota if nothing is left.
  * To be called between turns. Returns true if there is more to free. */
 bool kv_backend_tidy(struct kv_backend *backend);

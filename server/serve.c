@@ -283,6 +283,7 @@ static void after_node_turn(void *context)
     struct member *member = context;
 
     kv_backend_follow_roster(&member->backend);
+    kv_backend_follow_registers(&member->backend);
     if (member_tidy(member))
         loop_part_stay_awake(&member->part, true);
     if (member_has_front(member))

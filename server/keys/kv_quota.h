@@ -17,7 +17,7 @@
 struct kv_quota {
     struct backend *backend;
     int64_t bytes;           /* negative: no quota */
-    uint64_t register_bytes; /* count too; the owner sets them before it asks */
+    uint64_t register_bytes; /* count too; the owner keeps them up to date */
     bool raising;            /* the alarm is on its way through the log */
 };
 
