@@ -226,9 +226,10 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
         struct http1_connection *connection = list_owner(link, struct http1_connection, link);
 
         next = link->next;
-        if (connection->phase == HTTP1_STREAMING ||
-            (connection->phase == HTTP1_READING && !connection->begun &&
-             http1_connection_unsent(connection) == 0))
+        if (connection->phase == HTTP1_STREAMING) /* it may be a large answer, which has an end */
+            connection->keep_alive = false;
+        else if (connection->phase == HTTP1_READING && !connection->begun &&
+                 http1_connection_unsent(connection) == 0)
             http1_connection_close(connection);
     }
     http1_server_rest_without_connections(server);

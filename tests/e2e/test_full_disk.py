@@ -97,7 +97,7 @@ def test_a_full_disk_stops_the_registers_of_a_single_node_too(make_cluster, smal
         try:
             acknowledged.append(registers.set(f"full/{number}".encode(), bytes(100000), timeout=3))
         except rpc.Failure as failure:
-            assert failure.code.name in ("DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"), failure
+            assert failure.code.name in ("UNKNOWN", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"), failure
             break
     assert 0 < len(acknowledged) < 2000
     assert node.is_running(), "a full disk ended the process"

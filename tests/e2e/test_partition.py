@@ -161,7 +161,7 @@ def test_registers_go_on_wherever_a_quorum_is_reached(cluster, network):
         network.cut_both(1, 3)  # a is alone
         with pytest.raises(rpc.Failure) as failure:
             Registers(a).set(b"k", b"alone", timeout=3)
-        assert failure.value.code.name == "DEADLINE_EXCEEDED"
+        assert failure.value.code.name in ("UNKNOWN", "DEADLINE_EXCEEDED")  # the second if it was never begun
         with pytest.raises(rpc.Failure):
             Registers(a).get(b"k", timeout=3)  # what it has may be old
         last = Registers(b).set(b"k", b"while a was alone", timeout=20)

@@ -367,6 +367,19 @@ def test_a_stop_lets_a_request_end(start):
     server.stopped = True
 
 
+def test_a_stop_lets_an_answer_in_pieces_arrive(start):
+    server = start("grace=60000")
+    with Connection(server.port) as idle, Connection(server.port, receive_bytes=8192) as connection:
+        assert idle.ask(request()) == (200, b"hello")
+        connection.send(request("/flood?2000"))
+        connection.head()
+        server.process.terminate()
+        assert idle.is_closed()
+        assert sum(len(connection.chunk()) for _ in range(2001)) == 20000000
+    assert server.process.wait(20) == 0
+    server.stopped = True
+
+
 def test_a_stop_ends_streams(server):
     with Connection(server.port) as connection:
         connection.send(request("/ticks"))

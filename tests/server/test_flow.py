@@ -120,7 +120,8 @@ def tight(start, monkeypatch):
     assert peak_bytes(server) - before < (12 if has_sanitizer else 2.5) * BUDGET
 
 
-@pytest.mark.parametrize("connections, streams, size", [(1, 100, 1_000_000), (1, 2000, 30_000), (100, 1, 1_000_000), (30, 30, 100_000)])
+@pytest.mark.parametrize("connections, streams, size",
+                         [(1, 100, 1_000_000), (1, 2000, 30_000), (100, 1, 1_000_000), (30, 30, 100_000)])
 def test_streams_in_turns(tight, connections, streams, size):
     assert run([large_puts(tight, streams, size) for _ in range(connections)]) == {"0"}
 
