@@ -86,7 +86,7 @@ model:
 	meson configure $(BUILD) -Dtests=enabled
 	ninja -C $(BUILD) tests/model/trace tests/sim/simulate
 	python3 tests/model/search.py --large
-	python3 tests/model/replay.py $(BUILD) --seeds 1..300 --wipe 0 --damage 0
+	python3 tests/model/replay.py $(BUILD) --seeds 1..300 --wipe 0 --damage 0 --old-copy 0
 	python3 tests/model/test_replay.py $(BUILD) . --all
 
 asan:

@@ -8,6 +8,7 @@
 #include "catchup.h"
 #include "election.h"
 #include "leader.h"
+#include "numbers.h"
 #include "reads.h"
 #include "replica.h"
 #include "scout.h"
@@ -24,6 +25,7 @@ struct decree_paxos {
     decree_slot decide_slot; /* the slot of that record */
     decree_lsn recorded_lsn; /* of the last DECIDE record, which may be a later one */
     decree_slot traced;      /* decisions are traced up to this slot */
+    struct numbers numbers;
     struct outbox outbox;
     struct log log;
     struct acceptor acceptor;

@@ -129,7 +129,9 @@ void election_on_heartbeat(struct election *election, const struct decree_messag
     ack = outbox_message(outbox, DECREE_HEARTBEAT_ACK, message->from);
     ack->round = message->round;
     ack->ballot = promised;
-    if (message->round < election->heard_round[member])
+    /* An overtaken heartbeat is ignored. But 0.2.0 could count beyond the rounds of its next start. */
+    if (message->round < election->heard_round[member] &&
+        outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns)
         return;
     election->heard_round[member] = message->round;
     election->named[member] = message->ballot;

@@ -16,7 +16,7 @@ struct decree_ballot leadership_ballot(const struct decree_paxos *paxos)
 
 void leadership_heartbeat(struct decree_paxos *paxos)
 {
-    if (!outbox_has_messages(&paxos->outbox, DECREE_MEMBERS_MAX))
+    if (!outbox_has_messages(&paxos->outbox, DECREE_MEMBERS_MAX) || !numbers_have_round(paxos))
         return;
     election_send_heartbeats(&paxos->election, leadership_ballot(paxos), paxos->log.decided,
                              &paxos->outbox);
@@ -123,6 +123,8 @@ void leadership_scout(struct decree_paxos *paxos)
     if (ballot.round < paxos->configured_ballot.round) /* a snapshot raises no promise */
         ballot.round = paxos->configured_ballot.round;
     ballot.round++;
+    ballot.round += paxos->numbers.ballot_leap;
+    paxos->numbers.ballot_leap = 0;
     outbox_timer(&paxos->outbox, TIMER_SCOUT, UINT64_MAX);
     outbox_timer(&paxos->outbox, TIMER_PREPARE,
                  paxos->outbox.now_ns + paxos->config.heartbeat_every_ns);

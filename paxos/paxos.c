@@ -8,7 +8,7 @@
  *   save     what a snapshot of the state machine needs: save.c
  *
  * The roles do not call each other. These files connect them. A node answers others, but sends
- * nothing of its own before its BOOT record is durable, so that it uses no number twice.
+ * nothing of its own before its BOOT record is durable, so that it uses no number twice (numbers.h).
  *
  * The protocol is that of van Renesse and Altinbuken, "Paxos Made Moderately Complex" (PMMC, 2015).
  * Where each part of the paper is:
@@ -90,6 +90,7 @@ void core_settle(struct decree_paxos *paxos)
     if (!paxos->speaking && outbox->persisted >= paxos->replica.boot_lsn) {
         paxos->speaking = true;
         election_start(&paxos->election, paxos->replica.incarnation, outbox);
+        paxos->election.round += paxos->numbers.skipped_rounds;
     }
     leadership_check_preempted(paxos, paxos->acceptor.promised);
     while ((held = outbox_next_released(outbox)) != NULL) {
@@ -136,12 +137,13 @@ static int core_step_message(struct decree_paxos *paxos, const struct decree_mes
 static void core_start(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
-    struct decree_pvalue boot = {.command.incarnation = ++paxos->replica.incarnation};
+    struct decree_pvalue boot = {.command.incarnation = numbers_next_incarnation(paxos)};
 
     paxos->started = true;
+    paxos->replica.incarnation = boot.command.incarnation;
     outbox_record(outbox, DECREE_RECORD_BOOT, &boot);
     paxos->replica.boot_lsn = outbox->appended;
-    paxos->reads.batch = boot.command.incarnation << 32;
+    numbers_start(paxos);
     outbox_trace(outbox, DECREE_TRACE_BOOTED, 0, (struct decree_ballot){0}, 0,
                  boot.command.incarnation);
 }

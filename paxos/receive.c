@@ -205,7 +205,8 @@ void receive_message(struct decree_paxos *paxos, const struct decree_message *me
         break;
     case DECREE_READ_OK:
         receive_hint(paxos, message);
-        reads_confirm(&paxos->reads, message->round, message->slot);
+        if (message->round <= paxos->reads.batch) /* else it answers a twin; see numbers.h */
+            reads_confirm(&paxos->reads, message->round, message->slot);
         break;
     case DECREE_HAND_OVER:
         receive_hand_over(paxos, message);

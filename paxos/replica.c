@@ -162,6 +162,17 @@ static void replica_complete(struct replica *replica, const struct decree_comman
     replica_set_retry(replica, outbox);
 }
 
+void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64_t low,
+                           uint64_t high)
+{
+    bool is_own = incarnation == replica->incarnation && low < replica->next &&
+                  high > replica->skipped && replica->next > replica->skipped + 1;
+
+    if (replica->boot_lsn != 0 && incarnation >= replica->incarnation && !is_own &&
+        incarnation > replica->twin)
+        replica->twin = incarnation;
+}
+
 /* PMMC's perform: a command that was performed in an earlier slot becomes a no-op. */
 static void replica_perform(struct replica *replica, const struct decree_pvalue *decided,
                             struct outbox *outbox)
@@ -172,6 +183,9 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
     if (decided->slot == replica->log->end)
         replica->configured = decree_value_ref(decided->command.value);
     *decision = *decided;
+    if (decided->command.origin == outbox->config->self)
+        replica_look_for_twin(replica, requests_incarnation(&decided->command),
+                              decided->command.sequence, decided->command.sequence);
     if (origin == DECREE_MEMBERS_MAX ||
         requests_seen(&replica->performed, origin, &decided->command)) {
         if (decided->slot != replica->log->end) /* its epoch shows that it is new */

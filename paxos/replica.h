@@ -24,6 +24,8 @@ struct replica {
     /* By sequence, a ring of proposals_max; performed ones have no value. */
     struct decree_pvalue *proposals;
     uint64_t incarnation;
+    uint64_t skipped;     /* sequences that this start has left out; see numbers.h */
+    uint64_t twin;        /* see paxos_twin() */
     uint64_t first, next; /* sequences: oldest not performed, first unused */
     uint64_t sent;        /* sent to the present leader up to this sequence */
     uint64_t given;       /* sent to it once already, up to this sequence */
@@ -64,6 +66,10 @@ bool replica_decide(struct replica *replica, const struct outbox *outbox);
 
 /* Hands out decisions in order. Returns false if there was no room for all: then take again. */
 bool replica_deliver(struct replica *replica, struct outbox *outbox);
+
+/* The log has a command of this node with this incarnation, and a sequence between these two. */
+void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64_t low,
+                           uint64_t high);
 
 /* Returns whether the proposal waits for its decision. */
 bool replica_is_open(const struct replica *replica, uint64_t sequence);

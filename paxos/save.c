@@ -141,6 +141,27 @@ bool decree_paxos_is_open(const struct decree_paxos *paxos, uint64_t sequence)
     return replica_is_open(&paxos->replica, sequence);
 }
 
+/* The low-water mark of a twin is outside of the sequences that this start has given out. */
+void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size)
+{
+    struct replica *replica = &paxos->replica;
+    struct saved saved;
+
+    if (saved_check(paxos, data, size, &saved) != 0)
+        return;
+    for (uint32_t i = 0; i < saved.member_count; i++) {
+        decree_node_id origin = read_u32(&saved.members);
+        uint64_t incarnation, low;
+
+        (void)read_u32(&saved.members);
+        incarnation = read_u64(&saved.members);
+        low = read_u64(&saved.members);
+        (void)read_bytes(&saved.members, replica->performed.width / 8);
+        if (origin == paxos->config.self)
+            replica_look_for_twin(replica, incarnation, low, low + replica->performed.width);
+    }
+}
+
 static void core_load_members(struct decree_paxos *paxos, struct saved *saved)
 {
     struct requests *performed = &paxos->replica.performed;
@@ -225,7 +246,7 @@ int core_rewrite(struct decree_paxos *paxos)
 {
     const struct log *log = &paxos->log;
     struct outbox *outbox = &paxos->outbox;
-    struct decree_pvalue boot = {.command.incarnation = paxos->replica.incarnation};
+    struct decree_pvalue boot = {.command.incarnation = paxos->numbers.recorded};
     struct decree_pvalue promise = {.ballot = paxos->acceptor.promised};
 
     if (log->delivered != log->decided || log->recorded != log->decided ||

@@ -18,10 +18,13 @@ static bool core_pump_proposals(struct decree_paxos *paxos)
         route = election_route(&paxos->election, &paxos->outbox);
         if (route != 0 && paxos->replica.detour != 0)
             route = paxos->replica.detour;
-        return route == 0 || replica_forward(&paxos->replica, route, &paxos->outbox);
+        return route == 0 || paxos->numbers.holds_proposals ||
+               replica_forward(&paxos->replica, route, &paxos->outbox);
     }
     if (!leader_inherit(leader, &paxos->outbox))
         return true; /* continues when decisions have made room in the log */
+    if (paxos->numbers.holds_proposals)
+        return true;
     while ((next = replica_next_proposal(&paxos->replica)) != NULL) {
         if (!leader_propose(leader, &next->command, &paxos->outbox))
             return true;
@@ -39,7 +42,7 @@ static void core_pump_reads(struct decree_paxos *paxos)
     struct reads *reads = &paxos->reads;
     decree_node_id route = election_route(&paxos->election, outbox);
 
-    if (!paxos->speaking || !reads_wait(reads) ||
+    if (!paxos->speaking || !reads_wait(reads) || !numbers_have_round(paxos) ||
         !outbox_has_messages(outbox, OUTBOX_STEP_MESSAGES))
         return;
     if (leader_is_current(&paxos->leader)) {
@@ -112,6 +115,8 @@ static decree_lsn core_sync_lsn(const struct decree_paxos *paxos)
     if (outbox_waiting_bytes(outbox) > paxos->config.log_bytes_max ||
         outbox_waiting_bytes(outbox) > paxos->config.proposal_bytes_max)
         return outbox->appended; /* the values take memory until they are durable */
+    if (paxos->numbers.recorded_lsn > outbox->persisted)
+        return outbox->appended;
     if (outbox->held_released < outbox->held_end)
         return outbox->held[(outbox->held_end - 1) & (OUTBOX_HELD_MAX - 1)].lsn;
     return paxos->replica.boot_lsn > outbox->persisted ? paxos->replica.boot_lsn : 0;
@@ -149,6 +154,7 @@ void decree_paxos_take(struct decree_paxos *paxos, struct decree_effects *ret_ef
     done = core_deliver(paxos);
     if (paxos->started) {
         core_record_decided(paxos);
+        numbers_extend(paxos);
         done = core_pump_proposals(paxos) && done;
         core_settle(paxos);
         core_pump_reads(paxos);

@@ -161,8 +161,3 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     round_restart_all(registers); /* so that its acceptor is asked at once */
     registers_end_step(registers);
 }
-
-uint64_t registers_incarnation(const struct decree_registers *registers)
-{
-    return registers->incarnation;
-}

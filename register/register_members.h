@@ -59,7 +59,4 @@ bool registers_are_repaired(const struct decree_registers *registers);
  * begun and settled since the doubt began. */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
-/* That of this run; before START, that of the last one. */
-uint64_t registers_incarnation(const struct decree_registers *registers);
-
 #endif

@@ -333,7 +333,8 @@ bool registers_append(struct decree_registers *registers, const struct register_
 
 uint64_t registers_append_boot(struct decree_registers *registers)
 {
-    struct register_record record = {.kind = REGISTER_BOOT, .incarnation = registers->incarnation};
+    struct register_record record = {.kind = REGISTER_BOOT,
+                                     .incarnation = registers_incarnation(registers)};
     struct decree_value *bytes = register_record_encode(&record);
 
     return bytes == NULL ? 0 : register_outbox_record(&registers->outbox, bytes);
@@ -446,6 +447,7 @@ void registers_end_step(struct decree_registers *registers)
     registers_settle(registers);
     if (!registers->started || !registers_raise_fence(registers, registers->era))
         return;
+    registers_extend_numbers(registers);
     if (copy_work(registers, &registers->repair))
         registers_settle(registers);
     if (copy_work(registers, &registers->move))

@@ -16,6 +16,7 @@
  *     register_record.c     the bytes of a record
  *     rewrite.c             the records that the journal needs after a cut
  *     register_members.c    configurations, the fence, and doubt
+ *     register_numbers.c    no number or ballot is used twice
  *     copy.c                the copy of all keys, for a move or a repair, and why it is safe
  *       copy_pull.c         asks for pages and adopts them
  *       copy_source.c       serves pages
@@ -31,6 +32,7 @@
 #include "mark.h"
 #include "prng.h"
 #include "register_acceptor.h"
+#include "register_numbers.h"
 #include "register_outbox.h"
 #include "timer_heap.h"
 
@@ -67,13 +69,15 @@ struct decree_registers {
     uint64_t rewritten; /* the last record of the last slice */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot; /* boot: the record of the incarnation */
-    bool speaks;                /* that record is durable, so rounds may begin */
-    uint64_t round_serial;      /* of the last round */
-    uint64_t sequence;          /* of the last mark */
-    uint32_t open;              /* requests without an answer, and resolutions */
-    uint32_t announce_timers;   /* that are set */
-    bool runs_allowed;          /* all members know runs */
+    uint64_t incarnation, boot;  /* boot: the record of the incarnation */
+    bool speaks;                 /* that record is durable, so rounds may begin */
+    uint64_t round_serial;       /* of the last round */
+    uint64_t incarnations_added; /* for further rounds; see register_numbers.h */
+    uint64_t ballot_mask;        /* likewise */
+    uint64_t sequence;           /* of the last mark */
+    uint32_t open;               /* requests without an answer, and resolutions */
+    uint32_t announce_timers;    /* that are set */
+    bool runs_allowed;           /* all members know runs */
 
     uint64_t era;
     struct membership
@@ -94,7 +98,7 @@ static inline bool registers_is_member(const struct decree_registers *registers)
 /* Returns a number above all that this node has used, in any run. */
 static inline uint64_t registers_new_number(struct decree_registers *registers)
 {
-    return registers->incarnation << NUMBER_SERIAL_BITS | ++registers->round_serial;
+    return (registers->incarnation << NUMBER_SERIAL_BITS) + ++registers->round_serial;
 }
 
 /* Returns the cell of a key, and adds a missing one; NULL if memory runs out. */

@@ -286,7 +286,7 @@ static struct decree_ballot round_new_ballot(const struct decree_registers *regi
         cell->counter = above.round >> INCARNATION_BITS;
     cell->counter++;
     return (struct decree_ballot){.round = cell->counter << INCARNATION_BITS |
-                                           registers->incarnation,
+                                           registers_ballot_bits(registers),
                                   .node = registers->outbox.self};
 }
 

@@ -12,7 +12,7 @@ sim_sources = files(
   'cluster/sim_node_calls.c', 'cluster/sim_node_open.c', 'cluster/sim_node_turns.c', 'cluster/sim_sendings.c',
   'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
-  'faults/admin.c', 'faults/admin_risk.c', 'faults/fault_changes.c', 'faults/fault_disks.c', 'faults/fault_folders.c',
+  'faults/admin.c', 'faults/admin_risk.c', 'faults/fault_changes.c', 'faults/fault_copies.c', 'faults/fault_disks.c', 'faults/fault_folders.c',
   'faults/fault_links.c', 'faults/fault_members.c', 'faults/fault_nodes.c', 'faults/faults.c', 'faults/folder_damage.c',
   'registers/register_clients.c', 'registers/register_liveness.c',
   'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c', 'user/user_node_state.c',

@@ -203,25 +203,112 @@ void scenario_script_foreign_folder(struct sim_run *run)
     script_serve(run, NODE(1) | NODE(2));
 }
 
+/* ---- old copies ---- */
+
+void scenario_prepare_old_folder(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->old_copy = options->seconds; /* no such fault comes, but the numbers are random */
+    options->value_bytes = 1;
+    if (options->seed % 2 == 0)
+        options->checkpoint_bytes = options->segment_bytes = UINT64_C(16) * 1024;
+}
+
+static void script_restart(struct sim_run *run, struct sim_node *node, bool power_lost)
+{
+    sim_node_crash(node, power_lost);
+    sim_node_restart(node);
+    sim_run_for(run, run->options.heartbeat);
+}
+
+static void script_expect_repair(struct sim_run *run, struct sim_node *node, unsigned set)
+{
+    script_expect_fate(run, node, ENGINE_FATE_OUTDATED);
+    network_mend_all(&run->cluster.network, NETWORK_CUT_SCRIPT);
+    sim_node_restart(node);
+    sim_run_for(run, run->options.election);
+    sim_node_restart(node); /* if it had ended before its doubt was durable */
+    script_serve(run, set);
+    sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
+}
+
+/* The seed selects: whether the later state has a start of its own, whether the peers restart, and how often
+ * the copy starts while they are frozen. */
 void scenario_script_old_folder(struct sim_run *run)
 {
-    struct sim_node *node = &run->cluster.nodes[3];
-    struct disk *backup;
-    int error = disk_new(&backup, 0);
+    struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
+    uint64_t seed = run->options.seed;
 
-    assert(error == 0);
     script_begin(run);
-    disk_copy(backup, node->disk);
-    sim_run_for(run, 3 * run->options.election);
-    sim_node_crash(node, false);
-    disk_copy(node->disk, backup);
-    disk_free(backup);
-    node->member.folder = SIM_FOLDER_OUTDATED;
+    sim_member_copy(node);
+    if (seed / 2 % 2 == 0)
+        script_restart(run, node, false);
+    sim_run_for(run, 6 * run->options.election);
+    sim_member_return_copy(node);
+    for (unsigned id = 1; id <= 2; id++) {
+        if (seed / 4 % 2 == 0)
+            script_restart(run, &nodes[id], true);
+        sim_node_freeze(&nodes[id]);
+    }
+    for (uint64_t starts = 1 + seed % 3 * 20; starts > 0; starts--)
+        script_restart(run, node, false);
+    sim_node_thaw(&nodes[1]);
+    sim_node_thaw(&nodes[2]);
+    script_expect_repair(run, node, FIRST_THREE);
+}
+
+/* Node 1 has missed the later state, and is the first to answer the copy. */
+void scenario_script_late_witness(struct sim_run *run)
+{
+    struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
+
+    script_begin(run);
+    sim_node_crash(&nodes[1], false);
+    script_serve(run, NODE(2) | NODE(3));
+    sim_member_copy(node);
+    /* Mostly no greeting comes in this time. A decision proves that the node has voted. */
+    for (decree_slot slot = run->cluster.agreement.highest + 3;
+         !run->world.stopped && engine_applied(nodes[2].engine) < slot;)
+        sim_run_for(run, run->options.heartbeat / 4);
+    sim_member_return_copy(node);
+    sim_node_freeze(&nodes[2]);
+    sim_node_restart(&nodes[1]);
     sim_node_restart(node);
-    script_expect_fate(run, node, ENGINE_FATE_OUTDATED);
+    sim_run_for(run, run->options.election / 3);
+    sim_node_thaw(&nodes[2]);
+    script_expect_repair(run, node, FIRST_THREE);
+}
+
+void scenario_prepare_no_witness(struct sim_options *options)
+{
+    scenario_prepare_old_folder(options);
+    options->nodes = 5;
+    options->clients = 10;
+}
+
+/* The copy reaches only a follower that has never met its later start, and that passes requests on. */
+void scenario_script_no_witness(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    unsigned everyone = sim_cluster_everyone(cluster), relay;
+    struct sim_node *node;
+
+    script_serve(run, everyone);
+    relay = sim_cluster_top_leader(cluster) % 5 + 1;
+    node = &cluster->nodes[relay % 5 + 1];
+    network_cut_both(&cluster->network, node->id, relay, NETWORK_CUT_SCRIPT);
+    sim_run_for(run, run->options.heartbeat);
+    sim_member_copy(node);
+    script_restart(run, node, false);
+    sim_run_for(run, 6 * run->options.election);
+    sim_member_return_copy(node);
+    node->member.lacks_witness = true;
+    for (unsigned id = 1; id <= 5; id++)
+        network_cut_both(&cluster->network, node->id, id, NETWORK_CUT_SCRIPT);
+    sim_run_for(run, run->options.heartbeat);
+    network_mend_both(&cluster->network, node->id, relay, NETWORK_CUT_SCRIPT);
     sim_node_restart(node);
-    script_serve(run, FIRST_THREE);
-    sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
+    script_expect_repair(run, node, everyone);
 }
 
 /* ---- members that return ---- */

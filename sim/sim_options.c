@@ -276,6 +276,15 @@ static void choose_roster(struct sim_options *options, struct prng *prng)
     options->change_crash = choose_fault(prng, 50000, 600000);
 }
 
+static void choose_old_copies(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("copies", 6, options->seed));
+    options->old_copy = choose_fault(&prng, options->election / 4, 2 * options->election);
+    options->counters = prng_below(&prng, 3) == 0;
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -295,6 +304,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_checkpoints(ret_options, &prng);
     ret_options->members = choose_fault(&prng, ret_options->election, 10 * ret_options->election);
     choose_roster(ret_options, &prng);
+    choose_old_copies(ret_options);
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -360,7 +370,8 @@ static void override_roster(struct sim_options *options, const struct sim_overri
 
     if (overridden(overrides, "roster"))
         return;
-    if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0)
+    if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0 ||
+        asked->old_copy != 0 || asked->counters != 0)
         options->roster = 1;
     else if (asked->members != 0)
         options->roster = 0;

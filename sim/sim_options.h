@@ -63,6 +63,8 @@
     X(change, DURATION, "mean time between requests to change the roster")                        \
     X(wipe, DURATION, "mean time between tries to wipe a disk; with a roster")                    \
     X(damage, DURATION, "mean time between tries to damage a disk; with a roster")                \
+    X(old_copy, DURATION, "mean time between tries to copy a disk or put it back; with a roster") \
+    X(counters, COUNT, "1: counters of rounds start near their ends; with a roster")              \
     X(change_crash, CHANCE, "share of steps of changes and repairs with a crash or a cut")        \
     X(pause, DURATION, "mean time between freezes of a node")                                     \
     X(pause_time, DURATION, "mean length of a freeze")                                            \

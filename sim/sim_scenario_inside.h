@@ -11,12 +11,16 @@ void scenario_script_busy_disk(struct sim_run *run);
 /* With a roster. */
 void scenario_prepare_roster(struct sim_options *options);
 void scenario_prepare_wiped_alone(struct sim_options *options);
+void scenario_prepare_old_folder(struct sim_options *options);
+void scenario_prepare_no_witness(struct sim_options *options);
 void scenario_prepare_six(struct sim_options *options);
 void scenario_prepare_damaged_records(struct sim_options *options);
 void scenario_script_wiped_disk(struct sim_run *run);
 void scenario_script_wiped_alone(struct sim_run *run);
 void scenario_script_foreign_folder(struct sim_run *run);
 void scenario_script_old_folder(struct sim_run *run);
+void scenario_script_late_witness(struct sim_run *run);
+void scenario_script_no_witness(struct sim_run *run);
 void scenario_script_removed_returns(struct sim_run *run);
 void scenario_script_all_others_replaced(struct sim_run *run);
 void scenario_script_repair_waits(struct sim_run *run);

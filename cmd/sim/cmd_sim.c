@@ -121,6 +121,7 @@ static void totals_add(struct sim_totals *totals, const struct sim_result *resul
     totals->crashes += result->crashes;
     totals->members.changes += result->members.changes;
     totals->members.wipes += result->members.wipes;
+    totals->members.old_copies += result->members.old_copies;
     totals->members.repairs += result->members.repairs;
     totals->members.renewals += result->members.renewals;
     totals->leaders += result->leaders;
@@ -251,6 +252,8 @@ static void print_members_and_digest(const struct sim_totals *totals)
         printf(", %" PRIu64 " changes, %" PRIu64 " wipes, %" PRIu64 " repairs (%" PRIu64
                " by renewal)",
                counts->changes, counts->wipes, counts->repairs, counts->renewals);
+    if (counts->old_copies > 0)
+        printf(", %" PRIu64 " old copies", counts->old_copies);
     printf("; digest %016" PRIx64 "\n", totals->digest);
 }
 

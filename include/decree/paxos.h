@@ -64,7 +64,7 @@ struct decree_value {
 struct decree_command {
     decree_node_id origin; /* the node where it was proposed */
     uint64_t incarnation;  /* of that node; each start has a higher one */
-    uint64_t sequence;     /* from 1 in each incarnation, without gaps */
+    uint64_t sequence;     /* without gaps in each incarnation; a bare core begins at 1 */
     struct decree_value *value;
 };
 

@@ -47,7 +47,7 @@ static void describe_log_fields(const struct decree_message *sent, struct lab_me
         lab_message_number(message, "decided", sent->decided);
     if ((fields & ROUND) != 0) /* the upper half is the sender's incarnation */
         lab_message_number(message, "round", (uint32_t)sent->round);
-    if (sent->age_ns != 0)
+    if (sent->type == DECREE_HEARTBEAT && sent->age_ns != 0)
         lab_message_number(message, "age_ns", sent->age_ns);
 }
 

@@ -101,7 +101,6 @@ void engine_hand_out_decision(struct engine *engine, const struct decree_pvalue 
     void *result = NULL;
 
     assert(decision->slot == engine->applied + 1);
-    members_check_origin(engine, decision);
     if ((decision->command.incarnation & DECREE_CONFIGURES) != 0 && value != NULL &&
         engine->members != NULL)
         members_on_configuration(engine, value);
@@ -129,6 +128,10 @@ static void engine_hand_out_read(struct engine *engine, uint64_t name)
 {
     struct waiter *place, waiter;
 
+    if (name == MARKS_READ) {
+        marks_on_read(engine);
+        return;
+    }
     assert(name < engine->reads_max);
     place = &engine->reads[name];
     waiter = *place;
@@ -136,7 +139,8 @@ static void engine_hand_out_read(struct engine *engine, uint64_t name)
     *place = (struct waiter){.next_free = engine->reads_free};
     engine->reads_free = (uint32_t)name;
     engine->reads_open--;
-    if (engine_fate(engine) == ENGINE_FATE_EMPTIED) /* the machine may lack commands */
+    /* The machine may lack commands. */
+    if (engine_fate(engine) == ENGINE_FATE_EMPTIED || engine->machine_slot == UINT64_MAX)
         waiter.done(waiter.argument, DECREE_LOST, 0, NULL);
     else
         waiter.done(waiter.argument, 0, engine->applied, NULL);
@@ -225,16 +229,20 @@ static void engine_hand_out_messages(struct engine *engine, const struct decree_
     bool flush = engine_registers_send(engine, registers);
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
-        struct decree_message heartbeat;
+        struct decree_message completed;
         struct peer_message message = {PEER_PAXOS, {.paxos = &effects->messages[i]}};
 
         if (message.u.paxos->type == DECREE_CATCH_UP && engine_transfer_is_moving(engine))
             continue; /* these slots come with the checkpoint */
         if (message.u.paxos->type == DECREE_HEARTBEAT) {
-            heartbeat = *message.u.paxos;
-            heartbeat.count = engine_can_load(engine);
-            heartbeat.last = engine->members != NULL ? HEARTBEAT_GREETS : 0;
-            message.u.paxos = &heartbeat;
+            completed = *message.u.paxos;
+            completed.count = engine_can_load(engine);
+            completed.last = engine->members != NULL ? HEARTBEAT_GREETS : 0;
+            message.u.paxos = &completed;
+        } else if (marks_travel_with(message.u.paxos->type)) {
+            completed = *message.u.paxos;
+            marks_stamp(engine, &completed.last, &completed.age_ns);
+            message.u.paxos = &completed;
         }
         if (engine_send(engine, &message))
             engine_count_sent(engine, message.u.paxos);
@@ -268,12 +276,19 @@ static void engine_append_records(struct engine *engine, const struct decree_eff
         engine->sync_asked = effects->sync_lsn;
         sync = true;
     }
+    if (engine->sync_wanted > engine->sync_asked) {
+        engine->sync_asked = engine->sync_wanted;
+        sync = true;
+    }
     for (uint32_t i = 0; i < effects->record_count; i++)
-        engine_checkpoint_count(engine, effects->records[i].pvalue.command.value, false);
+        if (effects->records[i].type != DECREE_RECORD_BOOT)
+            engine_checkpoint_count(engine, effects->records[i].pvalue.command.value, false);
     engine_checkpoint_appended(engine);
     if (effects->record_count == 0 && !sync)
         return;
     lsn_map_append_own(&engine->lsns, effects->record_count);
+    if (sync)
+        engine->awaited = engine->lsns.appended;
     journal->ops->append(journal, effects->records, effects->record_count,
                          sync ? engine->lsns.appended : 0);
     engine->counters.records += effects->record_count;
@@ -287,6 +302,8 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     engine_append_records(engine, effects, registers);
     engine_hand_out_messages(engine, effects, registers);
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
+    if (effects->decision_count > 0)
+        marks_check_twin(engine);
     for (uint32_t i = 0; i < effects->decision_count; i++)
         engine_hand_out_decision(engine, &effects->decisions[i]);
     for (uint32_t i = 0; i < effects->read_count; i++)

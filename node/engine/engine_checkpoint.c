@@ -90,7 +90,8 @@ static bool checkpoint_rewrite(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
 
-    return engine_step(engine, &event) == 0 && engine_registers_rewrite(engine);
+    return engine_step(engine, &event) == 0 && marks_rewrite(engine) &&
+           engine_registers_rewrite(engine);
 }
 
 /* A machine may refuse for a while. If it refuses for long, the operator should know why the journal

@@ -6,7 +6,7 @@
  *     <--------------- "your run is 7, your folder F, and your last run got this far"
  *
  * After a start, a node exchanges nothing else with a peer until that peer has repeated its run and has not
- * contradicted it. A folder can only change between two runs. So a node with an emptied, foreign or outdated
+ * contradicted it (engine_marks.h). A folder can only change between two runs. So a node with an emptied, foreign or outdated
  * folder never gives a vote to, or counts a vote of, a peer that knows better.
  */
 #include "engine_inside.h"
@@ -20,7 +20,6 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
 {
     const struct engine_members *members = engine->members;
     const struct standing *standing = &members->standing;
-    bool is_durable = !members->config.is_volatile && paxos_has_booted(engine->paxos);
 
     *ret_greeting = (struct greeting){
         .flags = (engine_can_load(engine) ? GREETING_LOADS : 0u) |
@@ -38,7 +37,7 @@ void greet_describe(const struct engine *engine, struct greeting *ret_greeting)
         .moved_era = members->moved_era,
         .folder = members->config.folder,
         .doubt = standing->doubt,
-        .mark = {members->run, is_durable ? engine->incarnation : 0, engine->persisted},
+        .mark = marks_own(engine),
         .contact = members->contact};
 }
 
@@ -67,9 +66,10 @@ static void greet_peer(struct engine *engine, struct engine_peer *peer, bool ask
 
     greet_describe(engine, &greeting);
     greeting.flags |= asks ? GREETING_ASKS : 0u;
+    greeting.flags |= peer->state == PEER_RECOGNISED ? GREETING_RECOGNISES : 0u;
     greeting.your_run = peer->greeting.mark.run;
     greeting.your_folder = greet_expected_folder(engine->members, peer);
-    greeting.your_earlier = peer->earlier;
+    greeting.your_mark = marks_of_peer(engine, peer->id);
     bytes = greeting_encode(&greeting, is_behind ? roster : NULL);
     if (bytes == NULL)
         return;
@@ -112,11 +112,7 @@ void greet_turn(struct engine *engine)
 
 /* ---- receiving ---- */
 
-static bool greet_mark_is_above(struct greeting_mark a, struct greeting_mark b)
-{
-    return a.incarnation != b.incarnation ? a.incarnation > b.incarnation : a.lsn > b.lsn;
-}
-
+/* 0.2.0 does not say when it has compared a mark. So the mark of its run counts when the next run greets. */
 static void greet_remember(struct engine *engine, struct engine_peer *peer,
                            const struct greeting *greeting)
 {
@@ -124,9 +120,8 @@ static void greet_remember(struct engine *engine, struct engine_peer *peer,
 
     if (last->mark.run != greeting->mark.run) {
         peer->needs_answer = true;
-        if (last->folder == peer->folder && last->mark.incarnation != 0 &&
-            greet_mark_is_above(last->mark, peer->earlier))
-            peer->earlier = last->mark;
+        if (last->folder == peer->folder && (last->flags & GREETING_RELEASE_3) == 0)
+            marks_witness(engine, peer->id, last->mark);
     }
     if ((greeting->flags & GREETING_ASKS) != 0)
         peer->needs_answer = true;
@@ -216,24 +211,6 @@ static bool greet_check_peer_folder(struct engine *engine, struct engine_peer *p
     return false;
 }
 
-/* Returns false if the peer has heard of records that this node did not find at its start: the folder is an
- * old copy, or has lost its end. */
-static bool greet_check_journal(struct engine *engine, const struct engine_peer *peer)
-{
-    struct engine_members *members = engine->members;
-    struct greeting_mark seen = peer->greeting.your_earlier;
-    struct greeting_mark found = {0, engine->incarnation - 1, members->started_lsn};
-
-    if (seen.incarnation == 0 || seen.run == members->run || !greet_mark_is_above(seen, found))
-        return true;
-    if (members->standing.start_bound < seen.incarnation + STANDING_STARTS)
-        members->standing.start_bound = seen.incarnation + STANDING_STARTS;
-    standing_doubt(&members->standing);
-    members->unsaved = true;
-    members_end(engine, ENGINE_FATE_OUTDATED, peer->id);
-    return false;
-}
-
 void greet_on_message(struct engine *engine, const struct decree_message *message)
 {
     struct engine_members *members = engine->members;
@@ -255,12 +232,13 @@ void greet_on_message(struct engine *engine, const struct decree_message *messag
         return;
     if (roster->count > 0)
         members_learn(engine, roster);
-    if (!greet_check_peer_folder(engine, peer) || !greet_check_journal(engine, peer))
+    if (!greet_check_peer_folder(engine, peer) || !marks_compare(engine, peer))
         return;
+    if ((greeting.flags & GREETING_RECOGNISES) != 0)
+        marks_witness(engine, peer->id, greeting.mark);
+    if (peer->state != PEER_RECOGNISED && members->marks.gives_marks)
+        peer->needs_answer = true; /* the peer may keep this node's mark from now on */
     peer->state = PEER_RECOGNISED;
-    if (!members->has_had_partner)
-        members->decided_before = greeting.applied;
-    members->has_had_partner = true;
     if ((greeting.flags & GREETING_LOADS) != 0 && peer->is_member)
         engine->loading_peers |= engine_member_bit(peer->id);
 }

@@ -36,6 +36,8 @@ struct engine {
     decree_lsn persisted, persisted_seen; /* journal's lsns: as reported; as of the last turn */
     decree_lsn persisted_stepped;         /* core's lsn: reported to the core as durable */
     decree_lsn sync_asked;                /* core's lsn: the journal was asked to sync up to it */
+    decree_lsn sync_wanted;               /* core's lsn: the engine itself waits for it */
+    decree_lsn awaited;                   /* journal's lsn: the last that a sync was asked for */
     decree_slot applied;
     bool started, busy; /* busy: effects are borrowed, the core must not be stepped */
     bool stepped;       /* since the last take */

@@ -11,6 +11,7 @@
 #include "configuration.h"
 #include "engine_inside.h"
 #include "engine_repair.h"
+#include "numbers.h"
 #include "repair.h"
 
 void members_report(const struct engine *engine, enum engine_event_type type, decree_node_id peer,
@@ -58,18 +59,6 @@ void members_end(struct engine *engine, enum engine_fate fate, decree_node_id pe
     paxos_set_passive(engine->paxos, true);
     members_save(engine);
     members_report(engine, ENGINE_EVENT_FATE, peer, 0);
-}
-
-/* A peer that has never met the earlier run accepts this one. Both runs give the same names to their commands. */
-void members_check_origin(struct engine *engine, const struct decree_pvalue *decision)
-{
-    const struct engine_members *members = engine->members;
-
-    if (members == NULL || !members->config.is_volatile ||
-        decision->command.origin != engine->self || decision->slot > members->decided_before)
-        return;
-    engine->machine_slot = UINT64_MAX; /* the machine gets no further command */
-    members_end(engine, ENGINE_FATE_EMPTIED, 0);
 }
 
 /* ---- rosters ---- */
@@ -217,7 +206,8 @@ bool members_may_send(const struct engine *engine, const struct peer_message *me
         return false;
     if (peer_message_is_greeting(message))
         return true;
-    return peers_is_partner(members, peers_find(members, peer_message_to(message))) &&
+    return members->marks.has_heard &&
+           peers_is_partner(members, peers_find(members, peer_message_to(message))) &&
            (message->protocol != PEER_PAXOS || members_takes_part(members) ||
             members_is_about_the_past(message->u.paxos));
 }
@@ -253,6 +243,7 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
         greet_on_message(engine, message->u.paxos);
         if (members->new_roster)
             members_spread_roster(engine);
+        marks_hear(engine);
         members_save(engine); /* the node may be closed before its next turn */
         return false;
     }
@@ -260,8 +251,15 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
     if (peer != NULL && message->protocol == PEER_PAXOS &&
         message->u.paxos->type == DECREE_HEARTBEAT)
         peers_on_heartbeat(engine, peer, message->u.paxos);
-    return peers_is_partner(members, peer) &&
-           (message->protocol != PEER_PAXOS || members_receive_paxos(engine, message->u.paxos));
+    if (!members->marks.has_heard || !peers_is_partner(members, peer))
+        return false;
+    if (message->protocol == PEER_REGISTER && message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+        marks_on_vote(engine, peer, message->u.reg->first, message->u.reg->next);
+    if (message->protocol != PEER_PAXOS)
+        return true;
+    if (marks_travel_with(message->u.paxos->type))
+        marks_on_vote(engine, peer, message->u.paxos->last, message->u.paxos->age_ns);
+    return members_receive_paxos(engine, message->u.paxos);
 }
 
 /* ---- turns ---- */
@@ -269,10 +267,14 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
 uint64_t members_wake_at(const struct engine *engine)
 {
     const struct engine_members *members = engine->members;
+    uint64_t marks_ns;
 
     if (members == NULL || members->fate != ENGINE_FATE_NONE)
         return UINT64_MAX;
-    return members->due ? engine->now_ns : members->tick_ns;
+    if (members->due)
+        return engine->now_ns;
+    marks_ns = marks_wake_at(engine);
+    return marks_ns < members->tick_ns ? marks_ns : members->tick_ns;
 }
 
 /* The first leader proposes the first roster at once: until then, folders are not recognised after a restart. */
@@ -288,12 +290,27 @@ static void members_check_first_leader(struct engine *engine)
         members->has_led = members->due = true;
 }
 
+/* A long start takes further incarnations (paxos/numbers.h). The bound stays far ahead of them. */
+static void members_raise_start_bound(struct engine *engine)
+{
+    struct engine_members *members = engine->members;
+    uint64_t of_log = paxos_last_incarnation(engine->paxos);
+    uint64_t of_registers = engine_registers_incarnation(engine);
+    uint64_t incarnation = of_log > of_registers ? of_log : of_registers;
+
+    if (incarnation + STANDING_STARTS / 2 < members->standing.start_bound)
+        return;
+    members->standing.start_bound = incarnation + STANDING_STARTS;
+    members->unsaved = true;
+}
+
 void members_turn(struct engine *engine)
 {
     struct engine_members *members = engine->members;
 
     if (members == NULL || members->fate != ENGINE_FATE_NONE)
         return;
+    marks_turn(engine);
     members_check_moved(engine);
     members_check_first_leader(engine);
     if (members->repair == NULL && engine->now_ns < members_wake_at(engine))
@@ -306,6 +323,8 @@ void members_turn(struct engine *engine)
     if (engine->now_ns >= members->tick_ns) {
         members->tick_ns = engine->now_ns + members->heartbeat_ns;
         peers_tick(engine);
+        marks_hear(engine);
+        members_raise_start_bound(engine);
     }
     if (members->new_peers)
         members_report(engine, ENGINE_EVENT_PEERS, 0, 0);
@@ -352,6 +371,7 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     engine_apply_all_restored(engine);
     if (standing->recovering && !repair_can_recover(engine))
         return DECREE_CORRUPT;
+    marks_prepare(engine);
     paxos_skip_incarnations(engine->paxos, standing->doubt);
     decree_paxos_status(engine->paxos, &status);
     if (status.incarnation > incarnation)
@@ -371,9 +391,9 @@ void members_start(struct engine *engine)
     struct engine_members *members = engine->members;
 
     members->started_ns = engine->now_ns;
-    members->started_lsn = engine->lsns.appended;
     members->recent[0] = members->recent[1] = engine->applied;
     members_spread_roster(engine);
+    marks_start(engine);
     members->new_peers = false;
     members_report(engine, ENGINE_EVENT_PEERS, 0, 0);
 }

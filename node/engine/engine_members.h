@@ -4,6 +4,7 @@
  *
  *     engine_members.c   the roster, and which messages may pass
  *     engine_greet.c     greetings: two nodes work together only when each has recognised the other
+ *     engine_marks.c     an old copy of a folder is exposed
  *     engine_change.c    changes that operators ask for, and the leader's steps that complete them
  *     engine_follow.c    a newcomer fetches the log from peers that its core does not know yet
  *     engine_repair.c    a node that has lost records becomes a voter again
@@ -52,10 +53,21 @@ struct engine_event {
     decree_slot slot;
 };
 
+struct
+    engine_numbers { /* that a start leaves out, against old copies of its folder; may all be 0 */
+    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^62 */
+    uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
+    uint64_t requests;  /* of the registers; below 2^40 */
+    uint64_t ballots;   /* below 2^16 */
+};
+
+struct engine_numbers engine_numbers_draw(uint64_t seed);
+
 struct engine_members_config { /* copied; it replaces self, members and quorums of both cores */
     const struct standing *standing;
     const struct roster_contact *contact; /* of this node, from its settings */
     uint64_t folder;                      /* disk_journal_folder_id() */
+    struct engine_numbers numbers;        /* drawn anew for each start */
     /* The node keeps nothing. Its folder is a random number, so a next run counts as an emptied folder. */
     bool is_volatile;
     /* The machine has applied the slots up to this one already, before damage ended a first attempt. */
@@ -104,6 +116,14 @@ struct engine_progress { /* of a member, as this node sees it */
 };
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
+
+struct engine_witness { /* the latest state of a member that this node has seen */
+    uint64_t incarnation;
+    decree_lsn lsn;
+    bool is_durable; /* this node knows it after a restart too */
+};
+
+struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
 
 /* Returns false if a member may run a release that skips the commands of users, and so would diverge.
  * *ret_name is then that member's name, or NULL if the cluster only lacks its identity, which locks out

@@ -3,6 +3,7 @@
 #ifndef DECREE_NODE_ENGINE_MEMBERS_INSIDE_H
 #define DECREE_NODE_ENGINE_MEMBERS_INSIDE_H
 
+#include "engine_marks.h"
 #include "engine_members.h"
 #include "greeting.h"
 
@@ -29,7 +30,6 @@ struct engine_peer {
     uint64_t greeted_ns;
     uint64_t folder; /* from the roster, or else the first that it came with */
     decree_slot applied;
-    struct greeting_mark earlier;
     struct greeting greeting; /* its last one; all zero but the contact before the first */
 };
 
@@ -50,10 +50,7 @@ struct engine_members {
     uint64_t heartbeat_ns, election_ns;
     struct prng prng;
     uint64_t run, started_ns;
-    decree_lsn started_lsn; /* the last record of earlier runs */
-    bool has_had_partner;
-    decree_slot
-        decided_before; /* the first partner had these slots before this run sent a command */
+    struct engine_marks marks;
 
     enum engine_fate fate;
     bool due;         /* the next turn has work here ... */
@@ -98,9 +95,6 @@ bool members_may_send(const struct engine *engine, const struct peer_message *me
 /* A configuration is decided, with or without effect; and the core has loaded a checkpoint. */
 void members_on_configuration(struct engine *engine, const struct decree_value *command);
 void members_on_load(struct engine *engine);
-
-/* Before a decision is applied: ends a volatile node if the command is of an earlier run of it. */
-void members_check_origin(struct engine *engine, const struct decree_pvalue *decision);
 
 /* The end of a turn. */
 void members_turn(struct engine *engine);

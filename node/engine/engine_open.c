@@ -301,6 +301,8 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     engine->persisted = engine->persisted_seen = engine->lsns.appended;
     if (record->type == DECREE_RECORD_FOREIGN)
         return engine_registers_restore(engine, record->pvalue.command.value);
+    if (record->type == DECREE_RECORD_BOOT && engine->members != NULL)
+        marks_restore(engine, record, false);
     engine->persisted_stepped = engine->lsns.appended - engine->lsns.foreign;
     event.u.restore.lsn = engine->persisted_stepped;
     do

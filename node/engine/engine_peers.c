@@ -125,7 +125,7 @@ static void peers_on_old_release(struct engine *engine, struct engine_peer *peer
     struct engine_members *members = engine->members;
 
     peer->state = PEER_OLD_RELEASE;
-    members->has_had_partner = true;
+    marks_hear(engine);
     if (members->standing.roster.identity != 0) {
         members_report(engine, ENGINE_EVENT_PEER_OLD_RELEASE, peer->id, 0);
     } else if (members->standing.fresh) {

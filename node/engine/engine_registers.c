@@ -14,6 +14,7 @@
 #include "engine_cores.h"
 #include "engine_inside.h"
 #include "register_members.h"
+#include "register_numbers.h"
 
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
@@ -180,7 +181,13 @@ bool engine_registers_send(struct engine *engine, const struct decree_register_e
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
         struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
+        struct decree_register_message vote;
 
+        if (message.u.reg->type == DECREE_REGISTER_ACCEPTED && message.u.reg->to != 0) {
+            vote = *message.u.reg;
+            marks_stamp(engine, &vote.first, &vote.next);
+            message.u.reg = &vote;
+        }
         if (effects->messages[i].to != 0 && engine_send(engine, &message))
             sent++;
     }
@@ -360,6 +367,18 @@ void engine_registers_end_doubt(struct engine *engine)
         return;
     registers_end_doubt(engine->registers->core, engine->now_ns);
     engine->registers->stepped = true;
+}
+
+void engine_registers_skip_numbers(struct engine *engine, uint64_t sequences, uint64_t requests)
+{
+    if (engine->registers != NULL)
+        registers_skip_numbers(engine->registers->core, sequences, requests);
+}
+
+void engine_registers_mask_ballots(struct engine *engine, uint64_t mask)
+{
+    if (engine->registers != NULL)
+        registers_mask_ballots(engine->registers->core, mask);
 }
 
 uint64_t engine_registers_incarnation(const struct engine *engine)

@@ -64,6 +64,10 @@ bool engine_registers_repair(struct engine *engine);
 void engine_registers_end_doubt(struct engine *engine);
 uint64_t engine_registers_incarnation(const struct engine *engine);
 
+/* As in register/register_numbers.h. */
+void engine_registers_skip_numbers(struct engine *engine, uint64_t sequences, uint64_t requests);
+void engine_registers_mask_ballots(struct engine *engine, uint64_t mask);
+
 /* The number of requests and calls that are not complete. */
 uint32_t engine_registers_open_count(const struct engine *engine);
 

@@ -45,6 +45,8 @@ int engine_salvage(struct engine *engine, const struct decree_record *record)
     assert(engine->members->standing.doubt != 0);
     if (record->type == DECREE_RECORD_FOREIGN)
         return engine_registers_salvage(engine, record->pvalue.command.value);
+    if (record->type == DECREE_RECORD_BOOT)
+        marks_restore(engine, record, true);
     return salvaged_votes_add(&engine->members->repair->salvaged, record);
 }
 

@@ -10,6 +10,7 @@
 #include <assert.h>
 
 #include "engine_inside.h"
+#include "numbers.h"
 
 #define RETRY_NS UINT64_C(1000000000)    /* without a piece: ask again */
 #define MOVING_NS UINT64_C(3000000000)   /* without a piece: also take another peer's checkpoint */
@@ -226,6 +227,8 @@ static void transfer_accept(struct engine *engine)
         engine_transfer_abandon(engine); /* the missing slots have come otherwise */
         return;
     }
+    paxos_look_for_twin(engine->paxos, engine->loader.saved, engine->loader.saved_size);
+    marks_check_twin(engine);
     error = engine->loader.slot <= engine->machine_slot
                 ? 0
                 : engine_loader_accept(&engine->loader, &engine->machine);

@@ -112,6 +112,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? random_seed() | 1
                                             : disk_journal_folder_id(host->common.disk),
+        .numbers = engine_numbers_draw(random_seed()),
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->machine_slot,
         .lacks_base = options->members.lacks_base,

@@ -2,26 +2,24 @@
 /* greeting.c -- see greeting.h. */
 #include "greeting.h"
 
-#define INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
-
-#define GREETING_NUMBERS(X)     \
-    X(flags)                    \
-    X(identity)                 \
-    X(former)                   \
-    X(epoch)                    \
-    X(applied_epoch)            \
-    X(applied)                  \
-    X(moved_era)                \
-    X(folder)                   \
-    X(doubt)                    \
-    X(mark.run)                 \
-    X(mark.incarnation)         \
-    X(mark.lsn)                 \
-    X(your_run)                 \
-    X(your_folder)              \
-    X(your_earlier.run)         \
-    X(your_earlier.incarnation) \
-    X(your_earlier.lsn)
+#define GREETING_NUMBERS(X)  \
+    X(flags)                 \
+    X(identity)              \
+    X(former)                \
+    X(epoch)                 \
+    X(applied_epoch)         \
+    X(applied)               \
+    X(moved_era)             \
+    X(folder)                \
+    X(doubt)                 \
+    X(mark.run)              \
+    X(mark.incarnation)      \
+    X(mark.lsn)              \
+    X(your_run)              \
+    X(your_folder)           \
+    X(your_mark.run)         \
+    X(your_mark.incarnation) \
+    X(your_mark.lsn)
 
 #define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
 
@@ -56,7 +54,7 @@ bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting
 #undef GREETING_READ
     roster->count = 0;
     if (!roster_contact_read(&reader, &greeting->contact) || greeting->mark.run == 0 ||
-        greeting->your_earlier.incarnation >= INCARNATION_MAX)
+        greeting->your_mark.incarnation >= GREETING_INCARNATION_MAX)
         return false;
     return reader_done(&reader) ||
            (roster_read(&reader, roster) && reader_done(&reader) &&

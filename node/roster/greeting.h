@@ -27,12 +27,15 @@ enum greeting_flag {
     GREETING_VOLATILE = 1 << 7, /* see engine_members.h */
     GREETING_RUNS =
         1 << 8, /* its release knows runs of a register's versions; see register/run.h */
-    GREETING_RELEASE_3 = 1 << 9 /* its release is 0.3.0 or later */
+    GREETING_RELEASE_3 = 1 << 9,  /* its release is 0.3.0 or later */
+    GREETING_RECOGNISES = 1 << 10 /* it has found the receiver's mark of it in its lineage */
 };
+
+#define GREETING_INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
 
 struct greeting_mark {    /* how far a node's journal has come */
     uint64_t run;         /* random, of each start; never 0 in a sender's own mark */
-    uint64_t incarnation; /* 0: not durable yet */
+    uint64_t incarnation; /* 0: the sender gives no marks yet */
     decree_lsn lsn;       /* durable */
 };
 
@@ -46,7 +49,7 @@ struct greeting {
     struct greeting_mark mark;
     /* What the sender knows of the receiver; 0: nothing. */
     uint64_t your_run, your_folder;
-    struct greeting_mark your_earlier; /* the highest mark of its earlier runs */
+    struct greeting_mark your_mark; /* see engine_marks.h */
     struct roster_contact contact;
 };
 

@@ -55,6 +55,7 @@ struct sim_node {
     bool power_lost; /* by the last crash: what was not synced is in doubt */
     uint64_t life;   /* events of an earlier life are void */
     struct disk *disk;
+    struct disk *copy; /* see sim_member_copy() */
     struct sim_journal journal;
     struct transport transport;
     struct engine *engine;

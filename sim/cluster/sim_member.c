@@ -54,6 +54,26 @@ void sim_member_wipe(struct sim_node *node)
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "WIPED");
 }
 
+void sim_member_copy(struct sim_node *node)
+{
+    assert(node->state != SIM_NODE_DOWN);
+    disk_copy(node->copy, node->disk);
+    node->member.copy_incarnation = sim_node_status(node).incarnation;
+    node->member.copy_lsn = node->journal.appended_lsn;
+    sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "disk copied");
+}
+
+void sim_member_return_copy(struct sim_node *node)
+{
+    assert(node->member.copy_incarnation != 0);
+    sim_node_crash(node, false);
+    disk_copy(node->disk, node->copy);
+    node->member.folder = SIM_FOLDER_OUTDATED;
+    node->member.kept_epoch = 0;
+    node->cluster->counts.old_copies++;
+    sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "OLD COPY");
+}
+
 bool sim_member_is_lost(const struct sim_member *member)
 {
     return member->folder == SIM_FOLDER_EMPTIED || member->folder == SIM_FOLDER_FOREIGN;

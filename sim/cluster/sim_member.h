@@ -30,6 +30,11 @@ struct sim_member {
     bool recovers;             /* the next start makes a new cluster */
     bool in_doubt, has_spoken; /* in this run */
     uint64_t known_epoch;      /* the first roster that has its folder; 0: none */
+    uint64_t last_round;       /* of its heartbeats, in any run */
+    /* How far the copy of its disk goes; 0: there is none. */
+    uint64_t copy_incarnation;
+    decree_lsn copy_lsn;
+    bool lacks_witness; /* it runs on that copy, beside members that have not seen a later state */
     /* From the durable file "members". */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
@@ -38,6 +43,7 @@ struct sim_member {
 struct sim_member_counts {
     uint64_t changes; /* that operators have got accepted */
     uint64_t wipes;
+    uint64_t old_copies;        /* that were put back */
     uint64_t repairs, renewals; /* the second are a part of the first */
 };
 
@@ -51,6 +57,10 @@ void sim_member_assign(struct sim_node *node, decree_node_id id);
 
 /* Wipes the disk of a node that is down. Its settings stay. */
 void sim_member_wipe(struct sim_node *node);
+
+/* Copies the disk of a node that runs. Later: stops the node, and puts the copy back, any number of times. */
+void sim_member_copy(struct sim_node *node);
+void sim_member_return_copy(struct sim_node *node);
 
 /* Returns true if the member's folder is gone for ever. */
 bool sim_member_is_lost(const struct sim_member *member);

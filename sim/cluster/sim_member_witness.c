@@ -160,6 +160,16 @@ static bool member_uses_incarnation(const struct decree_message *message)
     return message->type == DECREE_P1A || (message->type == DECREE_P2B && message->count > 0);
 }
 
+/* Before its start is durable, a node counts from 0. */
+static void member_check_round(struct sim_node *node, uint64_t round)
+{
+    if (round <= UINT32_MAX || node->cluster->options->roster == 0)
+        return;
+    if (round < node->member.last_round)
+        member_fail(node, "rounds", "repeats a round of heartbeats", "that rounds only grow");
+    node->member.last_round = round;
+}
+
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message)
 {
     struct sim_cluster *cluster = node->cluster;
@@ -167,8 +177,15 @@ void sim_member_on_send(struct sim_node *node, const struct peer_message *messag
     enum decree_message_type type = message->protocol == PEER_PAXOS ? message->u.paxos->type
                                                                     : DECREE_MESSAGE_NONE;
 
+    if (member->folder == SIM_FOLDER_OUTDATED && member->lacks_witness) {
+        if (type == DECREE_PROPOSE && member_uses_incarnation(message->u.paxos))
+            member_fail(node, "folders", "proposes on an old copy", "that it reads the log first");
+        return;
+    }
     if (member->folder != SIM_FOLDER_WHOLE && !peer_message_is_greeting(message))
         member_fail(node, "folders", "takes part with a wrong folder", "greetings only");
+    if (type == DECREE_HEARTBEAT)
+        member_check_round(node, message->u.paxos->round);
     if (member->in_doubt && (type == DECREE_P1B || type == DECREE_P2B))
         member_fail(node, "folders", "promises or votes", "that it is repaired first");
     if (member->has_spoken || type == DECREE_MESSAGE_NONE ||

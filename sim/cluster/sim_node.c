@@ -184,6 +184,8 @@ void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned 
     prng_init(&node->prng, world_seed(cluster->world, "node", id));
     error = disk_new(&node->disk, world_seed(cluster->world, "disk", id));
     assert(error == 0);
+    error = disk_new(&node->copy, 0);
+    assert(error == 0);
     (void)error;
     sim_journal_init(&node->journal, cluster->world, node->disk,
                      world_seed(cluster->world, "journal", id), cluster->options, &owner);
@@ -194,4 +196,5 @@ void sim_node_release(struct sim_node *node)
     sim_node_crash(node, false);
     sim_journal_release(&node->journal);
     disk_free(node->disk);
+    disk_free(node->copy);
 }

@@ -10,6 +10,8 @@
 #include "sim_witness.h"
 
 #define REGISTER_REQUESTS_MAX 512u
+#define NEAR_THE_END 64u
+#define REQUESTS_END (UINT64_C(1) << 40)
 #define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
 
@@ -154,12 +156,32 @@ static int node_salvage(void *context, const struct decree_record *record)
     return engine_salvage(((struct sim_node *)context)->engine, record);
 }
 
+/* Small numbers are easier to read in a trace, so they are random only where copies can occur. */
+static struct engine_numbers node_numbers(const struct sim_node *node,
+                                          const struct standing *standing)
+{
+    const struct sim_options *options = node->cluster->options;
+    struct engine_numbers drawn = engine_numbers_draw(
+        world_seed(node->cluster->world, "numbers", node->id * 100000 + node->life));
+    struct engine_numbers numbers = {.sequences = 0};
+
+    if (options->old_copy != 0)
+        numbers = drawn;
+    if (options->counters != 0 && standing->roster.identity != 0 &&
+        node->member.folder == SIM_FOLDER_WHOLE && drawn.ballots % 2 == 0) {
+        numbers.rounds = UINT32_MAX - drawn.rounds % NEAR_THE_END;
+        numbers.requests = REQUESTS_END - 1 - drawn.requests % NEAR_THE_END;
+    }
+    return numbers;
+}
+
 static int node_read_folder(struct sim_node *node, const struct standing *standing,
                             decree_slot machine_slot, struct store_error *ret_error)
 {
     struct roster_contact contact = sim_member_contact(node->id);
     struct engine_members_config config = {.standing = standing,
                                            .contact = &contact,
+                                           .numbers = node_numbers(node, standing),
                                            .machine_slot = machine_slot,
                                            .on_event = sim_member_on_event,
                                            .context = node};
@@ -245,7 +267,7 @@ static int node_open_member(struct sim_node *node, struct store_error *ret_error
         return error;
     member->in_doubt = standing.doubt != 0;
     if (member->folder == SIM_FOLDER_DAMAGED ||
-        (member->folder == SIM_FOLDER_OUTDATED && member->in_doubt))
+        (member->folder == SIM_FOLDER_OUTDATED && standing.doubt > member->copy_incarnation))
         member->folder = SIM_FOLDER_WHOLE;
     return 0;
 }

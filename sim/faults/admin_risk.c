@@ -82,13 +82,22 @@ static bool risk_is_bearable(const struct risk *risk)
     return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
 }
 
+/* An old copy needs its witnesses, and a new member is none; see fault_copies.c. */
+static bool risk_has_old_copy(const struct sim_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        if (cluster->nodes[id].member.folder == SIM_FOLDER_OUTDATED)
+            return true;
+    return false;
+}
+
 bool admin_survives_change(struct admin *admin, const struct roster_change *change)
 {
     struct admin_request request = admin_describe(admin, change);
     struct risk risk = risk_now(admin);
 
     risk_add(&risk, &request);
-    return risk_is_bearable(&risk);
+    return risk_is_bearable(&risk) && !risk_has_old_copy(admin->cluster);
 }
 
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)
@@ -96,7 +105,7 @@ bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)
     const struct roster_member *listed = roster_find(&admin->cluster->roster, node->member.id);
     struct risk risk = risk_now(admin);
 
-    if (listed == NULL)
+    if (listed == NULL || risk_has_old_copy(admin->cluster))
         return false;
     risk.losses += !risk_is_impaired(admin->cluster, listed);
     return risk_is_bearable(&risk);

@@ -25,10 +25,11 @@ void fault_hand_over(struct faults *faults); /* no fault, but an operator's requ
 /* Ends the node's process, and starts it again after a random time with this mean. */
 void faults_crash_node(struct faults *faults, struct sim_node *node, uint64_t mean_ns);
 
-/* With a roster (fault_changes.c, fault_folders.c). */
+/* With a roster (fault_changes.c, fault_folders.c, fault_copies.c). */
 void fault_change(struct faults *faults); /* an operator's request */
 void fault_wipe(struct faults *faults);
 void fault_damage(struct faults *faults);
+void fault_old_copy(struct faults *faults); /* copies a disk, or puts its copy back */
 
 /* Members (fault_members.c). */
 void fault_members(

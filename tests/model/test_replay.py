@@ -18,7 +18,7 @@ import run as mutants
 from mutant_table import parse
 
 TRACE = BUILD / "tests/model/trace"
-WHOLE = ["--wipe", "0", "--damage", "0"]
+WHOLE = ["--wipe", "0", "--damage", "0", "--old-copy", "0"]
 CHANGES = ["--members", "50ms", "--crash", "200ms", "--leader-loss", "50%", "--operations", "100", "--register-clients", "0"]
 
 # Mutants of tests/mutants/, and a part of the refusal. The other mutants break what is outside the model, such as reads.

@@ -2,6 +2,8 @@
 /* register_bed.c -- see register_bed.h. */
 #include "register_bed.h"
 
+#include "register_numbers.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

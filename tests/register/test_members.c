@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "register_bed.h"
+#include "register_numbers.h"
 #include "registers_core.h"
 
 static void begin(struct bed *bed, uint32_t count, uint32_t voters, uint32_t value_bytes_max)

@@ -29,9 +29,13 @@ test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args:
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',
     'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
-    'wiped_disk', 'wiped_alone', 'foreign_folder', 'old_folder', 'removed_returns', 'all_others_replaced', 'recovery',
+    'wiped_disk', 'wiped_alone', 'foreign_folder', 'removed_returns', 'all_others_replaced', 'recovery',
     'last_member', 'repair_waits', 'stale_roster']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..3'], suite: unsanitized, timeout: 120)
+endforeach
+
+foreach name : ['old_folder', 'late_witness', 'no_witness']
+  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..24'], suite: unsanitized, timeout: 300)
 endforeach
 
 foreach wire : ['1', '2']

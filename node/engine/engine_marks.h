@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_marks.h -- a member on an old copy of its folder is exposed, and answers nothing wrongly before that.
+ *
+ * A copy cannot know by itself that it is one. Its twins are the starts that it has forgotten, and a witness is
+ * a member that has worked with a twin.
+ *
+ * WITNESSES. Greetings and votes carry a mark of their sender (lineage.h). Each member keeps the latest mark of
+ * every peer in its journal, and repeats it in its greetings. A member whose lineage lacks the mark ends as
+ * OUTDATED, and its next start repairs it. Two members exchange nothing but greetings before that comparison,
+ * so a copy never works with a witness. A witness takes marks only from a start that has passed the comparison,
+ * so the copy cannot replace the evidence.
+ *
+ * THE HEARING. A member that was away is no witness, and may answer first. So a start takes no part until all
+ * peers have answered, or for half an election timeout after the first answer. When all have answered, the
+ * start is confirmed: it has no twin that any member knows.
+ *
+ * UNTIL IT IS CONFIRMED, a start assumes that it has twins:
+ *
+ *     names      It proposes nothing until a linearizable read has brought it all decided commands. One of a
+ *                twin among them exposes it (paxos/numbers.h). That also protects the names of broadcasts.
+ *     ballots    Its first scout leaps by a random number of rounds. The ballots of its registers end with
+ *                random bits instead of the incarnation.
+ *
+ * Commands, rounds and requests of a twin may still be under way. So the sequences and rounds of every start
+ * begin at random numbers. A command of a twin is then taken for an open one of this start with a chance of
+ * 2^-36, and otherwise exposes the copy before the machine applies it.
+ *
+ * BEYOND ANY PROTOCOL. If no witness answers, a copy and the members that were away look exactly like a cluster
+ * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
+ * the witnesses had. A witness that crashes forgets the marks of its last milliseconds.
+ *
+ * BYTES. A memo is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier
+ * one of its kind. Each start and each checkpoint appends both kinds.
+ *
+ *     1, the lineage
+ *     2, then for each peer: its id as a varint, and its mark
+ *
+ * A p2a, p2b or decision has the lsn of its sender's mark in the field last, and the low 28 bits of the run in
+ * age_ns. The answer ACCEPTED of a register has them in first and next. Earlier releases ignore these fields.
+ *
+ * Only the files of the engine include this one.
+ */
+#ifndef DECREE_NODE_ENGINE_MARKS_H
+#define DECREE_NODE_ENGINE_MARKS_H
+
+#include "engine_members.h"
+#include "lineage.h"
+
+#define MARKS_READ UINT64_MAX /* the name of the read that precedes the first proposal */
+
+struct engine_peer;
+
+struct peer_mark {
+    decree_node_id id; /* 0: the place is free */
+    struct greeting_mark mark;
+};
+
+struct engine_marks {
+    struct lineage lineage;
+    struct peer_mark peers[ROSTER_SEATS]; /* by seat */
+    bool has_lineage;                     /* while restoring: a memo follows the last start */
+    bool lineage_due, peers_due;          /* a memo is to be appended */
+    uint64_t peers_at_ns;                 /* the next memo of the peers waits until then */
+    decree_lsn peers_lsn;                 /* the core's lsn of the last one */
+    bool is_listed;                       /* the lineage has this start ... */
+    decree_lsn listed_lsn;    /* ... and its memo has this lsn of the core; 0: none yet */
+    bool gives_marks;         /* that memo is durable */
+    uint64_t hearing_ends_ns; /* 0: no peer has answered */
+    bool has_heard, is_confirmed;
+    bool read_due;
+};
+
+/* ---- the start ---- */
+
+/* A BOOT record; is_salvaged: of a damaged journal, where later records may be missing. */
+void marks_restore(struct engine *engine, const struct decree_record *record, bool is_salvaged);
+
+/* After the last record, and before the cores start. */
+void marks_prepare(struct engine *engine);
+void marks_start(struct engine *engine);
+
+/* Appends both memos again, for a cut of the journal. Returns false if there is no room. */
+bool marks_rewrite(struct engine *engine);
+
+/* ---- this node's marks ---- */
+
+struct greeting_mark marks_own(const struct engine *engine);
+
+/* Returns false, and ends the node, if the folder lacks the state that the peer has seen. */
+bool marks_compare(struct engine *engine, const struct engine_peer *peer);
+
+/* Ends the node if the core has met a twin. */
+void marks_check_twin(struct engine *engine);
+
+/* Returns true for a vote, and for the messages that announce a decision in which the leader's vote counts. */
+static inline bool marks_travel_with(enum decree_message_type type)
+{
+    return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
+}
+
+/* Adds this node's mark to such a message, in the two fields that it does not use. */
+void marks_stamp(const struct engine *engine, uint64_t *lsn, uint64_t *run);
+
+/* ---- the marks of peers ---- */
+
+/* All zero: none. */
+struct greeting_mark marks_of_peer(const struct engine *engine, decree_node_id id);
+
+/* Keeps the mark, unless a later one is known. */
+void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mark mark);
+
+/* Such a message of a partner has arrived with these two fields. */
+void marks_on_vote(struct engine *engine, const struct engine_peer *peer, uint64_t lsn,
+                   uint64_t run);
+
+/* ---- turns ---- */
+
+/* A peer has answered, or the peers have changed. */
+void marks_hear(struct engine *engine);
+
+/* The read MARKS_READ is complete. */
+void marks_on_read(struct engine *engine);
+
+void marks_turn(struct engine *engine);
+uint64_t marks_wake_at(const struct engine *engine);
+
+#endif

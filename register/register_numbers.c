@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* register_numbers.c -- see register_numbers.h. */
+#include "register_numbers.h"
+
+#include <assert.h>
+
+#include "registers_core.h"
+
+#define NUMBERS_AHEAD (UINT64_C(1) << 36) /* days under full load */
+#define MASKED_INCARNATION_BITS 7u
+
+void registers_extend_numbers(struct decree_registers *registers)
+{
+    uint64_t record;
+
+    if ((registers->round_serial + NUMBERS_AHEAD) >> NUMBER_SERIAL_BITS <=
+            registers->incarnations_added ||
+        !register_outbox_reserve(&registers->outbox))
+        return;
+    registers->incarnations_added++;
+    record = registers_append_boot(registers);
+    if (record == 0)
+        registers->incarnations_added--;
+    else
+        registers->outbox.wanted = record;
+}
+
+uint64_t registers_ballot_bits(const struct decree_registers *registers)
+{
+    if (registers->ballot_mask == 0)
+        return registers->incarnation;
+    return UINT64_C(1) << (INCARNATION_BITS - 1) |
+           registers->ballot_mask << MASKED_INCARNATION_BITS |
+           registers->incarnation % (1u << MASKED_INCARNATION_BITS);
+}
+
+void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,
+                            uint64_t requests)
+{
+    assert(!registers->started);
+    assert(requests >> NUMBER_SERIAL_BITS == 0);
+    registers->sequence = sequences;
+    registers->round_serial = requests;
+}
+
+void registers_mask_ballots(struct decree_registers *registers, uint64_t mask)
+{
+    assert(mask <= UINT16_MAX);
+    registers->ballot_mask = mask;
+}
+
+uint64_t registers_incarnation(const struct decree_registers *registers)
+{
+    return registers->incarnations_added + registers->incarnation;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* register_numbers.h -- the registers use no number and no ballot twice; paxos/numbers.h does the same for the log.
+ *
+ * The numbers of requests count from incarnation * 2^40, which lasts for months. Long before the end, the core
+ * records the next incarnation, and later counts on into the range of that one. Its marks and ballots keep
+ * their incarnation.
+ *
+ * The low 24 bits of a ballot's round only have to differ between the starts of a node. They are the incarnation,
+ * which an old copy of the journal repeats. So while the engine cannot exclude such a copy, they are: a set bit,
+ * 16 random bits, and the low 7 bits of the incarnation.
+ */
+#ifndef DECREE_REGISTER_NUMBERS_H
+#define DECREE_REGISTER_NUMBERS_H
+
+#include <decree/register.h>
+
+/* ---- for the core ---- */
+
+/* At the end of a step: records the next incarnation if the range of numbers nears its end. */
+void registers_extend_numbers(struct decree_registers *registers);
+
+uint64_t registers_ballot_bits(const struct decree_registers *registers);
+
+/* ---- for the engine ---- */
+
+/* Before START: this start leaves out so many sequences of marks, and so many numbers of requests; less than
+ * 2^40 of these. */
+void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,
+                            uint64_t requests);
+
+/* At any time: new ballots have these 16 random bits; 0: they have the incarnation again. */
+void registers_mask_ballots(struct decree_registers *registers, uint64_t mask);
+
+/* The highest one that has a record. */
+uint64_t registers_incarnation(const struct decree_registers *registers);
+
+#endif
