@@ -159,7 +159,7 @@ struct decree_message {
 };
 
 /* The records that must survive a crash, and that RESTORE returns to the core.
- *   BOOT     pvalue.command.incarnation is that of this run
+ *   BOOT     pvalue.command.incarnation is that of this run, or a further one for a long run
  *   PROMISE  pvalue.ballot is promised; if it is the node's own ballot, it is claimed
  *   ACCEPT   the pvalue is accepted, and its ballot promised; replaces the slot's earlier pvalue
  *   DECIDE   every slot up to pvalue.slot is decided, with the pvalue that it accepted last

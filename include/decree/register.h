@@ -20,7 +20,8 @@
  * Every returned message may be sent at once, because the core holds a promise or a vote until its
  * record is durable. Messages may be lost, duplicated and reordered. A ballot is never used twice,
  * even after a crash: its round is counter << 24 | incarnation, and each start stores its
- * incarnation in a record.
+ * incarnation in a record. A node of decree/node.h uses random bits instead while it cannot exclude
+ * that its folder is an old copy.
  *
  * A proposer that is not a member, such as a client of paxoskv's calls, sends through the node that
  * it called: PREPARE and ACCEPT from node 0. The node of its ballots has the bit

@@ -114,25 +114,6 @@ def test_a_rotten_checkpoint_is_replaced(make_cluster, tmp_path, is_restored):
     assert_whole(*cluster.nodes)
 
 
-def test_an_old_copy_of_a_folder_is_repaired(cluster):
-    one, _, victim = cluster.nodes
-    wait_until(lambda: " identity=" in victim.text_of_log(), 60, "the identity is known")
-    victim.terminate()
-    shutil.copytree(victim.data, victim.data + ".copy")
-    cluster.start(victim)
-    brought_up_to_date(victim)
-    fill(cluster)
-    one.terminate()  # the greetings after a start show how far each member is
-    cluster.start(one)
-    cluster.wait_for_leader()
-    victim.terminate()
-    shutil.rmtree(victim.data)
-    os.rename(victim.data + ".copy", victim.data)
-    cluster.start(victim)
-    wait_for_repair(victim)
-    assert_whole(*cluster.nodes)
-
-
 def test_the_only_member_does_not_serve_a_damaged_journal(single):
     node, = fill(single)
     node.terminate()

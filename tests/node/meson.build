@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 with_threads = ['failpoints', 'slab_files', 'host', 'log', 'node', 'node_registers', 'request_queue', 'synod_host']
-foreach name : ['cluster_spec', 'cpu_quota', 'engine', 'engine_checkpoint', 'failpoints', 'slab_files', 'host', 'log', 'logger_stderr', 'lsn_map', 'machines', 'node', 'node_registers', 'request_queue', 'roster', 'synod_spec']
+foreach name : ['cluster_spec', 'cpu_quota', 'engine', 'engine_checkpoint', 'failpoints', 'slab_files', 'host', 'lineage', 'log', 'logger_stderr', 'lsn_map', 'machines', 'node', 'node_registers', 'request_queue', 'roster', 'synod_spec']
   test(name, executable('test_node_' + name, 'test_' + name + '.c', include_directories: '..', dependencies: [node_dep, cmocka_dep]),
     suite: name in with_threads ? ['node', 'threads'] : 'node', timeout: 60)
 endforeach

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* test_node_members.c -- changes of members, lost and damaged folders, through the public headers. */
 #include <glob.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "member_bed.h"
 
@@ -254,6 +257,58 @@ static void damage_command(int at, uint64_t number)
 }
 
 /* The machine has applied the beginning of the journal when the damage is found. */
+static void copy_folder(const char *from, const char *to)
+{
+    char *arguments[] = {"cp", "-a", (char *)from, (char *)to, NULL};
+    pid_t child;
+    int status;
+
+    assert_int_equal(posix_spawnp(&child, "cp", NULL, NULL, arguments, environ), 0);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
+static void note_outcome(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot, (void)result;
+    note_error(argument, error);
+}
+
+static void an_old_copy_is_exposed_after_all_have_restarted(void **state)
+{
+    static _Atomic int error;
+    struct place *place = &bed.places[2];
+    uint64_t nothing = 0;
+    char copy[80];
+
+    (void)state;
+    (void)snprintf(copy, sizeof(copy), "%s.copy", place->data_dir);
+    bed_close(2);
+    copy_folder(place->data_dir, copy);
+    bed_open(2);
+    bed_propose(2, 20, 8);
+    bed_close(0);
+    bed_close(1);
+    bed_erase(2);
+    assert_int_equal(rename(copy, place->data_dir), 0);
+    bed_open(2);
+    error = 1;
+    assert_int_equal(
+        place->broadcast != NULL
+            ? decree_broadcast_send(place->broadcast, &nothing, 8, note_error, (void *)&error)
+            : decree_node_propose(place->node, &nothing, 8, note_outcome, (void *)&error),
+        0);
+    bed_open(0);
+    bed_open(1);
+    WAIT_UNTIL(place->fate != 0 && error != 1);
+    assert_int_equal(place->fate, DECREE_FATE_OUTDATED);
+    assert_int_equal(error, DECREE_LOST);
+    bed_close(2);
+    bed_open(2);
+    bed_propose(2, 5, 8);
+    bed_expect_all(2);
+}
+
 static void a_damaged_member_applies_each_command_once(void **state)
 {
     (void)state;
@@ -393,6 +448,8 @@ int main(int argc, char **argv)
         ON(a_member_without_a_directory_cannot_return, HUB, PLAIN),
         ON(a_member_without_a_directory_cannot_return, TCP, BROADCAST),
         ON(its_own_commands_expose_a_returned_member, HUB, BROADCAST),
+        ON(an_old_copy_is_exposed_after_all_have_restarted, OWN, PLAIN),
+        ON(an_old_copy_is_exposed_after_all_have_restarted, HUB, BROADCAST),
         ON(a_damaged_member_applies_each_command_once, TCP, PLAIN),
         ON(a_damaged_member_applies_each_command_once, HUB, BROADCAST),
         ON(a_removed_member_completes_its_messages, OWN, BROADCAST),

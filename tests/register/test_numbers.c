@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* test_numbers.c -- numbers of requests that outlast their range, and the ballots of an old copy. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "register_bed.h"
+#include "registers_core.h"
+
+static int setup(void **state)
+{
+    struct bed *bed = calloc(1, sizeof(*bed));
+
+    bed_init(bed, 3, &(struct decree_registers_config){.seed = 1});
+    bed_start_all(bed);
+    *state = bed;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    bed_release(*state);
+    free(*state);
+    return 0;
+}
+
+/* The first request of a set at node 1. No node receives it, and node 1 syncs nothing. */
+static struct decree_register_message first_request(struct bed *bed, const char *key)
+{
+    const struct bed_link *link = &bed->links[1][2];
+
+    assert_int_not_equal(bed_set(bed, 1, key, "value", 0), 0);
+    assert_true(link->count > 0);
+    return link->messages[link->count - 1];
+}
+
+static void restart(struct bed *bed)
+{
+    bed_crash(bed, 1);
+    assert_int_equal(bed_start(bed, 1), 0);
+    assert_int_equal(bed_persist(bed, 1, 0), 0);
+}
+
+static void numbers_grow_past_the_end_of_their_range_and_a_restart(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t last = 0;
+
+    bed->nodes[1].registers->round_serial = (UINT64_C(1) << NUMBER_SERIAL_BITS) - 3;
+    for (char key[] = "a"; key[0] <= 'f'; key[0]++) {
+        uint64_t number = first_request(bed, key).number;
+
+        assert_true(number > last);
+        last = number;
+        bed_drain(bed);
+    }
+    restart(bed);
+    assert_true(first_request(bed, "g").number > last);
+}
+
+static void masked_ballots_differ_between_copies_and_between_starts(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t plain = first_request(bed, "a").ballot.round % (1u << INCARNATION_BITS), masked[3];
+
+    registers_mask_ballots(bed->nodes[1].registers, 1);
+    masked[0] = first_request(bed, "b").ballot.round % (1u << INCARNATION_BITS);
+    registers_mask_ballots(bed->nodes[1].registers, UINT16_MAX);
+    masked[1] = first_request(bed, "c").ballot.round % (1u << INCARNATION_BITS);
+    restart(bed);
+    registers_mask_ballots(bed->nodes[1].registers, 1);
+    masked[2] = first_request(bed, "d").ballot.round % (1u << INCARNATION_BITS);
+    assert_int_equal(plain, 1);
+    for (int i = 0; i < 3; i++) {
+        assert_int_not_equal(masked[i], plain);
+        assert_int_not_equal(masked[i], masked[(i + 1) % 3]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(numbers_grow_past_the_end_of_their_range_and_a_restart,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(masked_ballots_differ_between_copies_and_between_starts,
+                                        setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
