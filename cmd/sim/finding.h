@@ -3,7 +3,7 @@
  *
  *     # decree sim --replay THIS-FILE --trace | less -S
  *     finding: 1                           the number of this format
- *     version: 0.1.0                       of the program that found it
+ *     version: 0.3.0                       of the program that found it
  *     options: --seed 4711 --loss 10%      the words of sim_choice.h
  *     checker: agreement                   or one of the FINDING_ names below
  *     because: slot 7 has two values

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* version.h -- the release of the headers, and that of the library which the program has loaded.
  *
- *     #if DECREE_VERSION_NUMBER >= DECREE_MAKE_VERSION(0, 1, 0)
+ *     #if DECREE_VERSION_NUMBER >= DECREE_MAKE_VERSION(0, 3, 0)
  *
  * The name DECREE_VERSION alone is an error code of decree/error.h.
  */
@@ -13,9 +13,9 @@ extern "C" {
 #endif
 
 #define DECREE_VERSION_MAJOR 0
-#define DECREE_VERSION_MINOR 1
+#define DECREE_VERSION_MINOR 3
 #define DECREE_VERSION_PATCH 0
-#define DECREE_VERSION_STRING "0.1.0"
+#define DECREE_VERSION_STRING "0.3.0"
 
 /* A later release has a larger number. */
 #define DECREE_MAKE_VERSION(major, minor, patch) (1000000 * (major) + 1000 * (minor) + (patch))

@@ -32,7 +32,7 @@ from ._replica import Replica
 from ._simulate import Completion, Faults, Simulation, Trace, simulate
 from ._waiting import Future
 
-__version__ = "0.1.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "Node", "Machine", "Log", "Item", "Broadcast", "Receiver", "Registers", "Version", "Replica", "Future", "Hub", "TLS",

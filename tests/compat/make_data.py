@@ -4,7 +4,7 @@
 
 To be run once for each release, with that release's programs:
 
-    DECREE=BUILD/cmd/decree DECREE_BUILD=BUILD DECREE_SOURCE=. python3 tests/compat/make_data.py 0.1.0
+    DECREE=BUILD/cmd/decree DECREE_BUILD=BUILD DECREE_SOURCE=. python3 tests/compat/make_data.py 0.2.0
 
 BUILD is its build folder, with cmd/decree and examples/own_transport. For each scene of scenes.py it makes
 tests/compat/RELEASE/data/SCENE.tar.xz, and SCENE.json with the values that must be found in it.

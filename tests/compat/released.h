@@ -12,9 +12,11 @@
 #include <cmocka.h>
 
 #include <decree/node.h>
+#include <dirent.h>
 #include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* A struct of the program's size between bytes that the library must neither use nor change: 0xa5
  * is neither a null pointer nor a valid one. */
@@ -54,6 +56,18 @@ static inline void outcome_wait(struct outcome *outcome)
     while (sem_wait(&outcome->ready) != 0)
         continue;
     sem_destroy(&outcome->ready);
+}
+
+static inline void remove_folder(const char *path)
+{
+    DIR *folder = opendir(path);
+    struct dirent *entry;
+
+    assert_non_null(folder);
+    while ((entry = readdir(folder)) != NULL)
+        (void)unlinkat(dirfd(folder), entry->d_name, 0);
+    closedir(folder);
+    assert_int_equal(rmdir(path), 0);
 }
 
 #endif

@@ -15,18 +15,21 @@ import base64
 import glob
 import hashlib
 import importlib.util
+import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, os.pardir, "e2e"))
 
 import rpc
 from log_nodes import LineClient, LogNode
-from nodes import DECREE, WITH_PARENT, Cluster, free_ports
+from nodes import DECREE, WITH_PARENT, Cluster, Node, free_ports
 from registers import Registers
 from rpc import messages
 from wait import wait_until
@@ -184,6 +187,110 @@ class Serve:
         values.update(self.find(second, values["old_revision"]))
 
 
+class Changed:
+    """A cluster with a past, from release 0.2.0 on: n4 has replaced n1, n5 is a learner, checkpoints have replaced the beginning
+    of the journals, many writers have set one register in runs, and users are on. The addresses are a part of its data."""
+
+    arguments = ["--journal-bytes", "1048576", "--bcrypt-cost", "4"]
+    root = ["--user", "root:secret"]
+
+    def make_nodes(self, folder):
+        nodes = [Node(f"n{i}", str(folder), 7084, 7085, f"127.83.78.{i}") for i in range(1, 6)]
+        self.cluster = Cluster(folder, 3, self.arguments, nodes[:3])
+        self.cluster.nodes = nodes
+        return nodes
+
+    def start(self, folder):
+        _, second, third, *later = self.make_nodes(folder)
+        self.cluster.start(second, third)
+        for node in later:
+            self.join(node, second)
+        self.voters = [second, third, later[0]]
+        for node in (*self.voters, later[1]):
+            wait_until(lambda one=node: " info serving " in one.text_of_log().rpartition(" info started ")[2], TIMEOUT,
+                       f"{node.name} serves")
+
+    def join(self, node, via):
+        node.serve("--name", node.name, "--cluster", f"{node.name}={node.peer},{via.name}={via.peer}", "--initial-cluster-state",
+                   "existing", *self.arguments)
+
+    stop = Serve.stop
+
+    def ask(self, node, *words):
+        return run(*words, "--endpoints", node.endpoint, "--command-timeout", "30s")
+
+    def change_members(self, first, second, fourth, fifth):
+        self.ask(second, "member", "add", "n4", "--peer-urls", "http://" + fourth.peer, "--learner")
+        self.join(fourth, second)
+        ids = {member.peerURLs[0]: f"{member.ID:x}" for member in second.client.member_list().members}
+        for words in (("promote", ids["http://" + fourth.peer]), ("remove", ids["http://" + first.peer]),
+                      ("add", "n5", "--peer-urls", "http://" + fifth.peer, "--learner")):
+            wait_until(lambda change=words: self.succeeds(second, "member", *change), TIMEOUT, f"member {words}")
+        assert first.wait() == 0
+        self.join(fifth, second)
+        wait_until(lambda: all(member.name for member in second.client.member_list().members), TIMEOUT, "n5 has started")
+
+    def succeeds(self, node, *words):
+        return subprocess.run([DECREE, *words, "--endpoints", node.endpoint], capture_output=True,
+                              timeout=TIMEOUT).returncode == 0
+
+    def write_runs(self, node, first):
+        """Sets that wait for each other at one member are proposed as a run."""
+        registers = Registers(node)
+        registers.set(b"crowded", b"alone %d" % first)
+        with ThreadPoolExecutor(24) as pool:
+            list(pool.map(lambda i: registers.set(b"crowded", b"writer %d" % i), range(first, first + 96)))
+
+    def write_checkpoints(self, node, members):
+        def has_checkpoints():
+            node.client.put(b"large", b"x" * 300000)
+            return all(glob.glob(os.path.join(member.data, "*.checkpoint")) for member in members)
+        wait_until(has_checkpoints, TIMEOUT, "all members have a checkpoint")
+
+    def write(self, folder):
+        first, second, third, fourth, fifth = self.make_nodes(folder)
+        self.cluster.start(first, second, third)
+        self.cluster.wait_for_leader()
+        Serve().write_keys(first)
+        for line in ("user add root:secret", "user add ann:early", "role add reader", "user grant-role ann reader",
+                     "role grant-permission reader read key/ --prefix"):
+            self.ask(first, *line.split())
+        self.change_members(first, second, fourth, fifth)
+        self.write_runs(second, 0)
+        self.write_checkpoints(third, [second, third, fourth, fifth])
+        self.write_runs(fourth, 100)  # the rest is in the journals only
+        for line in ("user add bob:late", "user grant-role bob reader", "put late value", "auth enable"):
+            self.ask(second, *line.split())
+        values = self.find(second)
+        for node in self.cluster.nodes:
+            node.kill()
+            node.client.close()
+        subprocess.run(["rm", "-r", first.data], check=True)
+        return values
+
+    def find(self, node):
+        keys = json.loads(self.ask(node, "get", "", "--prefix", "-w", "json", *self.root))
+        members = json.loads(self.ask(node, "member", "list", "-w", "json", *self.root))["members"]
+        return {"cluster": keys["header"]["cluster_id"], "members": members,
+                "keys": [dict(kv, value=hashlib.sha256(kv.get("value", "").encode()).hexdigest()[:16]) for kv in keys["kvs"]],
+                "users": self.ask(node, "user", "list", *self.root), "role": self.ask(node, "role", "get", "reader", *self.root),
+                "register": self.ask(node, "register", "history", "crowded", *self.root)}
+
+    def check(self, values):
+        for node in self.voters:
+            assert self.find(node) == values
+            for user in ("ann:early", "bob:late"):
+                assert self.ask(node, "get", "key/015", "--user", user) == "key/015\nit is back\n"
+            for user in ([], ["--user", "ann:early"], ["--user", "root:wrong"]):
+                assert not self.succeeds(node, "put", "key/015", "forbidden", *user)
+
+    def add(self, values):
+        self.ask(self.voters[0], "put", "late", "of today", *self.root)
+        self.ask(self.voters[1], "user", "add", f"user{len(values['users'])}:today", *self.root)
+        self.ask(self.voters[2], "register", "set", "crowded", "of today", *self.root)
+        values.update(self.find(self.voters[0]))
+
+
 class Restored:
     """A cluster of one that began with a snapshot (base.snapshot), and the snapshot itself, which is restored once more."""
 
@@ -257,7 +364,10 @@ class Segments:
         for i in range(75):
             self.node.client.put(b"large/%02d" % (i % 60), b"%02d" % i * (self.large // 2))
         values = {"keys": dump(self.node)}
+        marks = {path: path.read_bytes() for path in pathlib.Path(self.node.data).glob("synced")}
         self.kill_while_it_writes()
+        for path, mark in marks.items():  # a write that a loss of power tears is not marked as synced
+            path.write_bytes(mark)
         used = [path for path in sorted(glob.glob(os.path.join(self.node.data, "*.journal"))) if written_end(path) > FRAMES_AT]
         assert len(used) >= 3, used
         path = used[-1]
@@ -475,5 +585,5 @@ class Broadcast:
         values["delivered"] = self.speak(["of today"], len(values["delivered"]) + 1)
 
 
-SCENES = {"serve": Serve, "restored": Restored, "segments": Segments, "alarm": Alarm, "log": Log, "process": Process,
-          "synod": Synod, "broadcast": Broadcast}
+SCENES = {"serve": Serve, "changed": Changed, "restored": Restored, "segments": Segments, "alarm": Alarm, "log": Log,
+          "process": Process, "synod": Synod, "broadcast": Broadcast}

@@ -29,4 +29,6 @@ def test_data_of_a_release(archive, tmp_path):
 
 
 def test_there_are_data():
-    assert len(ARCHIVES) >= len(scenes.SCENES)
+    for release, lacks in (("0.1.0", {"changed"}), ("0.2.0", set())):
+        found = {os.path.basename(path)[:-len(".tar.xz")] for path in ARCHIVES if path.split(os.sep)[-3] == release}
+        assert found == set(scenes.SCENES) - lacks

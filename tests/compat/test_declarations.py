@@ -2,15 +2,16 @@
 """test_declarations.py RELEASE HEADERS COMPILER... -- compares the public headers with those of a release.
 
 A program that was compiled for the release keeps working only if each of its functions, structs, enums and constants is
-still the same. Structs in GROWN may have new members at their end: open_released.c converts them. Unions in WIDER may
-have more members, because others are larger.
+still the same. Structs in GROWN may have new members at their end: open_released.c and open_shorter.c convert them,
+or the caller passes their size. Unions in WIDER may have more members, because others are larger.
 """
 import os
 import re
 import subprocess
 import sys
 
-GROWN = {"struct decree_machine", "struct decree_node_options", "struct decree_log_options", "struct decree_broadcast_options"}
+GROWN = {"struct decree_machine", "struct decree_node_options", "struct decree_log_options", "struct decree_broadcast_options",
+         "struct decree_sim_options", "struct decree_sim_result"}
 WIDER = {"struct decree_event"}
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -37,7 +38,7 @@ def declarations(headers, compiler):
     found, depth, text = {}, 0, ""
     for line in lines:
         constant = re.match(r"#define (DECREE_\w+) (.+)", line)
-        if constant and not constant.group(1).endswith("_TABLE"):
+        if constant and not constant.group(1).endswith("_TABLE") and not constant.group(1).startswith("DECREE_VERSION_"):
             found[constant.group(1)] = constant.group(2)
     for part in re.split(r"([{};])", " ".join(line for line in lines if not line.startswith("#"))):
         depth += {"{": 1, "}": -1}.get(part, 0)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""test_upgrade.py -- a rolling upgrade: three members of a release, replaced one by one by today's program, while clients write,
-read, watch, renew a lease and set registers.
+"""test_upgrade.py -- a rolling upgrade: three members of each release, replaced one by one by today's program, while clients
+write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names the program of the release. Without it, it is built from git's history into the build folder.
+DECREE_RELEASED names a folder with the programs, such as 0.2.0/decree. Without it, they are built from git's history into the
+build folder.
 """
 import os
 import subprocess
@@ -23,17 +24,18 @@ from rpc import messages
 from wait import wait_until
 from watches import Stream, grpc
 
-RELEASE = "c2cacbc"
+COMMITS = {"0.1.0": "c2cacbc", "0.2.0": "61494883"}
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
 PREFIX = b"load/"
 
 
-@pytest.fixture(scope="module")
-def released():
+@pytest.fixture(scope="module", params=COMMITS)
+def released(request):
+    commit = COMMITS[request.param]
     if "DECREE_RELEASED" in os.environ:
-        return os.environ["DECREE_RELEASED"]
-    folder = os.path.join(os.environ["DECREE_BUILD"], "release-" + RELEASE)
-    done = subprocess.run([os.path.join(HERE, "build_release"), os.environ["DECREE_SOURCE"], RELEASE, folder],
+        return os.path.join(os.environ["DECREE_RELEASED"], request.param, "decree")
+    folder = os.path.join(os.environ["DECREE_BUILD"], "release-" + commit)
+    done = subprocess.run([os.path.join(HERE, "build_release"), os.environ["DECREE_SOURCE"], commit, folder],
                           capture_output=True, text=True)
     if done.returncode == 69:
         pytest.skip(done.stderr.strip())

@@ -5,9 +5,7 @@
  * elsewhere, the test would notice. */
 #include "released.h"
 
-#include <dirent.h>
 #include <sched.h>
-#include <unistd.h>
 
 struct counter {
     uint64_t sum;
@@ -97,19 +95,20 @@ static void test_three_members_in_memory(void **state)
         FENCED(struct decree_node_options) options;
 
         fence(options);
-        options.it = (struct decree_node_options){.name = names[i],
-                                                  .cluster = "ann,bob,cid",
-                                                  .hub = hub,
-                                                  .machine = {&counters[i], count},
-                                                  .prepare_quorum = 2,
-                                                  .vote_quorum = 2,
-                                                  .heartbeat_ms = 20,
-                                                  .election_ms = 200,
-                                                  .value_bytes_max = 1000,
-                                                  .register_versions = 3,
-                                                  .log_level = DECREE_LOG_INFO,
-                                                  .log = log_line,
-                                                  .log_context = &counters[i]};
+        options.it = (struct decree_node_options){
+            .name = names[i],
+            .cluster = "ann,bob,cid",
+            .hub = hub,
+            .machine = {.context = &counters[i], .apply = count},
+            .prepare_quorum = 2,
+            .vote_quorum = 2,
+            .heartbeat_ms = 20,
+            .election_ms = 200,
+            .value_bytes_max = 1000,
+            .register_versions = 3,
+            .log_level = DECREE_LOG_INFO,
+            .log = log_line,
+            .log_context = &counters[i]};
         assert_int_equal(decree_node_open(&nodes[i], &options.it, NULL), 0);
         assert_fence(options);
         assert_int_equal(decree_node_self(nodes[i]), i + 1);
@@ -152,8 +151,9 @@ static void test_options_are_read_where_they_are(void **state)
 
     (void)state;
     fence(options);
-    options.it = (struct decree_node_options){
-        .machine = {&counter, count}, .prepare_quorum = 7, .log_level = DECREE_LOG_ERROR};
+    options.it = (struct decree_node_options){.machine = {.context = &counter, .apply = count},
+                                              .prepare_quorum = 7,
+                                              .log_level = DECREE_LOG_ERROR};
     assert_int_equal(decree_node_open(&node, &options.it, &why), DECREE_QUORUM);
     assert_non_null(why);
     free(why);
@@ -163,18 +163,6 @@ static void test_options_are_read_where_they_are(void **state)
     assert_int_equal(decree_node_register(node, &get, registered, NULL), DECREE_MISUSE);
     propose(node, 3, 3);
     decree_node_close(node);
-}
-
-static void remove_folder(const char *path)
-{
-    DIR *folder = opendir(path);
-    struct dirent *entry;
-
-    assert_non_null(folder);
-    while ((entry = readdir(folder)) != NULL)
-        (void)unlinkat(dirfd(folder), entry->d_name, 0);
-    closedir(folder);
-    assert_int_equal(rmdir(path), 0);
 }
 
 static void test_a_folder_is_opened_again(void **state)
@@ -188,7 +176,7 @@ static void test_a_folder_is_opened_again(void **state)
         struct counter counter = {0};
         struct decree_node_options options = {.cluster_token = "token",
                                               .data_dir = folder,
-                                              .machine = {&counter, count},
+                                              .machine = {.context = &counter, .apply = count},
                                               .log_level = DECREE_LOG_ERROR};
 
         assert_int_equal(decree_node_open(&node, &options, NULL), 0);

@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: MIT */
+/* node.h -- a member of a cluster: the core with a disk, a network and your state machine.
+ *
+ *     struct decree_node_options options = {
+ *         .name = "n1",
+ *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
+ *         .data_dir = "./n1",
+ *         .machine = {.context = &counter, .apply = counter_apply},
+ *     };
+ *     decree_node_open(&node, &options, NULL);
+ *     decree_node_propose(node, "+1", 2, done, NULL);
+ *
+ * A node runs a loop thread and threads for its disk. Any thread may call decree_node_propose() and
+ * decree_node_read(). apply and the completions are called on the loop thread and must not block.
+ *
+ * The option cluster names the first members, the founders. decree_node_change() changes the members
+ * while the cluster runs; the data directories remember them, so the options of a member stay as they
+ * are. A damaged directory is repaired from the other members. A member whose directory is lost must
+ * be replaced.
+ *
+ * A member without data_dir forgets its votes when it is closed, so it must be replaced too. If it is
+ * opened again while its cluster runs, it logs the reason and ends with DECREE_FATE_EMPTIED. Only the
+ * members that have met its earlier run are sure to notice this.
+ */
+#ifndef DECREE_NODE_H
+#define DECREE_NODE_H
+
+#include <decree/paxos.h>
+#include <decree/register.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Names the symbol of a function in the library. The structs of some functions have grown: programs
+ * that were compiled with their earlier form call the earlier symbol, which the library still has. */
+#define DECREE_SYMBOL(name) __asm__(name)
+
+/* The replicated program: a deterministic state machine.
+ *
+ * The functions after apply are optional, all or none. With them, the node writes the state to a
+ * file from time to time, and deletes the part of the journal that the file replaces. So the disk,
+ * the memory and the time of a restart depend on the size of the state, not on its history, and a
+ * member that was away for long receives the state instead of all commands. Without them, the
+ * journal is kept, and a restart applies all commands again.
+ *
+ * All are called on the loop thread and delay everything else there, so each call should take at
+ * most a millisecond. */
+struct decree_machine {
+    void *context;
+    /* Called once for each decided command, in the order of slots, on the loop thread; not for
+     * no-ops and the cluster's own entries, so slots have gaps.
+     * The outcome must depend on the commands alone, not on a clock or random numbers. data
+     * is valid during the call. If the command was proposed on this node, its completion is called
+     * next and receives the returned pointer as result. The node does not use the pointer
+     * otherwise; it may be NULL. */
+    void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
+
+    /* Begins to save the state as it is now. apply is called between the next calls, and its changes
+     * must not appear in what save_next returns. Returns a pointer for these calls, or NULL if the
+     * state cannot be saved now: the node tries again later. */
+    void *(*save_begin)(void *context);
+    /* Writes the next bytes, up to size, to data, and their number to ret_size: also fewer, or none,
+     * if the time is up. size is at least 128 KiB. Returns 1 if there are more, 0 at the end, or an
+     * error, which ends the saving. */
+    int (*save_next)(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size);
+    /* Frees what save_begin has made, complete or not. */
+    void (*save_end)(void *context, void *save);
+
+    /* Begins to load a state that save_next wrote, at this or another member. The present state
+     * stays as it is until load_end. Returns a pointer for these calls, or NULL without memory. */
+    void *(*load_begin)(void *context);
+    /* Takes the next bytes, in portions of any size. Returns 0 or an error, such as CORRUPT. */
+    int (*load_next)(void *context, void *load, const uint8_t *data, size_t size);
+    /* If accept is true, all bytes have come: the loaded state replaces the present one. Otherwise it
+     * is dropped. Frees what load_begin has made. Returns 0, or an error if the bytes are no complete
+     * state; then the present one stays. */
+    int (*load_end)(void *context, void *load, bool accept);
+
+    /* May be NULL: returns about how many bytes a saved state would have now, or 0 if it is just
+     * changing. When the state has become much smaller, the node saves it anew, so deleted data give
+     * their disk space back also if nothing is written after that. While it grows as fast as the
+     * journal, the node waits for the end of a burst of commands before it saves. Must be quick. */
+    uint64_t (*save_size)(void *context);
+};
+
+enum decree_log_level { DECREE_LOG_DEBUG = 1, DECREE_LOG_INFO, DECREE_LOG_WARN, DECREE_LOG_ERROR };
+
+/* A network in memory for nodes of one process: pass the same hub to each. */
+struct decree_hub;
+
+/* A network of your own, see transport.h. */
+struct decree_transport;
+
+enum decree_role {
+    DECREE_ROLE_VOTER = 1,
+    DECREE_ROLE_LEARNER, /* has all commands and takes requests, but counts in no quorum */
+    DECREE_ROLE_JOINING, /* a learner that becomes a voter when it has caught up */
+    DECREE_ROLE_LEAVING  /* it leaves when the others have taken over, and should run until then */
+};
+
+/* Of a member, as this node sees it. */
+enum decree_progress {
+    DECREE_PROGRESS_CURRENT = 1,
+    DECREE_PROGRESS_BEHIND,
+    DECREE_PROGRESS_SILENT,    /* not heard within an election timeout */
+    DECREE_PROGRESS_REPAIRING, /* its directory was damaged; it does not vote meanwhile */
+    DECREE_PROGRESS_EMPTIED,   /* it has lost its directory, and must be replaced */
+};
+
+struct decree_member {
+    decree_node_id id;
+    enum decree_role role;
+    enum decree_progress progress;
+    decree_slot applied; /* as it has last reported */
+    char name[64];
+    char address[264]; /* "host:port"; empty if it has none */
+};
+
+struct decree_member_list {
+    bool changing; /* a change is not complete yet */
+    uint32_t prepare_quorum, vote_quorum;
+    uint32_t count;
+    struct decree_member members[DECREE_MEMBERS_MAX];
+};
+
+/* Why a node takes no further part in its cluster. */
+enum decree_fate {
+    DECREE_FATE_REMOVED = 1,
+    DECREE_FATE_EMPTIED,    /* the member has lost its data: replace it, and join */
+    DECREE_FATE_FOREIGN,    /* the directory is of another cluster or member */
+    DECREE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
+    DECREE_FATE_OUTDATED    /* the directory has lost records; the next open repairs it */
+};
+
+struct decree_member_options {
+    /* A change has added this node to a running cluster. The option cluster lists it and at least one
+     * running member. Ignored once the data directory belongs to a member. */
+    bool join;
+    /* The same on a hub or your own transport: the id that the change gave to this node. cluster and
+     * the quorums are those of the founders, and name is required. Give it at every start. */
+    decree_node_id join_as;
+    /* Both may be NULL. They are called on the loop thread, possibly before decree_node_open() has
+     * returned, and must not block. Their arguments are valid during the call.
+     * changed: with the members at the start, and when anything but their progress has changed. */
+    void (*changed)(void *context, const struct decree_member_list *list);
+    /* Called once; text says why, and what to do. Open requests end with LOST, and new ones fail
+     * with CLOSED. Close the node from another thread. */
+    void (*ended)(void *context, enum decree_fate fate, const char *text);
+    void *context;
+};
+
+/* TLS between the members; all zero: none. Both sides of each connection show a certificate of the CA, and
+ * that of the called member must be for its host in cluster. Any such certificate can vote, so the CA
+ * should sign nothing else, or the allowed names must be set. Files are in PEM. The node takes changed
+ * files by itself, and keeps the old ones if the new ones are unusable. Not for a hub or your own transport. */
+struct decree_tls_options {
+    const char *certs_dir; /* made by `decree cert member`; the default of the next four */
+    const char *cert_file, *key_file, *ca_file; /* required without certs_dir */
+    const char *crl_file;                       /* revoked certificates */
+    /* Lists with commas; at most one of the two. The certificate of a caller must match one entry. */
+    const char *allowed_common_names, *allowed_hostnames;
+    /* Also works with members that have no TLS, and so lets anybody in. This is for switching a running
+     * cluster: restart each member with it, then each without it. */
+    bool allow_plaintext;
+};
+
+struct decree_node_options {   /* strings and structs are copied; 0 and NULL mean the default */
+    const char *name;          /* this node's name in cluster; default: the first */
+    const char *cluster;       /* "name=host:port,...", the same on all; ids are 1, 2, ... */
+    const char *cluster_token; /* nodes with another token are refused; default "decree" */
+    const char *data_dir;      /* created if missing; NULL: the member cannot return */
+    const char *network;       /* between the members: "tcp", "http" or "grpc"; default tcp */
+    struct decree_hub *hub;    /* a network in memory instead */
+    struct decree_transport *transport;   /* your own network instead */
+    struct decree_machine machine;        /* required */
+    uint32_t prepare_quorum, vote_quorum; /* default: majorities */
+    uint32_t heartbeat_ms;                /* default 100 */
+    uint32_t election_ms;                 /* default 1000 */
+    uint32_t value_bytes_max;             /* of one command; default 2 MiB */
+    bool without_registers;               /* no decree_node_register(), and no acceptor for it */
+    uint64_t register_versions;           /* kept of each key; default: all */
+    enum decree_log_level log_level;      /* default: WARN */
+    /* Receives log lines, on any of the node's threads; NULL: standard error. */
+    void (*log)(void *context, enum decree_log_level level, const char *line);
+    void *log_context;
+    uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 512 MiB */
+    struct decree_member_options members;
+    struct decree_tls_options tls;
+};
+
+struct decree_node;
+
+/* Opens the data directory, replays it into the machine, starts the threads and returns. Elections
+ * follow later. A node with a new directory first asks its peers whether the cluster runs
+ * already; one that joins waits some seconds for them.
+ * On failure ret_error_text, unless it is NULL, receives a sentence that the caller
+ * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
+int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
+                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v4");
+
+/* Called once, on the loop thread. error is 0, or LOST if the node was closed before the outcome
+ * was known. result is the pointer that apply returned; for a read it is NULL. */
+typedef void decree_done(void *argument, int error, decree_slot slot, void *result);
+
+/* Proposes a command, and calls done after this node has applied it. Copies data. Any thread may
+ * call this. After an error, done is not called: FULL, TOO_LARGE, CLOSED, NOMEM. */
+int decree_node_propose(struct decree_node *node, const void *data, size_t size, decree_done *done,
+                        void *argument);
+
+/* Calls done when the machine has applied every command that was decided before this call. Then
+ * done, on the loop thread, can read the machine linearizably. Any thread may call this. Errors are
+ * those of decree_node_propose(). */
+int decree_node_read(struct decree_node *node, decree_done *done, void *argument);
+
+/* Returns this node's id. That of a founder is its place in the cluster, from 1. Later members have
+ * ids from 33 to 2^31 - 1, and no id is used twice. Any thread may call this. */
+decree_node_id decree_node_self(const struct decree_node *node);
+
+/* Called once, on the loop thread. answer is valid during the call. */
+typedef void decree_register_done(void *argument, const struct decree_register_answer *answer);
+
+/* Sends a request to the registers, see decree/register.h. Copies key and value. The request's name
+ * is ignored, and its deadline is a time of CLOCK_MONOTONIC. done also receives LOST if the node
+ * closes. Any thread may call this. After an error, done is not called: INVALID, FULL, TOO_LARGE,
+ * CLOSED, NOMEM, or MISUSE if the node was opened without registers. */
+int decree_node_register(struct decree_node *node, const struct decree_register_request *request,
+                         decree_register_done *done, void *argument);
+
+/* Copies the core's status after the last turn of the loop. Any thread may call this. */
+void decree_node_status(struct decree_node *node, struct decree_status *ret_status);
+
+/* Lets the loop thread poll for up to spin_us microseconds before it sleeps, while events come that often
+ * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or
+ * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000. */
+int decree_node_spin(struct decree_node *node, uint32_t spin_us);
+
+/* Copies the members as this node knows them. Any thread may call this. */
+void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list);
+
+enum decree_change_kind {
+    DECREE_CHANGE_ADD = 1,     /* to: "name=host:port". It votes when it has caught up */
+    DECREE_CHANGE_ADD_LEARNER, /* likewise, but it waits for PROMOTE */
+    DECREE_CHANGE_ADD_VOTER,   /* likewise, but quorums count it even before it runs */
+    DECREE_CHANGE_PROMOTE,     /* member */
+    DECREE_CHANGE_REMOVE,      /* member */
+    DECREE_CHANGE_UPDATE,      /* member; to: its new "host:port" */
+    DECREE_CHANGE_REPLACE,     /* member; to: as for ADD, or NULL for the same name and address */
+    DECREE_CHANGE_SET, /* to: all voters, with commas; a present member needs only its name */
+    /* Ends a change that waits for former voters that are gone for good. Register versions that only they
+     * had are lost, and they must stay off. */
+    DECREE_CHANGE_SETTLE
+};
+
+struct decree_change {
+    enum decree_change_kind kind;
+    decree_node_id member;
+    const char *to;                       /* names alone if the founders have no addresses */
+    uint32_t prepare_quorum, vote_quorum; /* SET only; default: majorities */
+    uint32_t timeout_ms;                  /* default 30000 */
+    bool force;                           /* even if too few running voters are left */
+};
+
+/* Called once, on the loop thread. text explains an error, and is valid during the call.
+ *   0         decree_node_members() shows the change. added is the new member of ADD or REPLACE, and
+ *             otherwise 0. Start the new members now; the list is changing until they have taken over
+ *   INVALID   the change is malformed
+ *   REFUSED   it is impossible or unsafe; nothing has changed
+ *   LOST      the time is up, or the node has ended or closes; the change may still happen
+ *   NOMEM */
+typedef void decree_change_done(void *argument, int error, decree_node_id added, const char *text);
+
+/* Asks for a change of the members, at any member. Copies change and its string. Any thread may call
+ * this. After an error, done is not called: FULL, CLOSED, NOMEM. */
+int decree_node_change(struct decree_node *node, const struct decree_change *change,
+                       decree_change_done *done, void *argument);
+
+struct decree_recovery {
+    decree_slot decided; /* the member knew all slots up to this one as decided */
+    uint64_t kept;       /* later commands that it had voted for; they are decided now */
+    uint64_t missing;    /* slots between these that it lacks; they stay empty */
+    bool damaged;        /* the directory had lost records */
+};
+
+/* For a cluster whose majority is lost for ever: makes a new cluster of the closed member with this
+ * directory. Commands and register versions that only the others had are lost. Then open the node with
+ * its usual options, and add members. Blocks. ret_recovery may be NULL; ret_error_text is that of
+ * decree_node_open(). Errors: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. */
+int decree_node_recover(const char *data_dir, struct decree_recovery *ret_recovery,
+                        char **ret_error_text);
+
+/* Stops the node, syncs its journal, completes open requests with LOST, joins the threads and frees
+ * the memory. Do not call this from a completion. The caller ensures that no other call for this
+ * node runs at the same time or later. NULL is allowed. */
+void decree_node_close(struct decree_node *node);
+
+/* Free a hub after all nodes that use it are closed. */
+int decree_hub_new(struct decree_hub **ret_hub);
+void decree_hub_free(struct decree_hub *hub);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
