@@ -49,34 +49,31 @@ static struct early_message **place_of(struct holdback_origin *origin, uint64_t 
     return &origin->ring[sequence & (HOLDBACK_WINDOW - 1)];
 }
 
-static void *memory_of(size_t count, size_t size)
-{
-    void *memory = calloc(count, size);
-
-    assert(memory != NULL && "out of memory: a replica cannot go on");
-    return memory;
-}
-
-/* Keeps a copy of an early message. */
-static void hold(struct holdback *holdback, struct holdback_origin *origin,
+/* Keeps a copy of an early message. Returns false without memory. */
+static bool hold(struct holdback *holdback, struct holdback_origin *origin,
                  const struct envelope *message)
 {
     struct early_message **place, *held;
 
     if (origin->ring == NULL)
-        origin->ring = memory_of(HOLDBACK_WINDOW, sizeof(struct early_message *));
+        origin->ring = calloc(HOLDBACK_WINDOW, sizeof(struct early_message *));
+    if (origin->ring == NULL)
+        return false;
     place = place_of(origin, message->sequence);
     if (*place != NULL) {
         holdback->dropped++;
-        return;
+        return true;
     }
-    held = memory_of(1, sizeof(*held) + message->size);
+    held = calloc(1, sizeof(*held) + message->size);
+    if (held == NULL)
+        return false;
     held->refs = 1;
     held->size = message->size;
     if (message->size > 0)
         memcpy(held->message, message->message, message->size);
     *place = held;
     origin->count++;
+    return true;
 }
 
 static void begin_incarnation(struct holdback *holdback, struct holdback_origin *origin,
@@ -88,7 +85,7 @@ static void begin_incarnation(struct holdback *holdback, struct holdback_origin 
     origin->next = 1;
 }
 
-void holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_t size)
+bool holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_t size)
 {
     struct holdback_origin *origin;
     struct envelope message;
@@ -96,7 +93,7 @@ void holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_
     assert(holdback->ready.origin == 0 && holdback->current == 0);
     if (!envelope_read(&message, command, size)) {
         holdback->dropped++;
-        return;
+        return true;
     }
     origin = &holdback->origins[message.origin];
     if (message.incarnation > origin->incarnation)
@@ -104,14 +101,13 @@ void holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_
     if (message.incarnation < origin->incarnation || message.sequence < origin->next ||
         message.sequence - origin->next >= HOLDBACK_WINDOW) {
         holdback->dropped++;
-        return;
+        return true;
     }
-    if (message.sequence > origin->next) {
-        hold(holdback, origin, &message);
-        return;
-    }
+    if (message.sequence > origin->next)
+        return hold(holdback, origin, &message);
     holdback->ready = message;
     holdback->current = message.origin;
+    return true;
 }
 
 /* Takes the early message that has become due off the ring, if there is one. */

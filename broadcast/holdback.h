@@ -62,8 +62,8 @@ void holdback_init(struct holdback *holdback);
 void holdback_release(struct holdback *holdback);
 
 /* Takes in the next decided command, which is borrowed until holdback_next() has returned false.
- * There is memory for what is held, or the replica cannot go on: this asserts. */
-void holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_t size);
+ * Returns false if there is no memory to hold it; the replica cannot go on then. */
+bool holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_t size);
 
 /* The next message to deliver, borrowed until the next call; false: no more, before the next
  * command. */

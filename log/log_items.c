@@ -33,12 +33,6 @@ struct log_chunk {
     uint8_t bytes[];
 };
 
-static void *must_have(void *memory)
-{
-    assert(memory != NULL && "out of memory: a replica cannot go on");
-    return memory;
-}
-
 void log_items_begin(struct log_items *items, uint64_t next)
 {
     assert(next >= 1);
@@ -59,23 +53,31 @@ struct log_item *log_items_at(const struct log_items *items, uint64_t index)
                 ->items[(index - 1) % BLOCK_ITEMS];
 }
 
-static void add_block(struct log_items *items)
+static bool add_block(struct log_items *items)
 {
+    struct log_block *block;
+
     if (items->block_count == items->block_room) {
-        items->block_room = items->block_room == 0 ? BLOCKS_FIRST : 2 * items->block_room;
-        items->blocks = must_have(
-            realloc(items->blocks, items->block_room * sizeof(struct log_block *)));
+        size_t room = items->block_room == 0 ? BLOCKS_FIRST : 2 * items->block_room;
+        struct log_block **blocks = realloc(items->blocks, room * sizeof(struct log_block *));
+
+        if (blocks == NULL)
+            return false;
+        items->blocks = blocks;
+        items->block_room = room;
     }
-    items->blocks[items->block_count++] = must_have(calloc(1, sizeof(struct log_block)));
-    items->memory_bytes += sizeof(struct log_block);
+    block = calloc(1, sizeof(*block));
+    if (block == NULL)
+        return false;
+    items->blocks[items->block_count++] = block;
+    items->memory_bytes += sizeof(*block);
+    return true;
 }
 
-static struct log_item *next_item(struct log_items *items)
+/* Returns false if there is no memory for the block of the next item. */
+static bool reserve_item(struct log_items *items)
 {
-    items->last++;
-    if ((items->last - 1) / BLOCK_ITEMS - items->block_first >= items->block_count)
-        add_block(items);
-    return log_items_at(items, items->last);
+    return items->last / BLOCK_ITEMS - items->block_first < items->block_count || add_block(items);
 }
 
 /* Frees the blocks whose items are all below this index. */
@@ -96,10 +98,12 @@ static void free_blocks(struct log_items *items, uint64_t below)
 
 /* ---- chunks ---- */
 
-static void add_chunk(struct log_items *items, struct log_chunks *chunks, size_t size)
+static bool add_chunk(struct log_items *items, struct log_chunks *chunks, size_t size)
 {
-    struct log_chunk *chunk = must_have(malloc(sizeof(*chunk) + size));
+    struct log_chunk *chunk = malloc(sizeof(*chunk) + size);
 
+    if (chunk == NULL)
+        return false;
     *chunk = (struct log_chunk){.size = size};
     items->memory_bytes += sizeof(*chunk) + size;
     if (chunks->newest == NULL)
@@ -107,6 +111,7 @@ static void add_chunk(struct log_items *items, struct log_chunks *chunks, size_t
     else
         chunks->newest->next = chunk;
     chunks->newest = chunk;
+    return true;
 }
 
 static void free_chunks(struct log_items *items, struct log_chunks *chunks, uint64_t below)
@@ -122,18 +127,20 @@ static void free_chunks(struct log_items *items, struct log_chunks *chunks, uint
     }
 }
 
-/* Copies the bytes of the last item. */
+/* Copies the bytes of the next item. Returns NULL without memory. */
 static const uint8_t *keep_bytes(struct log_items *items, const uint8_t *data, size_t size)
 {
     bool is_single = size > CHUNK_BYTES / 4;
     struct log_chunks *chunks = is_single ? &items->single : &items->shared;
+    bool fits = !is_single && chunks->newest != NULL &&
+                chunks->newest->size - chunks->newest->used >= size;
     uint8_t *bytes;
 
-    if (is_single || chunks->newest == NULL || chunks->newest->size - chunks->newest->used < size)
-        add_chunk(items, chunks, is_single ? size : CHUNK_BYTES);
+    if (!fits && !add_chunk(items, chunks, is_single ? size : CHUNK_BYTES))
+        return NULL;
     bytes = chunks->newest->bytes + chunks->newest->used;
     chunks->newest->used += size;
-    chunks->newest->last = items->last;
+    chunks->newest->last = items->last + 1;
     memcpy(bytes, data, size);
     return bytes;
 }
@@ -142,22 +149,26 @@ static const uint8_t *keep_bytes(struct log_items *items, const uint8_t *data, s
 
 struct log_item *log_items_add(struct log_items *items, const uint8_t *data, size_t size)
 {
-    struct log_item *item = next_item(items);
+    const uint8_t *bytes = reserve_item(items) ? keep_bytes(items, data, size) : NULL;
+    struct log_item *item;
 
     assert(size > 0);
-    *item = (struct log_item){.u.data = keep_bytes(items, data, size), .size = (uint32_t)size};
+    if (bytes == NULL)
+        return NULL;
+    item = log_items_at(items, ++items->last);
+    *item = (struct log_item){.u.data = bytes, .size = (uint32_t)size};
     items->kept_bytes += size;
     return item;
 }
 
 struct log_item *log_items_add_swept(struct log_items *items)
 {
-    struct log_item *item = next_item(items);
-
-    assert(items->first == items->last);
+    assert(items->first == items->last + 1);
+    if (!reserve_item(items))
+        return NULL;
     items->first++;
     items->swept++;
-    return item;
+    return log_items_at(items, ++items->last);
 }
 
 void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_max)

@@ -51,7 +51,8 @@ void log_items_release(struct log_items *items);
 /* The item from begin to last. */
 struct log_item *log_items_at(const struct log_items *items, uint64_t index);
 
-/* Adds an item, of which it copies the bytes. */
+/* Adds an item, of which it copies the bytes. Without memory this and the next function add nothing, and
+ * return NULL. */
 struct log_item *log_items_add(struct log_items *items, const uint8_t *data, size_t size);
 
 /* Adds an item that was dropped and swept before, while there are no others. */

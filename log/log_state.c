@@ -216,9 +216,8 @@ static int load_dropped(struct log_load *load, struct reader *input)
     if (origin != 0 && item.request_id == 0)
         return DECREE_CORRUPT;
     state_sum(&load->state, head, available - reader_left(input));
-    ordered_log_restore_dropped(load->log, &item);
     load->next++;
-    return 0;
+    return ordered_log_restore_dropped(load->log, &item);
 }
 
 static int load_item(struct log_load *load, struct reader *input)
@@ -239,10 +238,8 @@ static int load_item(struct log_load *load, struct reader *input)
     command = read_bytes(input, size);
     state_sum(&load->state, head, head_size);
     state_sum(&load->state, command, size);
-    if (!ordered_log_restore(load->log, command, size))
-        return DECREE_CORRUPT;
     load->next++;
-    return 0;
+    return ordered_log_restore(load->log, command, size);
 }
 
 static int load_element(void *context, struct reader *input)

@@ -53,19 +53,30 @@ static void chain(struct ordered_log *log, uint64_t index)
     *bucket = index;
 }
 
-/* Doubles the buckets, and adds every id that is remembered. */
-static void add_buckets(struct ordered_log *log)
+/* Doubles the buckets, and adds every id that is remembered. Returns false without memory. */
+static bool add_buckets(struct ordered_log *log)
 {
     uint64_t count = log->bucket_count == 0 ? BUCKETS_FIRST : 2 * log->bucket_count;
+    uint64_t *buckets = calloc(count, sizeof(*buckets));
 
+    if (buckets == NULL)
+        return false;
     free(log->buckets);
-    log->buckets = calloc(count, sizeof(*log->buckets));
-    assert(log->buckets != NULL && "out of memory: a replica cannot go on");
+    log->buckets = buckets;
     log->items.memory_bytes += (count - log->bucket_count) * sizeof(*log->buckets);
     log->bucket_count = count;
     for (uint64_t index = log->items.begin; index <= log->items.last; index++)
         if (!is_forgotten(log, index) && log_items_at(&log->items, index)->hash != 0)
             chain(log, index);
+    return true;
+}
+
+/* Returns false if there is no memory for the id of the next item. */
+static bool reserve_id(struct ordered_log *log)
+{
+    uint64_t count = log->items.last + 2 - log->items.begin;
+
+    return log->bucket_count >= BUCKETS_MAX || 2 * count <= log->bucket_count || add_buckets(log);
 }
 
 static bool has_id(const struct ordered_log *log, uint64_t index, decree_node_id origin,
@@ -121,19 +132,19 @@ static void add_id(struct ordered_log *log, struct log_item *item, decree_node_i
         item->origin = origin;
         item->hash = hash_of(origin, request_id);
     }
-    if (log->bucket_count < BUCKETS_MAX &&
-        2 * (log->items.last - log->items.begin + 1) > log->bucket_count)
-        add_buckets(log); /* adds this one, too */
-    else if (item->hash != 0)
+    if (item->hash != 0)
         chain(log, log->items.last);
 }
 
-static void enter(struct ordered_log *log, const uint8_t *data, size_t size,
+/* Returns false without memory. */
+static bool enter(struct ordered_log *log, const uint8_t *data, size_t size,
                   const struct log_command *command)
 {
-    struct log_item *item = log_items_add(&log->items, data, size);
+    struct log_item *item = reserve_id(log) ? log_items_add(&log->items, data, size) : NULL;
 
-    add_id(log, item, command->origin, command->request_id);
+    if (item != NULL)
+        add_id(log, item, command->origin, command->request_id);
+    return item != NULL;
 }
 
 static bool apply_limits(struct ordered_log *log, const uint8_t *data, size_t size)
@@ -167,7 +178,8 @@ struct ordered_log_result ordered_log_apply(struct ordered_log *log, const uint8
     }
     result.index = ordered_log_find(log, command.origin, command.request_id);
     if (result.index == 0) {
-        enter(log, data, size, &command);
+        if (!enter(log, data, size, &command))
+            return (struct ordered_log_result){.error = DECREE_NOMEM};
         log_items_drop(&log->items, log->limits.items, log->limits.bytes);
         result.index = log->items.last;
         result.entered = true;
@@ -285,23 +297,25 @@ void ordered_log_continue(struct ordered_log *log, uint64_t next, const struct l
     log->limits = *limits;
 }
 
-void ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *remembered)
+int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *remembered)
 {
-    struct log_item *item = log_items_add_swept(&log->items);
+    struct log_item *item = reserve_id(log) ? log_items_add_swept(&log->items) : NULL;
 
+    if (item == NULL)
+        return DECREE_NOMEM;
     item->u.request_id = remembered->request_id;
     item->size = remembered->checksum;
     add_id(log, item, remembered->origin, remembered->request_id);
+    return 0;
 }
 
-bool ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size)
+int ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size)
 {
     struct log_command command;
 
     if (!log_command_decode(data, size, &command))
-        return false;
-    enter(log, data, size, &command);
-    return true;
+        return DECREE_CORRUPT;
+    return enter(log, data, size, &command) ? 0 : DECREE_NOMEM;
 }
 
 /* ---- lifetime ---- */

@@ -26,6 +26,7 @@
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
+#include "failed_journal.h"
 #include "failpoint_port.h"
 #include "kv_auth.h"
 #include "kv_backend.h"
@@ -387,6 +388,7 @@ static int member_open_node(struct member *member, char *error_text)
         .register_versions = options->register_versions,
         .journal_bytes = options->journal_bytes,
         .cached_writes = options->cached_writes,
+        .journal_failed = failed_journal_exit,
         .failpoints = member->failpoints,
         .logger = options->logger,
         .loading = on_member_loading,

@@ -276,6 +276,16 @@ static void choose_roster(struct sim_options *options, struct prng *prng)
     options->change_crash = choose_fault(prng, 50000, 600000);
 }
 
+/* Few runs write directly, because a crash then tears no frame. */
+static void choose_medium(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("medium", 6, options->seed));
+    if (prng_below(&prng, 8) == 0)
+        options->medium_fails = random_magnitude(&prng, 200, 5000);
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -287,6 +297,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_network(ret_options, &prng);
     choose_nodes(ret_options, &prng);
     choose_disk(ret_options, &prng);
+    choose_medium(ret_options);
     ret_options->broadcast = choose_fault(&prng, ret_options->heartbeat,
                                           10 * ret_options->heartbeat);
     ret_options->hand_over = choose_fault(&prng, ret_options->heartbeat, 5 * ret_options->election);

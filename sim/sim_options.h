@@ -76,6 +76,7 @@
     X(write_fails, CHANCE, "share of writes that fail")                                           \
     X(write_short, CHANCE, "share of writes and reads that transfer only a part")                 \
     X(sync_fails, CHANCE, "share of syncs that fail, which ends the node")                        \
+    X(medium_fails, CHANCE, "share of direct writes that fail; 0: all writes are cached")         \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \
     X(log_slots_max, COUNT, "limit of slots in a node's memory")                                  \
     X(reads_max, COUNT, "limit of a node's unanswered reads")                                     \

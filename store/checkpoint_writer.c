@@ -34,6 +34,13 @@ static int writer_fail(const struct checkpoint_writer *writer, int result, const
                            strerror(-result));
 }
 
+static int writer_fail_sync(const struct checkpoint_writer *writer, int result, const char *what,
+                            struct store_error *error)
+{
+    writer_fail(writer, result, what, error);
+    return store_error_of_sync(error);
+}
+
 static int writer_pause(const struct checkpoint_writer *writer, struct store_error *error)
 {
     const struct checkpoint_place *place = &writer->place;
@@ -49,7 +56,7 @@ static int writer_sync(struct checkpoint_writer *writer, struct store_error *err
     int result = writer->place.fs->ops->sync(writer->place.fs, writer->file);
 
     if (result != 0)
-        return writer_fail(writer, result, "sync", error);
+        return writer_fail_sync(writer, result, "sync", error);
     writer->cached = 0;
     return 0;
 }
@@ -71,7 +78,7 @@ static int writer_write_back(struct checkpoint_writer *writer, struct store_erro
     if (fs->ops->write_back == NULL)
         return writer_sync(writer, error);
     if ((result = fs->ops->write_back(fs, writer->file)) != 0)
-        return writer_fail(writer, result, "write", error);
+        return writer_fail_sync(writer, result, "write", error);
     writer_uncache(writer, writer->file);
     writer->cached = 0;
     return 0;
@@ -181,7 +188,7 @@ static int writer_name(struct checkpoint_writer *writer, uint64_t number, struct
     if ((result = fs->ops->rename(fs, from, to)) != 0)
         return writer_fail(writer, result, "rename", error);
     if ((result = fs->ops->sync_directory(fs, writer->place.directory)) != 0)
-        return writer_fail(writer, result, "sync the directory of", error);
+        return writer_fail_sync(writer, result, "sync the directory of", error);
     return 0;
 }
 

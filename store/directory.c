@@ -119,7 +119,24 @@ static int directory_sync(const struct directory *directory)
 {
     int result = directory->fs->ops->sync_directory(directory->fs, directory->path);
 
-    return result == 0 ? 0 : directory_fail(directory, result, "sync directory", directory->path);
+    if (result == 0)
+        return 0;
+    directory_fail(directory, result, "sync directory", directory->path);
+    return store_error_of_sync(directory->error);
+}
+
+static int directory_fill(const struct directory *directory, int file, const char *path,
+                          const void *data, size_t size)
+{
+    struct fs *fs = directory->fs;
+    int result = size > 0 ? fs_write_all(fs, file, data, size, 0) : 0;
+
+    if (result != 0)
+        return directory_fail(directory, result, "write", path);
+    if ((result = fs->ops->sync(fs, file)) == 0)
+        return 0;
+    directory_fail(directory, result, "sync", path);
+    return store_error_of_sync(directory->error);
 }
 
 int directory_replace(const struct directory *directory, const char *name, const void *data,
@@ -134,13 +151,10 @@ int directory_replace(const struct directory *directory, const char *name, const
     fs_path(path, directory->path, name);
     if ((result = fs->ops->open(fs, new_path, FS_OPEN_CREATE, &file)) != 0)
         return directory_fail(directory, result, "make", new_path);
-    if (size > 0)
-        result = fs_write_all(fs, file, data, size, 0);
-    if (result == 0)
-        result = fs->ops->sync(fs, file);
+    result = directory_fill(directory, file, new_path, data, size);
     fs->ops->close(fs, file);
     if (result != 0)
-        return directory_fail(directory, result, "write", new_path);
+        return result;
     if ((result = fs->ops->rename(fs, new_path, path)) != 0)
         return directory_fail(directory, result, "rename to", path);
     return directory_sync(directory);

@@ -9,7 +9,8 @@
  * A segment is synced as a whole before the next one is written to.
  *
  * Frames go past the page cache where the file system can do that (fs_direct.h). Such a write is also
- * the sync of its frame, so an I/O error in it counts as a failed sync.
+ * the sync of its frame, and writes earlier frames of its first block again. So each error in it
+ * but a full disk counts as a failed sync.
  */
 #include "disk_journal.h"
 
@@ -36,6 +37,20 @@ static int journal_fail(struct disk_journal *journal, int result, const char *wh
                            strerror(-result));
 }
 
+void disk_journal_abandon(struct disk_journal *journal, const struct store_error *error)
+{
+    assert(error->fatal);
+    journal->dead = true;
+    journal->death = *error;
+}
+
+static int journal_die(struct disk_journal *journal, struct store_error *error)
+{
+    error->fatal = true;
+    disk_journal_abandon(journal, error);
+    return error->code;
+}
+
 int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error)
 {
     int result;
@@ -44,16 +59,14 @@ int disk_journal_sync_file(struct disk_journal *journal, struct store_error *err
     result = journal->fs->ops->sync(journal->fs, journal->file);
     if (result == 0)
         return 0;
-    journal->dead = true;
     journal_fail(journal, result, "sync", error);
-    error->fatal = true;
-    return error->code;
+    return journal_die(journal, error);
 }
 
 static int journal_dead(struct disk_journal *journal, struct store_error *error)
 {
-    journal_fail(journal, -EIO, "continue after a failed sync of", error);
-    error->fatal = true;
+    assert(journal->death.fatal);
+    *error = journal->death;
     return error->code;
 }
 
@@ -182,7 +195,7 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
         assert(!journal->ordered);
         journal_order(journal, frame_bytes, &order);
         if ((result = segment_prepare(&order, error)) != 0)
-            return result;
+            return error->fatal ? journal_die(journal, error) : result;
         journal->segment_last++;
     }
     disk_journal_path(journal, journal->segment + 1, path);
@@ -285,13 +298,15 @@ static bool journal_attach(struct disk_journal *journal)
     return result == 0;
 }
 
-static void journal_note_failed_write(struct disk_journal *journal, int result, bool is_direct)
+static int journal_fail_write(struct disk_journal *journal, int result, bool is_direct,
+                              struct store_error *error)
 {
-    assert(result < 0);
     journal->dirty_end = journal->offset + journal->frame.bytes;
     journal->appender_segment = 0;
-    if (is_direct && result == -EIO)
-        journal->dead = true;
+    journal_fail(journal, result, "write to", error);
+    if (is_direct && !store_errno_is_full(-result))
+        return journal_die(journal, error);
+    return error->code;
 }
 
 static int journal_write_frame(struct disk_journal *journal, const struct decree_record *records,
@@ -306,7 +321,7 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     if (is_direct)
         result = journal->fs->ops->direct->write(journal->appender, frame->pieces,
                                                  frame->piece_count, journal->offset);
-    if (is_direct && result == -EINVAL) {
+    if (is_direct && result == -EINVAL && !journal->has_written_directly) {
         journal_drop_appender(journal);
         is_direct = false;
     }
@@ -315,12 +330,9 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
         result = fs_write_pieces(journal->fs, journal->file, frame->pieces, frame->piece_count,
                                  journal->offset);
     }
-    if (result != 0) {
-        journal_note_failed_write(journal, result, is_direct);
-        journal_fail(journal, result, "write to", error);
-        error->fatal = journal->dead;
-        return error->code;
-    }
+    if (result != 0)
+        return journal_fail_write(journal, result, is_direct, error);
+    journal->has_written_directly |= is_direct;
     journal_advance(journal, records, journal->frame_chain);
     return 0;
 }
@@ -398,11 +410,12 @@ int disk_journal_end(struct disk_journal *journal, const struct decree_record *r
     *ret_count = 0;
     if (result == -EINPROGRESS)
         return 0;
+    /* These refuse only to write without waiting. The thread writes the same blocks again, from memory. */
     if (result == -EAGAIN || result == -EOPNOTSUPP) {
         journal->dirty_end = journal->offset + journal->frame.bytes;
         journal->frame_is_refused = true;
     } else if (result != 0) {
-        journal_note_failed_write(journal, result, true);
+        (void)journal_fail_write(journal, result, true, &unused); /* write() repeats it if fatal */
     }
     if (result != 0)
         return DECREE_IO;
@@ -419,9 +432,16 @@ bool disk_journal_is_direct(const struct disk_journal *journal)
 
 void disk_journal_write_directly(struct disk_journal *journal)
 {
+    const struct fs_direct_ops *direct = journal->fs->ops->direct;
+
     assert(journal->appender == NULL);
-    if (journal->fs->ops->direct != NULL)
-        journal->appender = journal->fs->ops->direct->create(journal->fs);
+    if (direct != NULL && direct->is_durable(journal->fs, journal->directory, journal->file_system))
+        journal->appender = direct->create(journal->fs);
+}
+
+const char *disk_journal_file_system(const struct disk_journal *journal)
+{
+    return journal->file_system;
 }
 
 int disk_journal_append(struct disk_journal *journal, const struct decree_record *records,

@@ -87,10 +87,13 @@ int disk_journal_write(struct disk_journal *journal, const struct decree_record 
 /* Makes everything written durable; a no-op when it is. Error IO, always fatal. */
 int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_error);
 
-/* From now on frames go past the page cache, if the file system can do that. A write then takes as long
- * as a sync, and the sync after it takes no time. */
+/* From now on frames go past the page cache, if the file system is known to make such writes durable. A write
+ * then takes as long as a sync, and the sync after it takes no time. */
 void disk_journal_write_directly(struct disk_journal *journal);
 bool disk_journal_is_direct(const struct disk_journal *journal);
+
+/* The kind of file system that write_directly() has found, such as "ext4"; else an empty text. */
+const char *disk_journal_file_system(const struct disk_journal *journal);
 
 /* Begins to write and sync all records, without waiting; the end adds 1 to the eventfd. Until end() has
  * reported it, no other function may be called. After an error, use write() for the same records.
@@ -182,6 +185,10 @@ uint64_t disk_journal_grown_bytes(const struct disk_journal *journal);
 
 /* The size of all segments, unused ones left out. */
 uint64_t disk_journal_bytes(const struct disk_journal *journal);
+
+/* A sync of another file has failed: write() and sync() fail with this fatal error from now on, and close() writes
+ * nothing. */
+void disk_journal_abandon(struct disk_journal *journal, const struct store_error *error);
 
 /* Syncs and seals what was written, if it can, and drops the lock. NULL is fine. */
 void disk_journal_close(struct disk_journal *journal);

@@ -35,8 +35,9 @@ struct disk_journal {
     uint32_t value_bytes_max;
     int lock_file;
     bool recovered;
-    bool dead;              /* a sync failed */
-    uint64_t dropped_bytes; /* of a torn tail */
+    bool dead;                /* a sync failed ... */
+    struct store_error death; /* ... with this error */
+    uint64_t dropped_bytes;   /* of a torn tail */
 
     int file;              /* the segment that is written to */
     uint64_t segment;      /* its number */
@@ -62,11 +63,13 @@ struct disk_journal {
 
     struct end_mark_file end_mark;
     struct frame frame;
-    uint64_t frame_chain;         /* the checksum that ends it */
-    bool frame_is_refused;        /* it was begun, and the kernel has not written all of it */
-    bool has_cached_frames;       /* the page cache has frames that are not synced */
-    struct fs_appender *appender; /* NULL: frames go through the page cache */
-    uint64_t appender_segment;    /* the one that it is attached to; 0: none */
+    uint64_t frame_chain;            /* the checksum that ends it */
+    bool frame_is_refused;           /* it was begun, and the kernel has not written all of it */
+    bool has_cached_frames;          /* the page cache has frames that are not synced */
+    struct fs_appender *appender;    /* NULL: frames go through the page cache */
+    uint64_t appender_segment;       /* the one that it is attached to; 0: none */
+    bool has_written_directly;       /* so the file system takes such writes */
+    char file_system[FS_KIND_BYTES]; /* empty unless direct writes were asked for */
     struct slot_index index;
     struct fetch_window window;
 };

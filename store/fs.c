@@ -12,8 +12,10 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "checksum.h"
 #include "fs_direct.h"
 
 static int result_of(int outcome)
@@ -211,14 +213,17 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     return 0;
 }
 
+/* A sandbox may forbid getrandom(). The number need not be secret, only unlike that of other directories. */
 static uint64_t system_random(struct fs *fs)
 {
+    struct timespec now = {0};
     uint64_t number = 0;
 
     (void)fs;
-    while (getrandom(&number, sizeof(number), 0) != (ssize_t)sizeof(number))
-        assert(errno == EINTR);
-    return number;
+    if (getrandom(&number, sizeof(number), 0) == (ssize_t)sizeof(number))
+        return number;
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return checksum(&now, sizeof(now), (uintptr_t)&now ^ (uint64_t)getpid());
 }
 
 static const struct fs_ops system_ops = {

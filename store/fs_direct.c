@@ -8,10 +8,13 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/aio_abi.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -40,6 +43,40 @@ struct fs_appender {
     size_t begun_bytes;    /* used bytes of the buffer while a write is under way; else 0 */
     aio_context_t context; /* 0 until the first such write */
 };
+
+/* O_DSYNC is a request that each file system serves in its own way. FUSE with direct_io only passes the flag to
+ * its daemon, and so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
+ * nothing. The others are left out because they gain little from direct writes. */
+static const struct {
+    uint32_t magic; /* see statfs(2) */
+    bool is_durable;
+    const char *name;
+} FILE_SYSTEMS[] = {
+    {0xef53, true, "ext4"},       {0x58465342, true, "xfs"},   {0x9123683e, true, "btrfs"},
+    {0x65735546, false, "fuse"},  {0x01021997, false, "9p"},   {0x794c7630, false, "overlayfs"},
+    {0x01021994, false, "tmpfs"}, {0x6969, false, "nfs"},      {0xff534d42, false, "cifs"},
+    {0xfe534d42, false, "smb"},   {0x00c36400, false, "ceph"}, {0x2fc12fc1, false, "zfs"},
+    {0xf2f52010, false, "f2fs"},
+};
+
+static bool direct_is_durable(struct fs *fs, const char *directory, char *ret_kind)
+{
+    struct statfs status;
+
+    (void)fs;
+    if (statfs(directory, &status) != 0) {
+        (void)snprintf(ret_kind, FS_KIND_BYTES, "unknown");
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(FILE_SYSTEMS) / sizeof(FILE_SYSTEMS[0]); i++) {
+        if (FILE_SYSTEMS[i].magic != (uint32_t)status.f_type)
+            continue;
+        (void)snprintf(ret_kind, FS_KIND_BYTES, "%s", FILE_SYSTEMS[i].name);
+        return FILE_SYSTEMS[i].is_durable;
+    }
+    (void)snprintf(ret_kind, FS_KIND_BYTES, "0x%" PRIx32, (uint32_t)status.f_type);
+    return false;
+}
 
 static size_t appender_whole_blocks(size_t bytes)
 {
@@ -261,6 +298,7 @@ static int direct_fill(struct fs *fs, int file, uint64_t size, uint64_t offset)
 }
 
 const struct fs_direct_ops fs_system_direct = {
+    .is_durable = direct_is_durable,
     .create = appender_create,
     .destroy = appender_destroy,
     .attach = appender_attach,

@@ -25,10 +25,15 @@
 #define FS_BLOCK_BYTES 4096u
 #define FS_BEGIN_BYTES_MAX (64u << 10)
 #define FS_AHEAD_BYTES (128u << 10)
+#define FS_KIND_BYTES 16u
 
 struct fs_appender;
 
 struct fs_direct_ops {
+    /* Returns true if direct writes in this directory are known to be durable. Some file systems take them and
+     * sync nothing. ret_kind gets the name of the file system, in FS_KIND_BYTES. */
+    bool (*is_durable)(struct fs *fs, const char *directory, char *ret_kind);
+
     /* Returns an appender without a file, or NULL. */
     struct fs_appender *(*create)(struct fs *fs);
     /* No write may be under way. */

@@ -186,6 +186,8 @@ void journal_poll_checkpoint(struct journal_thread *thread)
     }
     decree_value_unref(thread->piece);
     thread->piece = NULL;
+    if (report.result != 0 && report.error.fatal)
+        journal_give_up(thread, &report.error);
     if (report.result != 0) {
         thread->checkpoint_after = atomic_load(&thread->replay_bytes) + AFTER_FAILURE_BYTES;
         thread->checkpoint_after_ns = thread_now_ns() + AFTER_FAILURE_NS;

@@ -4,7 +4,6 @@
  * The owner hands over a copy of the contents, so no reference count is shared between threads.
  */
 #include <assert.h>
-#include <stdlib.h>
 
 #include "journal_thread_inside.h"
 #include "members_file.h"
@@ -30,8 +29,10 @@ void journal_keep_members(struct journal *journal, const struct journal_members 
     struct journal_members copy = *members;
 
     copy.contents = decree_value_copy(members->contents->data, members->contents->size);
-    if (copy.contents == NULL)
-        abort(); /* keep_members() never fails */
+    if (copy.contents == NULL) {
+        journal_give_up_for_memory(thread);
+        return;
+    }
     pthread_mutex_lock(&thread->mutex);
     members_supersede(&thread->members_queued, &copy);
     thread->sync_wanted = thread->appended; /* the file must not be ahead of the records */
@@ -57,7 +58,7 @@ int journal_write_members(struct journal_thread *thread, struct store_error *ret
     int result = members_file_write(thread->disk, &thread->members, ret_error);
 
     if (result != 0) {
-        if (thread->members_again_ns == 0)
+        if (thread->members_again_ns == 0 && !ret_error->fatal)
             log_warn(thread->options.logger, "members_not_stored", "errno=%d reason=\"%s\"",
                      ret_error->system_errno, ret_error->text);
         thread->members_again_ns = thread_now_ns() + MEMBERS_AGAIN_NS;

@@ -16,28 +16,31 @@
 
 /* The owner's values */
 
-static void held_grow(struct journal_thread *thread)
+static bool held_grow(struct journal_thread *thread)
 {
     uint64_t capacity = thread->held_capacity ? 2 * thread->held_capacity : HELD_FIRST_CAPACITY;
     struct held_value *held = malloc(capacity * sizeof(*held));
 
     if (held == NULL)
-        abort(); /* nothing can be promised without keeping the values */
+        return false;
     for (uint64_t i = thread->held_first; i != thread->held_end; i++)
         held[i & (capacity - 1)] = thread->held[i & (thread->held_capacity - 1)];
     free(thread->held);
     thread->held = held;
     thread->held_capacity = capacity;
+    return true;
 }
 
-static void held_add(struct journal_thread *thread, decree_lsn lsn, struct decree_value *value)
+/* Returns false without memory. */
+static bool held_add(struct journal_thread *thread, decree_lsn lsn, struct decree_value *value)
 {
     if (value == NULL)
-        return;
-    if (thread->held_end - thread->held_first == thread->held_capacity)
-        held_grow(thread);
+        return true;
+    if (thread->held_end - thread->held_first == thread->held_capacity && !held_grow(thread))
+        return false;
     thread->held[thread->held_end++ & (thread->held_capacity - 1)] = (struct held_value){
         .lsn = lsn, .value = decree_value_ref(value)};
+    return true;
 }
 
 static void held_release(struct journal_thread *thread, decree_lsn up_to)
@@ -54,8 +57,8 @@ static void held_release(struct journal_thread *thread, decree_lsn up_to)
 
 /* The port */
 
-/* The copies get the journal's numbers. */
-static void record_list_add(struct record_list *list, const struct decree_record *records,
+/* The copies get the journal's numbers. Returns false without memory. */
+static bool record_list_add(struct record_list *list, const struct decree_record *records,
                             uint32_t count, decree_lsn first_lsn)
 {
     uint32_t needed = list->count + count;
@@ -66,7 +69,7 @@ static void record_list_add(struct record_list *list, const struct decree_record
         struct decree_record *larger = realloc(list->records, capacity * sizeof(*larger));
 
         if (larger == NULL)
-            abort(); /* append() never fails */
+            return false;
         list->records = larger;
         list->capacity = capacity;
     }
@@ -74,25 +77,30 @@ static void record_list_add(struct record_list *list, const struct decree_record
     for (uint32_t i = 0; i < count; i++)
         list->records[list->count + i].lsn = first_lsn + i;
     list->count = needed;
+    return true;
 }
 
-static void port_append(struct journal *journal, const struct decree_record *records,
-                        uint32_t count, decree_lsn sync_lsn)
+/* Returns false without memory; no record is queued then. */
+static bool queue_records(struct journal_thread *thread, const struct decree_record *records,
+                          uint32_t count, decree_lsn sync_lsn)
 {
-    struct journal_thread *thread = (struct journal_thread *)journal;
     decree_lsn first_lsn = thread->appended + 1;
     bool wake;
 
     for (uint32_t i = 0; i < count; i++)
-        held_add(thread, ++thread->appended, records[i].pvalue.command.value);
-    assert(sync_lsn <= thread->appended);
+        if (!held_add(thread, first_lsn + i, records[i].pvalue.command.value))
+            return false;
+    assert(sync_lsn <= thread->appended + count);
     if (count == 0 && sync_lsn <= thread->delivered)
-        return;
+        return true;
     pthread_mutex_lock(&thread->mutex);
     if (thread->queued.count == 0)
         thread->queued_since_ns = thread_now_ns();
-    if (count > 0)
-        record_list_add(&thread->queued, records, count, first_lsn);
+    if (count > 0 && !record_list_add(&thread->queued, records, count, first_lsn)) {
+        pthread_mutex_unlock(&thread->mutex);
+        return false;
+    }
+    thread->appended += count;
     /* To wake the thread is dear, and it looks for itself when it is awake, or soon will be. */
     wake = thread->asleep_until_ns > thread->queued_since_ns + IDLE_NS;
     if (sync_lsn > thread->sync_wanted) {
@@ -103,6 +111,16 @@ static void port_append(struct journal *journal, const struct decree_record *rec
     pthread_mutex_unlock(&thread->mutex);
     if (wake)
         pthread_cond_signal(&thread->work);
+    return true;
+}
+
+static void port_append(struct journal *journal, const struct decree_record *records,
+                        uint32_t count, decree_lsn sync_lsn)
+{
+    struct journal_thread *thread = (struct journal_thread *)journal;
+
+    if (!thread->has_given_up && !queue_records(thread, records, count, sync_lsn))
+        journal_give_up_for_memory(thread);
 }
 
 static void port_fetch(struct journal *journal, const struct decree_fetch *fetch)
@@ -210,6 +228,10 @@ void journal_thread_poll(struct journal_thread *thread)
     thread->trouble_changed = false;
     pthread_mutex_unlock(&thread->mutex);
 
+    if (trouble_changed && trouble.fatal) {
+        thread->failure = trouble;
+        thread->has_given_up = true;
+    }
     if (persisted > thread->delivered) {
         thread->delivered = persisted;
         held_release(thread, persisted);
@@ -291,6 +313,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         return DECREE_NOMEM;
     }
     log_recovery(options->logger, disk);
+    journal_log_writes(thread);
     if (segment_maker_start(&thread->maker) != 0) {
         thread_free(thread);
         return DECREE_IO;

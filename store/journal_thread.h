@@ -13,8 +13,9 @@
  * An owner that flushes begins small batches itself, without the thread; see journal_direct.c.
  *
  * When a write fails, the sink's trouble() gets the errno and a sentence, the batch is kept and
- * tried again after a while, up to one second apart, until it works. When a sync fails, fatal() is
- * called: what the kernel holds can then not be trusted.
+ * tried again after a while, up to one second apart, until it works. When a sync of any file fails, what the
+ * kernel holds cannot be trusted. The journal has then failed: it writes nothing more, and reports no
+ * further record as persisted. It also fails if it has no memory for a record.
  */
 #ifndef DECREE_STORE_JOURNAL_THREAD_H
 #define DECREE_STORE_JOURNAL_THREAD_H
@@ -37,9 +38,8 @@ struct journal_thread_options {
      * begins small direct writes itself. */
     bool is_flushed;
     int wake_descriptor;
-    /* A sync failed; called on the journal thread. Must end the process. NULL: writes the sentence
-     * to standard error and exits with 74, EX_IOERR. If it returns all the same (tests), nothing is
-     * written any more. */
+    /* The journal has failed; for an owner that ends its process at once. Called once, on the journal thread. May
+     * be NULL. */
     void (*fatal)(void *context, const char *sentence);
     void *fatal_context;
     const struct logger *logger; /* may be NULL */
@@ -78,5 +78,8 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
 /* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
  * thread; cheap when there is nothing. May be called without a wake. */
 void journal_thread_poll(struct journal_thread *thread);
+
+/* Returns why the journal has failed, once a poll has found that; else NULL. On the owner's thread. */
+const struct store_error *journal_thread_failure(const struct journal_thread *thread);
 
 #endif

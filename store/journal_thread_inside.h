@@ -82,6 +82,8 @@ struct journal_thread {
     uint64_t checkpoint_after_ns; /* or, with an urgent one, until this time */
     uint64_t state_bytes;         /* of a checkpoint that began now; 0: unknown */
     struct burst burst;
+    bool has_given_up;          /* see journal_give_up() */
+    struct store_error failure; /* that a poll has found; code 0: none */
 
     /* Shared. */
     pthread_mutex_t mutex;
@@ -101,7 +103,8 @@ struct journal_thread {
     struct piece_answer *piece_answers, **piece_answers_end;
     struct journal_members members_queued; /* contents NULL: none */
     bool trouble_changed;
-    struct store_error trouble; /* code 0: none */
+    struct store_error trouble;      /* code 0: none */
+    struct store_error death_wanted; /* see journal_give_up(); code 0: none */
     struct journal_metrics metrics;
     bool permit_wanted;        /* checkpoints are to be permitted */
     uint64_t unpermitted_ns;   /* the owner's: since when a checkpoint is due and not permitted */
@@ -133,6 +136,7 @@ struct journal_thread {
     struct record_list writing; /* taken from queued */
     uint32_t writing_done;      /* so many of them are written */
     bool in_trouble;
+    bool is_direct;          /* as the log says */
     bool dead;               /* a sync failed, or the last write while closing: no more writes */
     bool unsealed;           /* something was synced since the last seal */
     uint64_t synced_at_ns;   /* time of the last sync */
@@ -146,6 +150,13 @@ struct journal_thread {
 };
 
 void *journal_writer_run(void *argument);
+
+/* journal_failure.c, for the owner and without the mutex: makes the journal fail. Later records are dropped. */
+void journal_give_up(struct journal_thread *thread, const struct store_error *error);
+void journal_give_up_for_memory(struct journal_thread *thread);
+
+/* For the holder of the writer's fields: logs whether frames go past the page cache. */
+void journal_log_writes(struct journal_thread *thread);
 
 /* For the holder of the writer's fields: publishes the sizes; under the mutex, counts a batch that was
  * durable at synced_at_ns. */

@@ -12,7 +12,7 @@
  *     seal     the end of the journal     if 20 ms have passed since the last sync
  *
  * Records that nobody waits for are written and synced after 20 ms. A failed write is reported and
- * repeated, at growing intervals, until it succeeds. A failed sync ends the process.
+ * repeated, at growing intervals, until it succeeds. A failed sync ends the journal.
  *
  * On a full disk, files that the journal can do without give way first: segments that are kept only
  * for other members, and an unfinished checkpoint.
@@ -20,11 +20,8 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sysexits.h>
-#include <unistd.h>
 
 #include "journal_thread_inside.h"
 #include "thread_util.h"
@@ -43,6 +40,7 @@
 /* What is due now. */
 struct turn {
     bool write, sync, fetch, seal, stop, permit, send, end_sending, members;
+    bool die; /* with death_wanted */
     struct fetch_order order;
     struct piece_order piece;
     bool cut;
@@ -88,18 +86,19 @@ static void trouble_ends(struct journal_thread *thread)
     publish_trouble(thread, &none);
 }
 
-/* A sync failed. Written pages may be lost although they look clean, so the process must end. */
+/* A sync failed. Written pages may be lost although they look clean, so nothing may follow. */
 static void die(struct journal_thread *thread, const struct store_error *error)
 {
+    assert(error->fatal);
+    if (thread->dead)
+        return;
     thread->dead = true;
-    log_error(thread->options.logger, "journal_sync_failed", "errno=%d reason=\"%s\"",
-              error->system_errno, error->text);
-    if (thread->options.fatal == NULL) {
-        fprintf(stderr, "decree: %s; the last writes may be lost, so the process ends\n",
-                error->text);
-        _exit(EX_IOERR);
-    }
-    thread->options.fatal(thread->options.fatal_context, error->text);
+    disk_journal_abandon(thread->disk, error);
+    log_error(thread->options.logger,
+              error->code == DECREE_NOMEM ? "journal_failed" : "journal_sync_failed",
+              "errno=%d reason=\"%s\"", error->system_errno, error->text);
+    if (thread->options.fatal != NULL)
+        thread->options.fatal(thread->options.fatal_context, error->text);
     thread->in_trouble = true;
     publish_trouble(thread, error);
 }
@@ -124,7 +123,7 @@ static bool make_room(struct journal_thread *thread, const struct store_error *e
 {
     uint64_t freed = 0, bytes;
 
-    if (error->system_errno != ENOSPC)
+    if (!store_errno_is_full(error->system_errno))
         return false;
     while ((bytes = disk_journal_cut(thread->disk, 0, 0)) > 0)
         freed += bytes;
@@ -151,6 +150,10 @@ static void collect_segment(struct journal_thread *thread, bool wait)
     disk_journal_order_done(thread->disk, result == 0);
     if (result == 0)
         return;
+    if (error.fatal) {
+        die(thread, &error);
+        return;
+    }
     thread->order_again_ns = make_room(thread, &error) ? 0 : thread_now_ns() + ORDER_AGAIN_NS;
     log_warn(thread->options.logger, "segment_not_made", "errno=%d reason=\"%s\"",
              error.system_errno, error.text);
@@ -203,6 +206,8 @@ static bool write_all(struct journal_thread *thread)
     while (thread->writing_done < thread->writing.count) {
         if (write_some(thread, &error) == 0) {
             trouble_ends(thread);
+            if (thread->is_direct != disk_journal_is_direct(thread->disk))
+                journal_log_writes(thread);
             delay_ns = RETRY_FIRST_NS;
             continue;
         }
@@ -249,6 +254,24 @@ void journal_note_size(struct journal_thread *thread)
                           memory_order_relaxed);
 }
 
+void journal_log_writes(struct journal_thread *thread)
+{
+    const char *file_system = disk_journal_file_system(thread->disk);
+
+    thread->is_direct = disk_journal_is_direct(thread->disk);
+    if (thread->is_direct)
+        log_info(thread->options.logger, "journal_writes", "way=direct file_system=%s",
+                 file_system);
+    else if (file_system[0] == '\0')
+        log_info(thread->options.logger, "journal_writes", "way=cached");
+    else
+        log_info(
+            thread->options.logger, "journal_writes",
+            "way=cached file_system=%s reason=\"direct writes are not known to be durable here, "
+            "so a sync follows each batch\"",
+            file_system);
+}
+
 static void sync_all(struct journal_thread *thread)
 {
     decree_lsn before = disk_journal_synced_lsn(thread->disk);
@@ -280,8 +303,12 @@ static void store_members(struct journal_thread *thread)
 {
     struct store_error error;
 
-    while (journal_write_members(thread, &error) != 0 && make_room(thread, &error))
-        continue;
+    while (journal_write_members(thread, &error) != 0) {
+        if (error.fatal)
+            die(thread, &error);
+        if (!make_room(thread, &error))
+            return;
+    }
 }
 
 /* ---- fetches ---- */
@@ -352,6 +379,10 @@ static void permit_checkpoints(struct journal_thread *thread)
         atomic_store(&thread->permitted, true);
         return;
     }
+    if (error.fatal) {
+        die(thread, &error);
+        return;
+    }
     thread->permit_again_ns = thread_now_ns() + PERMIT_AGAIN_NS;
     log_warn(thread->options.logger, "checkpoints_not_permitted", "reason=\"%s\"", error.text);
 }
@@ -418,7 +449,8 @@ static struct turn plan_turn(const struct journal_thread *thread, uint64_t now_n
 {
     struct turn turn = {.stop = thread->stopping};
 
-    if (thread->dead)
+    turn.die = !thread->dead && thread->death_wanted.code != 0;
+    if (thread->dead || turn.die)
         return turn;
     turn.sync = sync_is_due(thread, now_ns);
     turn.write = turn.sync && thread->queued.count > 0;
@@ -475,7 +507,7 @@ static struct turn next_turn(struct journal_thread *thread)
     struct turn turn = plan_turn(thread, thread_now_ns());
 
     while (!turn.write && !turn.sync && !turn.fetch && !turn.seal && !turn.permit && !turn.send &&
-           !turn.end_sending && !turn.cut && !turn.members && !turn.stop) {
+           !turn.end_sending && !turn.cut && !turn.members && !turn.die && !turn.stop) {
         sleep_until_due(thread);
         turn = plan_turn(thread, thread_now_ns());
     }
@@ -496,6 +528,8 @@ static struct turn next_turn(struct journal_thread *thread)
 
 static void do_turn(struct journal_thread *thread, const struct turn *turn)
 {
+    if (turn->die)
+        die(thread, &thread->death_wanted); /* the owner writes it only once */
     if (turn->write && thread->batch_began_ns == 0)
         thread->batch_began_ns = thread_now_ns();
     if (turn->write && !write_all(thread))
@@ -504,7 +538,9 @@ static void do_turn(struct journal_thread *thread, const struct turn *turn)
         sync_all(thread);
     if (turn->members && !thread->dead)
         store_members(thread);
-    if (turn->fetch && !thread->dead)
+    if (thread->dead)
+        return;
+    if (turn->fetch)
         answer_fetch(thread, &turn->order.fetch);
     if (turn->send)
         journal_answer_piece(thread, &turn->piece);
@@ -514,7 +550,7 @@ static void do_turn(struct journal_thread *thread, const struct turn *turn)
         permit_checkpoints(thread);
     if (turn->cut_lsn != 0)
         disk_journal_appended_again(thread->disk, turn->cut_again_bytes);
-    if (turn->cut)
+    if (turn->cut && !thread->dead)
         cut_some(thread, turn->cut_lsn);
     if (turn->seal) {
         disk_journal_seal(thread->disk);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* segment.c -- making a segment: written under another name, synced, renamed, directory synced.
  *
- * A failed sync here is not fatal: nothing was promised on a file that has no name yet.
+ * On a full disk the file is deleted and made again later, since nothing was promised on it. Any other failure of a
+ * sync or a direct write is fatal.
  */
 #include "segment.h"
 
@@ -57,6 +58,13 @@ static int segment_fail(struct store_error *error, int result, const char *what,
                            strerror(-result));
 }
 
+static int segment_fail_sync(struct store_error *error, int result, const char *what,
+                             const char *path)
+{
+    segment_fail(error, result, what, path);
+    return store_error_of_sync(error);
+}
+
 /* Claims space for as large a segment as there is room for. */
 static int segment_reserve(const struct segment_order *order, int file, const char *path,
                            uint64_t *ret_bytes, struct store_error *error)
@@ -64,7 +72,7 @@ static int segment_reserve(const struct segment_order *order, int file, const ch
     uint64_t bytes = order->bytes;
     int result = order->fs->ops->reserve(order->fs, file, bytes);
 
-    while (result == -ENOSPC && bytes / 2 >= order->bytes_min && order->bytes_min > 0) {
+    while (store_errno_is_full(-result) && bytes / 2 >= order->bytes_min && order->bytes_min > 0) {
         bytes = bytes / 2 / SEGMENT_UNIT * SEGMENT_UNIT;
         result = order->fs->ops->reserve(order->fs, file, bytes);
     }
@@ -95,12 +103,14 @@ static int segment_write_zeros(const struct segment_order *order, int file, cons
         int result = order->is_direct ? fs->ops->direct->fill(fs, file, size, at)
                                       : fs_write_zeros(fs, file, size, at);
 
+        if (result != 0 && order->is_direct)
+            return segment_fail_sync(error, result, "write zeros to", path);
         if (result != 0)
             return segment_fail(error, result, "write zeros to", path);
         if (order->pace == NULL)
             continue;
         if ((result = fs->ops->sync(fs, file)) != 0)
-            return segment_fail(error, result, "sync", path);
+            return segment_fail_sync(error, result, "sync", path);
         pace = order->pace(order->pace_context, at + size);
         if (pace == SEGMENT_PACE_CANCEL)
             return store_error_set(error, DECREE_CLOSED, 0, "the creation of %s was cancelled",
@@ -129,7 +139,7 @@ static int segment_fill(const struct segment_order *order, int file, const char 
     if ((result = fs_write_all(fs, file, data, sizeof(data), 0)) != 0)
         return segment_fail(error, result, "write", path);
     if ((result = fs->ops->sync(fs, file)) != 0)
-        return segment_fail(error, result, "sync", path);
+        return segment_fail_sync(error, result, "sync", path);
     return 0;
 }
 
@@ -155,6 +165,6 @@ int segment_prepare(const struct segment_order *order, struct store_error *ret_e
     if ((result = fs->ops->rename(fs, new_path, path)) != 0)
         return segment_fail(ret_error, result, "rename to", path);
     if ((result = fs->ops->sync_directory(fs, order->directory)) != 0)
-        return segment_fail(ret_error, result, "sync directory", order->directory);
+        return segment_fail_sync(ret_error, result, "sync directory", order->directory);
     return 0;
 }

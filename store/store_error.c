@@ -3,6 +3,7 @@
 #include "store_error.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -19,4 +20,16 @@ int store_error_set(struct store_error *error, int code, int system_errno, const
     vsnprintf(error->text, sizeof(error->text), format, arguments);
     va_end(arguments);
     return code;
+}
+
+bool store_errno_is_full(int system_errno)
+{
+    return system_errno == ENOSPC || system_errno == EDQUOT;
+}
+
+int store_error_of_sync(struct store_error *error)
+{
+    assert(error->system_errno > 0);
+    error->fatal = !store_errno_is_full(error->system_errno);
+    return error->code;
 }

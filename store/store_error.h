@@ -18,4 +18,11 @@ __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *er
                                                           int system_errno, const char *format,
                                                           ...);
 
+/* Returns true for the errno of a full disk or an exhausted quota. */
+bool store_errno_is_full(int system_errno);
+
+/* For an error that is filled in, of a sync or a direct write: makes it fatal, unless the disk is full. A bad medium
+ * has many errnos besides EIO, such as ENODATA, EREMOTEIO, ENOLINK and ETIMEDOUT. Returns its code. */
+int store_error_of_sync(struct store_error *error);
+
 #endif

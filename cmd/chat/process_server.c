@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "failed_journal.h"
 #include "process_inside.h"
 
 /* Short, since those who use this wait for what happens when somebody is gone. */
@@ -167,6 +168,7 @@ static int open_node(struct process *process, char *sentence)
         .heartbeat_ms = HEARTBEAT_MS,
         .election_ms = ELECTION_MS,
         .scout_on_demand = true,
+        .journal_failed = failed_journal_exit,
         .logger = process->options->logger,
     };
     int error = failpoints_new(&process->failpoints, &failpoints);

@@ -118,7 +118,7 @@ static const struct argp_option own_options[] = {
     {NULL, 0, NULL, 0, "Latency:", 4},
     {"cached-writes", KEY_CACHED_WRITES, NULL, 0,
      "Write the journal through the page cache, and only from a thread. This is slower, but the member keeps "
-     "answering while its file system is frozen (default: direct writes where possible)",
+     "answering while its file system is frozen (default: direct writes on ext4, XFS and btrfs)",
      4},
     {"spin-us", KEY_SPIN_US, "N", 0,
      "Microseconds for which a busy member polls for its next event before it sleeps. This trades idle CPU time for "

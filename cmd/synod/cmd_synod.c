@@ -12,6 +12,7 @@
 #include "busy_port.h"
 #include "commands.h"
 #include "exit_status.h"
+#include "failed_journal.h"
 #include "output_finish.h"
 #include "peer_certificates.h"
 #include "synod_get.h"
@@ -105,6 +106,7 @@ static int open_host(struct run *run, char *sentence)
         .data_dir = arguments->path,
         .propose_after_ns = arguments->timeout_ns,
         .logger = &run->warnings.logger,
+        .journal_failed = failed_journal_exit,
         .observe = on_happening,
         .observe_context = run,
     };

@@ -131,7 +131,7 @@ uint64_t decree_log_last(struct decree_log *log);
 uint64_t decree_log_find(struct decree_log *log, uint64_t request_id);
 
 /* Blocks until this member has the item, but at most for timeout_ms. Do not call this on the loop
- * thread. Returns 0, or NOT_FOUND after the timeout. */
+ * thread. Returns 0, NOT_FOUND after the timeout, or CLOSED if the node has ended without the item. */
 int decree_log_wait(struct decree_log *log, uint64_t index, uint64_t timeout_ms);
 
 /* Asks a majority, and calls done when this member has every item that any member had at the time
@@ -144,7 +144,7 @@ int decree_log_read(struct decree_log *log, decree_log_done *done, void *argumen
 typedef int decree_log_deliver(void *argument, const struct decree_log_item *item);
 
 /* Delivers all existing and future items from the index from on. Dropped items stay in memory until
- * the subscription has delivered them. Errors: INVALID, NOMEM, COMPACTED (the item is dropped
+ * the subscription has delivered them. No more items come after members.ended. Errors: INVALID, NOMEM, COMPACTED (the item is dropped
  * already), IO (no thread could be started). */
 int decree_log_subscribe(struct decree_log *log, uint64_t from, decree_log_deliver *deliver,
                          void *argument, struct decree_log_subscription **ret_subscription);

@@ -21,6 +21,9 @@
  * A member without data_dir forgets its votes when it is closed, so it must be replaced too. If it is
  * opened again while its cluster runs, it logs the reason and ends with DECREE_FATE_EMPTIED. Only the
  * members that have met its earlier run are sure to notice this.
+ *
+ * If the disk fails a sync, the node logs the reason and ends with DECREE_FATE_FAILED. It acknowledges
+ * nothing more, and the process continues. A full disk only makes the node wait.
  */
 #ifndef DECREE_NODE_H
 #define DECREE_NODE_H
@@ -130,7 +133,8 @@ enum decree_fate {
     DECREE_FATE_EMPTIED,    /* the member has lost its data: replace it, and join */
     DECREE_FATE_FOREIGN,    /* the directory is of another cluster or member */
     DECREE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-    DECREE_FATE_OUTDATED    /* the directory has lost records; the next open repairs it */
+    DECREE_FATE_OUTDATED,   /* the directory has lost records; the next open repairs it */
+    DECREE_FATE_FAILED /* the disk has failed a sync, or memory has run out; see decree_node_fate() */
 };
 
 struct decree_member_options {
@@ -229,6 +233,11 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 
 /* Copies the core's status after the last turn of the loop. Any thread may call this. */
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status);
+
+/* Returns why the node has ended, or 0 while it takes part; it is set before members.ended is called. After
+ * DECREE_FATE_FAILED, *ret_errno is the errno of the failure; else 0. *ret_text is the text that members.ended
+ * gets, or empty, and is valid until the node closes. Both may be NULL. Any thread may call this. */
+enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text);
 
 /* Lets the loop thread poll for up to spin_us microseconds before it sleeps, while events come that often
  * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or

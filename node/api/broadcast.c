@@ -21,6 +21,7 @@
 
 #include "holdback_state.h"
 #include "machines.h"
+#include "node_failure.h"
 #include "sender.h"
 
 #define PROGRAM_MACHINE 0x01u /* names the program's state; no command begins with it */
@@ -32,6 +33,12 @@ struct waiting { /* for the delivery of a message of this member */
     uint32_t size; /* of the message */
 };
 
+struct reading { /* under way */
+    const struct decree_broadcast *broadcast;
+    decree_done *done;
+    void *argument;
+};
+
 struct decree_broadcast {
     struct decree_node *node;
     struct machines machines;
@@ -39,6 +46,7 @@ struct decree_broadcast {
     void *context;
     struct decree_member_options members; /* the program's */
     struct holdback holdback;             /* the loop thread's */
+    bool lacks_message;                   /* for lack of memory; likewise */
     uv_mutex_t lock;
     /* Under the lock: */
     struct sender sender;
@@ -78,7 +86,11 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     struct envelope message;
 
     assert(slot > 0);
-    holdback_take_in(&broadcast->holdback, data, size);
+    if (broadcast->lacks_message || !holdback_take_in(&broadcast->holdback, data, size)) {
+        broadcast->lacks_message = true;
+        node_fail_for_memory();
+        return NULL;
+    }
     while (holdback_next(&broadcast->holdback, &message)) {
         struct waiting *waiting;
 
@@ -129,7 +141,9 @@ static void broadcast_on_ended(void *context, enum decree_fate fate, const char 
 
 static void *save_begin(void *context)
 {
-    return holdback_save_new(&((struct decree_broadcast *)context)->holdback);
+    struct decree_broadcast *broadcast = context;
+
+    return broadcast->lacks_message ? NULL : holdback_save_new(&broadcast->holdback);
 }
 
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
@@ -236,6 +250,17 @@ static void decided(void *argument, int error, decree_slot slot, void *result)
     (void)argument;
 }
 
+static void broadcast_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct reading reading = *(struct reading *)argument;
+
+    free(argument);
+    if (reading.broadcast->lacks_message)
+        reading.done(reading.argument, DECREE_LOST, 0, NULL);
+    else
+        reading.done(reading.argument, error, slot, result);
+}
+
 /* ---- any thread ---- */
 
 /* Under the lock. */
@@ -289,7 +314,17 @@ int decree_broadcast_send(struct decree_broadcast *broadcast, const void *messag
 
 int decree_broadcast_read(struct decree_broadcast *broadcast, decree_done *done, void *argument)
 {
-    return decree_node_read(broadcast->node, done, argument);
+    struct reading *reading = malloc(sizeof(*reading));
+    int error;
+
+    assert(done != NULL);
+    if (reading == NULL)
+        return DECREE_NOMEM;
+    *reading = (struct reading){.broadcast = broadcast, .done = done, .argument = argument};
+    error = decree_node_read(broadcast->node, broadcast_on_read, reading);
+    if (error != 0)
+        free(reading);
+    return error;
 }
 
 decree_node_id decree_broadcast_self(const struct decree_broadcast *broadcast)

@@ -20,6 +20,7 @@
 #include "log_board_state.h"
 #include "log_subscription.h"
 #include "machines.h"
+#include "node_failure.h"
 
 #define SMALL_BYTES 1024u                   /* encoded on the stack */
 #define BATCH_BYTES_MAX (16u * 1024 * 1024) /* of a batch, and one item more */
@@ -30,7 +31,9 @@ struct decree_log {
     struct machines machines;
     struct log_board board;
     struct ordered_log_result result; /* of the last command; the loop thread's */
+    bool lacks_item;                  /* for lack of memory; likewise */
     struct log_subscriptions subscriptions;
+    struct decree_member_options members; /* the program's */
 };
 
 struct proposal { /* under way */
@@ -46,13 +49,22 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     struct decree_log *log = context;
 
     assert(slot > 0);
+    if (log->lacks_item)
+        return &log->result;
     log->result = log_board_apply(&log->board, data, size);
+    if (log->result.error == DECREE_NOMEM) {
+        log->lacks_item = true;
+        log->result.error = DECREE_LOST; /* the other members have the item */
+        node_fail_for_memory();
+    }
     return &log->result;
 }
 
 static void *save_begin(void *context)
 {
-    return log_board_save_begin(&((struct decree_log *)context)->board);
+    struct decree_log *log = context;
+
+    return log->lacks_item ? NULL : log_board_save_begin(&log->board);
 }
 
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
@@ -82,6 +94,23 @@ static int load_end(void *context, void *load, bool accept)
     return log_board_load_end(&((struct decree_log *)context)->board, load, accept);
 }
 
+static void log_on_changed(void *context, const struct decree_member_list *list)
+{
+    const struct decree_log *log = context;
+
+    if (log->members.changed != NULL)
+        log->members.changed(log->members.context, list);
+}
+
+static void log_on_ended(void *context, enum decree_fate fate, const char *text)
+{
+    struct decree_log *log = context;
+
+    log_board_end(&log->board);
+    if (log->members.ended != NULL)
+        log->members.ended(log->members.context, fate, text);
+}
+
 static void proposed(void *argument, int error, decree_slot slot, void *result)
 {
     struct proposal proposal = *(struct proposal *)argument;
@@ -104,6 +133,8 @@ static void has_read(void *argument, int error, decree_slot slot, void *result)
     assert(result == NULL);
     (void)slot;
     free(argument);
+    if (proposal.log->lacks_item)
+        error = DECREE_LOST;
     if (proposal.done != NULL)
         proposal.done(proposal.argument, error, error == 0 ? decree_log_last(proposal.log) : 0);
 }
@@ -341,7 +372,7 @@ uint64_t decree_log_find(struct decree_log *log, uint64_t request_id)
 
 int decree_log_wait(struct decree_log *log, uint64_t index, uint64_t timeout_ms)
 {
-    return log_board_wait(&log->board, index, timeout_ms) ? 0 : DECREE_NOT_FOUND;
+    return log_board_wait(&log->board, index, timeout_ms);
 }
 
 decree_node_id decree_log_self(const struct decree_log *log)
@@ -442,6 +473,10 @@ int decree_log_open(struct decree_log **ret_log, const struct decree_log_options
                                           .load_end = load_end});
     node = options->node;
     node.machine = machines_all(&log->machines);
+    log->members = node.members;
+    node.members.changed = log_on_changed;
+    node.members.ended = log_on_ended;
+    node.members.context = log;
     error = decree_node_open(&log->node, &node, ret_error_text);
     if (error != 0) {
         release(log);

@@ -146,14 +146,22 @@ void log_board_sleep(struct log_board *board)
     board->sleepers--;
 }
 
-bool log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms)
+void log_board_end(struct log_board *board)
+{
+    uv_mutex_lock(&board->lock);
+    board->has_ended = true;
+    uv_cond_broadcast(&board->grown);
+    uv_mutex_unlock(&board->lock);
+}
+
+int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms)
 {
     bool forever = timeout_ms > TIMEOUT_MS_MAX;
     uint64_t until_ns = forever ? 0 : uv_hrtime() + timeout_ms * MS_NS;
-    bool exists;
+    int error = 0;
 
     uv_mutex_lock(&board->lock);
-    while (ordered_log_last(board->items) < index) {
+    while (ordered_log_last(board->items) < index && !board->has_ended) {
         uint64_t now_ns = uv_hrtime();
 
         if (forever) {
@@ -166,7 +174,8 @@ bool log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms
         (void)uv_cond_timedwait(&board->grown, &board->lock, until_ns - now_ns);
         board->sleepers--;
     }
-    exists = ordered_log_last(board->items) >= index;
+    if (ordered_log_last(board->items) < index)
+        error = board->has_ended ? DECREE_CLOSED : DECREE_NOT_FOUND;
     uv_mutex_unlock(&board->lock);
-    return exists;
+    return error;
 }

@@ -27,6 +27,7 @@ struct log_board {
     /* Under the lock: */
     struct ordered_log *items;
     uint32_t sleepers;
+    bool has_ended; /* no item will follow */
     struct log_reader *readers;
     struct log_retired *retired; /* replaced logs that are still being read */
 };
@@ -42,8 +43,11 @@ struct ordered_log_result log_board_apply(struct log_board *board, const uint8_t
 /* Replaces all items by those of a loaded state, which the board then owns. Errors: NOMEM. */
 int log_board_replace(struct log_board *board, struct ordered_log *items);
 
-/* Waits until the item exists. Returns false after the timeout. */
-bool log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
+/* Ends all waits for items that do not exist. */
+void log_board_end(struct log_board *board);
+
+/* Waits until the item exists. Errors: NOT_FOUND after the timeout, CLOSED after log_board_end(). */
+int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
 
 /* Under the lock: waits for the next item, or for a broadcast of grown. */
 void log_board_sleep(struct log_board *board);

@@ -7,7 +7,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#define RUN_ITEMS 64u /* looked up at a time */
+#define RUN_ITEMS 64u    /* looked up at a time */
+#define NO_MEMORY_MS 20u /* until the next attempt */
 
 struct decree_log_subscription {
     struct decree_log_subscription *next;
@@ -81,10 +82,12 @@ static bool deliver(struct decree_log_subscription *subscription, struct log_com
                                    .origin = command->origin,
                                    .request_id = command->request_id,
                                    .value_count = command->value_count};
-    bool room = make_room(subscription, command->value_count);
 
-    assert(room && "out of memory: items cannot be skipped");
-    (void)room;
+    while (!make_room(subscription, command->value_count)) { /* no item may be skipped */
+        if (is_ending(subscription))
+            return false;
+        uv_sleep(NO_MEMORY_MS);
+    }
     for (uint32_t i = 0; i < item.value_count; i++)
         subscription->values[i] = log_command_next(command);
     item.values = subscription->values;

@@ -9,6 +9,7 @@
  *              join      <----------  ends
  */
 #include <assert.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include "logger_stderr.h"
 #include "machines.h"
 #include "member_forms.h"
+#include "node_failure.h"
 #include "node_members.h"
 #include "peer_certificates.h"
 #include "spinner.h"
@@ -38,6 +40,7 @@ struct decree_node {
     struct host_options options;   /* pointers in it: while opening */
     struct decree_tls_options tls; /* likewise */
     struct peer_certificates certificates;
+    bool lacks_memory; /* its machine does */
     int error;
     char sentence[SENTENCE_BYTES];
     struct logger_stderr stderr_logger;
@@ -75,6 +78,18 @@ static const struct logger *init_logger(struct decree_node *node,
 
 /* ---- the loop thread ---- */
 
+static _Thread_local struct decree_node *node_of_thread;
+
+void node_fail_for_memory(void)
+{
+    struct decree_node *node = node_of_thread;
+
+    assert(node != NULL);
+    node->lacks_memory = true;
+    if (node->host != NULL) /* else it still opens */
+        host_fail(node->host, ENOMEM, "there is no memory to apply a command");
+}
+
 static void host_closed(void *context)
 {
     struct decree_node *node = context;
@@ -105,6 +120,7 @@ static void run(void *argument)
 {
     struct decree_node *node = argument;
 
+    node_of_thread = node;
     block_signals();
     spinner_start(&node->spinner, &node->loop);
     node->error = peer_certificates_open(&node->certificates, &node->loop, &node->tls,
@@ -115,6 +131,8 @@ static void run(void *argument)
     if (node->error == 0) {
         node->self = host_self(node->host);
         node_members_start(&node->members, &node->loop, node->host);
+        if (node->lacks_memory)
+            node_fail_for_memory();
     } else {
         host_closed(node);
     }
@@ -350,6 +368,18 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status)
 {
     host_status(node->host, ret_status);
+}
+
+enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text)
+{
+    const struct node_members *members = &node->members;
+    enum decree_fate fate = atomic_load(&members->fate);
+
+    if (ret_errno != NULL)
+        *ret_errno = fate != 0 ? members->fate_errno : 0;
+    if (ret_text != NULL)
+        *ret_text = fate != 0 ? members->fate_text : "";
+    return fate;
 }
 
 int decree_node_spin(struct decree_node *node, uint32_t spin_us)

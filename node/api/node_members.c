@@ -207,10 +207,14 @@ static void node_members_on_fate(void *context, enum engine_fate fate, const cha
                                              [ENGINE_FATE_EMPTIED] = DECREE_FATE_EMPTIED,
                                              [ENGINE_FATE_FOREIGN] = DECREE_FATE_FOREIGN,
                                              [ENGINE_FATE_SUPERSEDED] = DECREE_FATE_SUPERSEDED,
-                                             [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED};
+                                             [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED,
+                                             [ENGINE_FATE_FAILED] = DECREE_FATE_FAILED};
     struct node_members *members = context;
 
     assert(fate != ENGINE_FATE_NONE && fate < sizeof(fates) / sizeof(fates[0]));
+    members->fate_errno = host_failure(members->host);
+    members->fate_text = text;
+    atomic_store(&members->fate, fates[fate]);
     node_members_end(members);
     if (members->options.ended != NULL)
         members->options.ended(members->options.context, fates[fate], text);

@@ -17,7 +17,10 @@ struct node_members {
     struct decree_transport *transport; /* the program's own, or NULL */
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
-    atomic_bool has_ended; /* the node takes no more changes */
+    atomic_bool has_ended;         /* the node takes no more changes */
+    _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
+    int fate_errno;
+    const char *fate_text; /* the host's */
     uv_mutex_t lock;
     /* Under the lock; the loop thread reads the list without it: */
     struct decree_member_list list;

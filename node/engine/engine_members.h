@@ -29,7 +29,8 @@ enum engine_fate { /* why a node takes no further part; its owner should close i
                    ENGINE_FATE_EMPTIED, /* the member had another folder; this one is unused, and can be erased */
                    ENGINE_FATE_FOREIGN, /* the folder has data that are not this member's in this cluster */
                    ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-                   ENGINE_FATE_OUTDATED /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_OUTDATED, /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_FAILED /* a sync has failed, or memory has run out; only a host finds this */
 };
 
 enum engine_event_type {

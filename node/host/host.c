@@ -79,6 +79,16 @@ static void publish_status(struct host *host)
     uv_mutex_unlock(&host->status_lock);
 }
 
+static void poll_journal(struct host *host)
+{
+    const struct store_error *failure;
+
+    journal_thread_poll(host->common.journal_thread);
+    failure = journal_thread_failure(host->common.journal_thread);
+    if (failure != NULL)
+        host_fail(host, failure->system_errno, failure->text);
+}
+
 void host_turn(struct host *host)
 {
     uint64_t began_ns = uv_hrtime();
@@ -94,7 +104,9 @@ void host_turn(struct host *host)
     }
     engine_set_now(host->engine, began_ns);
     if (host->common.journal_thread != NULL)
-        journal_thread_poll(host->common.journal_thread);
+        poll_journal(host);
+    if (host->failure != 0) /* host_notify() ends the node */
+        return;
     if (host->poll_transport != NULL)
         (void)host->poll_transport(host->common.transport);
     if (host->links_due)

@@ -55,9 +55,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
     const struct logger *logger;   /* borrowed; may be NULL */
-    /* A sync failed; called on the journal's thread. Nothing is written from then on: the owner
-     * closes the host, and may open it again, which reads back what is surely on disk. NULL: the
-     * process ends, with 74. */
+    /* The journal has failed; called on its thread, for an owner that ends its process at once. May be NULL.
+     * If it returns, the host ends with ENGINE_FATE_FAILED. */
     void (*journal_failed)(void *context, const char *sentence);
     void *journal_failed_context;
     /* Called about once a second while the data directory is read; text: what is being done, and how far

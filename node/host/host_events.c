@@ -87,6 +87,7 @@ static void describe_fate(struct host *host, const char *witness)
             " lost its end. At its next start the member repairs itself from its peers",
             witness, host->name);
         break;
+    case ENGINE_FATE_FAILED:
     case ENGINE_FATE_NONE:
         break;
     }

@@ -59,6 +59,7 @@ struct host {
     bool is_recovering;
     bool has_ended;                  /* the owner has been notified of the fate */
     char fate[SENTENCE_BYTES];       /* its text; empty: none */
+    int failure;                     /* see host_failure() */
     char repair[HOST_TROUBLE_BYTES]; /* how the repair is doing; empty: none is needed */
     struct fs *fs;
     char *data_dir;     /* NULL: none */

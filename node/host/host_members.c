@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* host_members.c -- the roster as the owner of a host sees it, and the end of a node; see host_members.h. */
+#include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -128,9 +130,27 @@ void host_reword(const struct host_member_options *members, char *text)
     }
 }
 
+void host_fail(struct host *host, int system_errno, const char *what)
+{
+    assert(system_errno > 0);
+    if (host->fate[0] != '\0')
+        return;
+    host->failure = system_errno;
+    (void)snprintf(host->fate, sizeof(host->fate),
+                   "%.600s; %s has ended. Close it, %s, and open it again", what, host->name,
+                   system_errno == ENOMEM ? "free some memory" : "check its disk");
+    log_error(host->logger, "node_failed", "node=%s errno=%d reason=\"%s\"", host->name,
+              system_errno, host->fate);
+}
+
+int host_failure(const struct host *host)
+{
+    return host->failure;
+}
+
 static void end_node(struct host *host)
 {
-    enum engine_fate fate = engine_fate(host->engine);
+    enum engine_fate fate = host->failure != 0 ? ENGINE_FATE_FAILED : engine_fate(host->engine);
 
     host->has_ended = true;
     host->erases_folder = fate == ENGINE_FATE_EMPTIED && host->data_dir != NULL &&

@@ -44,6 +44,13 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     void *context;
 };
 
+/* Ends the node with ENGINE_FATE_FAILED after this turn, unless it has another fate. what: the failure, such
+ * as "cannot sync FILE: REASON". A later open reads back what is surely on disk. */
+void host_fail(struct host *host, int system_errno, const char *what);
+
+/* The errno of that failure; 0 if there is none. */
+int host_failure(const struct host *host);
+
 /* This node's id. It need not be its place in host_options.cluster. */
 decree_node_id host_self(const struct host *host);
 

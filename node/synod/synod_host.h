@@ -67,6 +67,8 @@ struct synod_host_options { /* copied, but fs and logger */
     uint64_t propose_after_ns;  /* unless the value is known by then */
     struct fs *fs;              /* NULL: the system's */
     const struct logger *logger;
+    /* As in host.h, with the context of observe. The node gives no promise or vote afterwards. */
+    void (*journal_failed)(void *context, const char *sentence);
     void (*observe)(void *context, const struct synod_happening *happening); /* may be NULL */
     void *observe_context;
 };

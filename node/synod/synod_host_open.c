@@ -87,10 +87,13 @@ static int restore_core(struct synod_host *host, char *sentence)
     return 0;
 }
 
-static int recover(struct synod_host *host, char *sentence)
+static int recover(struct synod_host *host, const struct synod_host_options *options,
+                   char *sentence)
 {
     struct journal_thread_options thread = {
         .sink = {.context = host, .persisted = synod_host_on_persisted, .fetched = ignore_fetched},
+        .fatal = options->journal_failed,
+        .fatal_context = options->observe_context,
         .logger = host->logger};
     decree_lsn last_lsn;
     int error = host_common_recover(&host->common, restore_record, host, sentence);
@@ -183,7 +186,7 @@ static int open_parts(struct synod_host *host, uv_loop_t *loop,
     if (error == 0)
         error = open_transport(host, options, sentence);
     if (error == 0)
-        error = recover(host, sentence);
+        error = recover(host, options, sentence);
     return error;
 }
 

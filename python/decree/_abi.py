@@ -176,6 +176,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_self": (c_uint32, c_void_p),
     "decree_node_register": (c_int, c_void_p, POINTER(decree_register_request), decree_register_done, c_void_p),
     "decree_node_status": (None, c_void_p, POINTER(decree_status)),
+    "decree_node_fate": (c_enum, c_void_p, POINTER(c_int), POINTER(c_char_p)),
     "decree_node_spin": (c_int, c_void_p, c_uint32),
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),

@@ -147,12 +147,17 @@ class Fate(enum.Enum):
     FOREIGN = 3
     SUPERSEDED = 4
     OUTDATED = 5
+    FAILED = 6
 
 
 class EndedError(ClosedError):
-    """The node has closed because it is no member any more. fate is the reason."""
+    """The node has closed because it can take no further part. fate is the reason.
+
+    With Fate.FAILED the disk has failed a sync, or memory has run out, and errno is the number of that error.
+    """
 
     fate: Fate
+    errno: int | None = None
 
 
 BY_CODE = {kind.code: kind for kind in Error.__subclasses__() if kind.code != 0}

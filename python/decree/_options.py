@@ -92,8 +92,7 @@ def attach_events(struct: _abi.decree_node_options, session: Session, on_members
     def on_ended(_context: int, fate: int, text: bytes) -> None:
         error = EndedError(decode(text))
         error.fate = Fate(fate)
-        session.ended = error
-        session.stop()
+        session.end(error)
 
     if on_members is not None:
         check_function("on_members", on_members, 1)

@@ -65,6 +65,7 @@ class Session:
         self.cleanups = contextlib.ExitStack()  # run after the close
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
+        self._ending = threading.Lock()
         self.is_stopping = False
         self.closed = Latch()
         self.bell: queue.SimpleQueue[None] = queue.SimpleQueue()  # put() is safe in finalizers and signal handlers.
@@ -101,6 +102,22 @@ class Session:
         is_node = self.kind == "node"
         self.node.value = self.handle.value if is_node else getattr(library(), f"decree_{self.kind}_node")(self.handle)
         self.id = library().decree_node_self(self.node)
+        with self._ending:
+            if self.ended is not None:
+                self._add_errno(self.ended)
+
+    def _add_errno(self, error: EndedError) -> None:
+        number = ctypes.c_int()
+        library().decree_node_fate(self.node, ctypes.byref(number), None)
+        error.errno = number.value or None
+
+    def end(self, error: EndedError) -> None:
+        """The node has ended. If it has not opened yet, the keeper adds the errno."""
+        with self._ending:
+            if self.node.value:
+                self._add_errno(error)
+            self.ended = error
+        self.stop()
 
     def _close_handle(self) -> None:
         self.is_stopping = True

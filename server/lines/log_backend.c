@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 
 #define ITEM_BYTES_MAX (UINT32_C(1) << 20)
 
@@ -46,6 +47,11 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
         return &backend->result;
     }
     backend->result = ordered_log_apply(backend->items, data + head, size - head);
+    if (backend->result.error == DECREE_NOMEM) {
+        (void)fputs("decree: there is no memory for an item of the log, so the process ends\n",
+                    stderr);
+        _Exit(EX_OSERR);
+    }
     ordered_log_sweep(backend->items,
                       backend->save != NULL ? log_save_lowest(backend->save) : UINT64_MAX);
     return &backend->result;

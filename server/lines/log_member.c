@@ -12,6 +12,7 @@
 #include "log_member.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +38,6 @@ struct log_member {
     struct loop_part part; /* its timer closes the node, or opens it again */
     uv_signal_t signals[SIGNAL_COUNT];
     struct serve_tls tls;
-    uv_async_t failed; /* sent by the journal's thread when a sync failed */
     struct log_backend backend;
     struct machines machines;
     struct host *host;
@@ -61,21 +61,17 @@ static void flush_service(void *context)
         log_service_flush(member->service);
 }
 
-/* Called on the journal's thread. */
-static void on_journal_failed(void *context, const char *error_text)
-{
-    struct log_member *member = context;
-
-    assert(error_text != NULL);
-    uv_async_send(&member->failed);
-}
-
-/* The timer closes the node. An outdated one is opened again, which repairs it. */
+/* The timer closes the node. An outdated or failed one is opened again, which repairs it. */
 static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
 {
     struct log_member *member = context;
 
-    if (fate != ENGINE_FATE_OUTDATED) {
+    if (fate == ENGINE_FATE_FAILED) {
+        log_error(member->options->logger, "reopening", "node=%s reason=\"%s\"",
+                  cluster_spec_name(&member->options->cluster, member->options->self),
+                  host_failure(member->host) == ENOMEM ? "the journal is out of memory"
+                                                       : "a sync of the journal failed");
+    } else if (fate != ENGINE_FATE_OUTDATED) {
         member->stopping = true;
         member->fate = fate;
         snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
@@ -105,8 +101,6 @@ static int log_member_open_node(struct log_member *member, char *error_text)
         .logger = options->logger,
         .after_turn = flush_service,
         .after_turn_context = member,
-        .journal_failed = on_journal_failed,
-        .journal_failed_context = member,
     };
     int error = host_open(&member->host, &member->loop, &host, error_text);
 
@@ -149,7 +143,6 @@ static void log_member_close_handles(struct log_member *member)
     for (size_t i = 0; i < SIGNAL_COUNT; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
     serve_tls_unwatch(&member->tls);
-    uv_close((uv_handle_t *)&member->failed, NULL);
     loop_part_close(&member->part, on_log_member_closed, member);
 }
 
@@ -195,18 +188,6 @@ static void close_node(struct log_member *member)
     member->host_closing = true;
     log_backend_detach(&member->backend);
     host_close(member->host, on_log_node_closed, member);
-}
-
-static void on_failed(uv_async_t *async)
-{
-    struct log_member *member = async->data;
-
-    if (member->host == NULL || member->host_closing)
-        return;
-    log_error(member->options->logger, "reopening",
-              "node=%s reason=\"a sync of the journal failed\"",
-              cluster_spec_name(&member->options->cluster, member->options->self));
-    close_node(member);
 }
 
 static void on_log_member_timer(void *context)
@@ -272,15 +253,10 @@ static int log_member_init_handles(struct log_member *member, char *error_text)
 
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
-    if (uv_async_init(&member->loop, &member->failed, on_failed) != 0) {
-        uv_loop_close(&member->loop);
-        return sentence_fail(error_text, DECREE_IO, "cannot set up a way to wake the event loop");
-    }
     for (size_t i = 0; i < SIGNAL_COUNT; i++) {
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
     }
-    member->failed.data = member;
     loop_part_start(&member->part, &member->loop, &part_calls, member);
     return 0;
 }

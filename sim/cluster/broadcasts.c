@@ -227,7 +227,8 @@ void broadcasts_apply(struct broadcasts *broadcasts, unsigned node, const uint8_
     bool any = false;
 
     assert(node >= 1 && node <= SIM_NODES_MAX);
-    holdback_take_in(holdback, data, size);
+    if (!holdback_take_in(holdback, data, size))
+        assert(!"out of memory");
     while (holdback_next(holdback, &message)) {
         on_deliver(broadcasts, node, &message);
         any = true;

@@ -31,9 +31,10 @@ static void do_later(struct sim_journal *journal, unsigned syncs, world_action *
 
 void sim_checkpoint_permit(struct journal *port)
 {
-    struct store_error ignored;
+    struct store_error error = {.code = 0};
 
-    (void)disk_journal_permit_checkpoints(journal_of(port)->journal, &ignored);
+    if (disk_journal_permit_checkpoints(journal_of(port)->journal, &error) != 0)
+        sim_journal_note_error(journal_of(port), &error);
 }
 
 bool sim_checkpoint_wanted(struct journal *port, bool is_smaller)
@@ -53,6 +54,7 @@ static void report(struct sim_journal *journal, uint64_t bytes, int error,
 {
     if (error != 0)
         checkpoint_writer_abandon(&journal->checkpoint.writer);
+    sim_journal_note_error(journal, what);
     journal->sink->checkpointed(journal->sink->context, bytes, error, what->text);
     journal->owner.notify(journal->owner.context);
 }

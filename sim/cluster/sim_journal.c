@@ -221,27 +221,35 @@ static void journal_drop_members(struct sim_journal *journal)
     journal->members = (struct journal_members){.contents = NULL};
 }
 
-/* Returns false if the file must wait for earlier records, or for the disk. */
-static bool journal_try_members(struct sim_journal *journal)
+void sim_journal_note_error(struct sim_journal *journal, const struct store_error *error)
 {
-    struct store_error ignored;
+    if (!error->fatal)
+        return;
+    disk_journal_abandon(journal->journal, error);
+    journal->owner.fatal(journal->owner.context, error->text);
+}
 
+/* Returns false if the file must wait for earlier records, or for the disk. */
+static bool journal_try_members(struct sim_journal *journal, struct store_error *error)
+{
     return disk_journal_synced_lsn(journal->journal) >= journal->members_lsn &&
-           sim_journal_write_members(journal, &journal->members, &ignored) == 0;
+           sim_journal_write_members(journal, &journal->members, error) == 0;
 }
 
 static void journal_on_members(void *context, uint64_t life, void *memory)
 {
     struct sim_journal *journal = context;
+    struct store_error error = {0};
 
     (void)memory;
     if (life != journal->life)
         return;
-    if (journal->stalled_until_ns <= journal->world->now_ns && journal_try_members(journal))
+    if (journal->stalled_until_ns <= journal->world->now_ns && journal_try_members(journal, &error))
         journal_drop_members(journal);
     else
         world_at(journal->world, journal->world->now_ns + JOURNAL_RETRY_NS, journal_on_members,
                  journal, life, NULL);
+    sim_journal_note_error(journal, &error);
 }
 
 /* As in store/journal_members.c. */
@@ -328,6 +336,8 @@ int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *s
     journal->sink = sink;
     if (error == 0)
         journal->appended_lsn = disk_journal_written_lsn(journal->journal);
+    if (error == 0 && journal->options->medium_fails != 0)
+        disk_journal_write_directly(journal->journal);
     return error;
 }
 
@@ -349,10 +359,11 @@ void sim_journal_kill(struct sim_journal *journal)
 void sim_journal_close(struct sim_journal *journal)
 {
     struct disk_faults *faults = disk_faults(journal->disk), before = *faults;
+    struct store_error ignored;
 
     *faults = (struct disk_faults){.full = false};
     if (journal->members.contents != NULL)
-        (void)journal_try_members(journal);
+        (void)journal_try_members(journal, &ignored);
     sim_checkpoint_kill(&journal->checkpoint);
     disk_journal_close(journal->journal);
     journal->journal = NULL;

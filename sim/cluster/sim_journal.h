@@ -92,4 +92,7 @@ uint64_t sim_journal_stall_check_ns(const struct sim_journal *journal);
 void sim_journal_freeze(struct sim_journal *journal);
 void sim_journal_thaw(struct sim_journal *journal);
 
+/* After work on another file of the folder: a fatal error ends the node. */
+void sim_journal_note_error(struct sim_journal *journal, const struct store_error *error);
+
 #endif

@@ -85,6 +85,7 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
         return latest->former != 0 && own->identity == latest->former;
     case ENGINE_FATE_OUTDATED:
         return node->member.folder == SIM_FOLDER_OUTDATED;
+    case ENGINE_FATE_FAILED:
     case ENGINE_FATE_NONE:
         break;
     }

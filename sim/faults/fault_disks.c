@@ -43,6 +43,7 @@ void faults_set_disks(struct faults *faults, bool calm)
         moods.write_fails = (uint32_t)options->write_fails;
         moods.write_short = (uint32_t)options->write_short;
         moods.sync_fails = (uint32_t)options->sync_fails;
+        moods.medium_fails = (uint32_t)options->medium_fails;
     }
     for (unsigned id = 1; id <= faults->cluster->node_count; id++)
         *disk_faults(sim_cluster_node(faults->cluster, id)->disk) = moods;

@@ -142,7 +142,8 @@ static void knobs_leave_out(struct sim_options *knobs, uint32_t without)
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_NETWORK)) != 0)
         knobs->leader_loss = knobs->change_crash = 0;
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_DISKS)) != 0)
-        knobs->checkpoint_crash = knobs->sync_fails = knobs->wipe = knobs->damage = 0;
+        knobs->checkpoint_crash = knobs->sync_fails = knobs->medium_fails = knobs->wipe =
+            knobs->damage = 0;
 }
 
 void user_options_draw(const struct decree_sim_options *options, uint64_t seed,

@@ -13,6 +13,8 @@
 
 #include "disk_file.h"
 #include "disk_names.h"
+#include "fs_direct.h"
+#include "fs_util.h"
 #include "random_range.h"
 
 #define DISK_HANDLES_MAX 64
@@ -183,7 +185,8 @@ static int disk_sync(struct fs *fs, int handle)
 
     if (disk->stopped || prng_chance(&disk->prng, disk->faults.sync_fails))
         return -EIO;
-    disk_file_sync(disk_handle(disk, handle));
+    if (!disk_handle(disk, handle)->ignores_syncs)
+        disk_file_sync(disk_handle(disk, handle));
     return 0;
 }
 
@@ -288,6 +291,84 @@ static uint64_t disk_random(struct fs *fs)
     return prng_next(&disk_of(fs)->prng);
 }
 
+/* --- direct writes; the caller always waits for them --- */
+
+struct disk_appender {
+    struct disk *disk;
+    int handle; /* -1: none */
+};
+
+static bool disk_is_durable(struct fs *fs, const char *directory, char *ret_kind)
+{
+    (void)fs, (void)directory;
+    memcpy(ret_kind, "simulated", sizeof("simulated"));
+    return true;
+}
+
+static struct fs_appender *disk_create_appender(struct fs *fs)
+{
+    struct disk_appender *appender = malloc(sizeof(*appender));
+
+    if (appender != NULL)
+        *appender = (struct disk_appender){.disk = disk_of(fs), .handle = -1};
+    return (struct fs_appender *)appender;
+}
+
+static void disk_detach(struct disk_appender *appender)
+{
+    if (appender->handle >= 0)
+        disk_close(&appender->disk->fs, appender->handle);
+    appender->handle = -1;
+}
+
+static void disk_destroy_appender(struct fs_appender *appender)
+{
+    disk_detach((struct disk_appender *)appender);
+    free(appender);
+}
+
+static int disk_attach(struct fs_appender *given, const char *path, uint64_t offset)
+{
+    struct disk_appender *appender = (struct disk_appender *)given;
+
+    (void)offset;
+    disk_detach(appender);
+    return disk_open(&appender->disk->fs, path, FS_OPEN_WRITE, &appender->handle);
+}
+
+static int disk_append(struct fs_appender *given, const struct iovec *pieces, size_t count,
+                       uint64_t offset)
+{
+    static const int errors[] = {ENOSPC, EDQUOT, EIO, ENODATA, ENOLINK, ETIMEDOUT, EILSEQ, EROFS};
+    const struct disk_appender *appender = (struct disk_appender *)given;
+    struct disk *disk = appender->disk;
+    struct disk_file *file = disk_handle(disk, appender->handle);
+    int error = 0;
+
+    if (disk->stopped)
+        return -EIO;
+    if (prng_chance(&disk->prng, disk->faults.medium_fails)) {
+        error = errors[prng_below(&disk->prng, sizeof(errors) / sizeof(errors[0]))];
+        count = (size_t)prng_below(&disk->prng, count + 1);
+    }
+    for (size_t i = 0; i < count; offset += pieces[i++].iov_len)
+        disk_file_put(file, pieces[i].iov_base, pieces[i].iov_len, offset);
+    if (error != 0 && error != ENOSPC && error != EDQUOT)
+        file->ignores_syncs = true;
+    if (error == 0 && !file->ignores_syncs)
+        disk_file_sync(file);
+    return -error;
+}
+
+static const struct fs_direct_ops disk_direct_ops = {
+    .is_durable = disk_is_durable,
+    .create = disk_create_appender,
+    .destroy = disk_destroy_appender,
+    .attach = disk_attach,
+    .write = disk_append,
+    .fill = fs_write_zeros,
+};
+
 static const struct fs_ops disk_ops = {
     .open = disk_open,
     .close = disk_close,
@@ -303,6 +384,7 @@ static const struct fs_ops disk_ops = {
     .list = disk_list,
     .lock = disk_lock,
     .random = disk_random,
+    .direct = &disk_direct_ops,
 };
 
 /* --- the disk --- */
@@ -372,7 +454,7 @@ static void disk_forget_processes(struct disk *disk)
 {
     memset(disk->handles, 0, sizeof(disk->handles));
     for (unsigned i = 0; i < disk->file_count; i++)
-        disk->files[i]->locked = false;
+        disk->files[i]->locked = disk->files[i]->ignores_syncs = false;
     disk->stopped = false;
     disk->changes_left = 0;
 }

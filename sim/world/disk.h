@@ -18,6 +18,9 @@
 
 struct disk_faults { /* chances are per million, for each call */
     uint32_t write_fails, write_short, sync_fails;
+    /* A direct write fails: for lack of space, or with an errno of a bad medium. After the latter, syncs of the
+     * file succeed and keep nothing, until the process has ended. */
+    uint32_t medium_fails;
     bool full;      /* whatever makes a file larger fails with ENOSPC */
     bool loses_all; /* a crash keeps no unsynced byte of a file */
 };

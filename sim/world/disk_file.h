@@ -15,6 +15,7 @@ struct disk_file {
     uint64_t size, platter_size, capacity;
     bool *dirty; /* per sector of the capacity */
     bool is_directory, locked;
+    bool ignores_syncs; /* see medium_fails in disk.h */
 };
 
 struct disk_file *disk_file_new(bool is_directory);

@@ -20,6 +20,9 @@ test('machine_states', executable('test_node_machine_states', 'test_machine_stat
     '../../node/api/machines.c', '../../node/api/machines_state.c', include_directories: '../../node/api',
     dependencies: [broadcast_dep, log_dep, uv_dep, thread_dep, cmocka_dep]),
   suite: ['node', 'threads'], timeout: 60)
+test('node_failures', executable('test_node_failures', 'test_failures.c', dependencies: [node_dep, cmocka_dep],
+    link_args: '-Wl,--wrap=fdatasync,--wrap=statfs64,--wrap=malloc,--wrap=calloc,--wrap=realloc'),
+  suite: ['node', 'threads'], timeout: 60)
 test('admission', executable('test_node_admission', 'test_admission.c', dependencies: [node_dep, cmocka_dep]), suite: 'node')
 test('host_members', executable('test_node_host_members', 'test_host_members.c', include_directories: '..',
   dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)

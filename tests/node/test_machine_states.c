@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node_failure.h"
+
 #define COMMANDS_MAX 1000u
 #define STATE_BYTES_MAX 100000u
 
@@ -62,6 +64,11 @@ int decree_node_read(struct decree_node *node, decree_done *done, void *argument
     assert_non_null(node);
     done(argument, 0, 1, NULL);
     return 0;
+}
+
+void node_fail_for_memory(void)
+{
+    fail();
 }
 
 decree_node_id decree_node_self(const struct decree_node *node)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: MIT
-"""test_failures.py -- exceptions and forbidden calls in callbacks."""
+"""test_failures.py -- exceptions and forbidden calls in callbacks, and a disk that fails."""
+import os
 import threading
 
 import pytest
 
 import decree
-from bed import NAMES, WAIT, Counter, fill_until_saved, value_of
+from bed import NAMES, WAIT, Counter, fill_until_saved, run_python, value_of
 
 
 class Fragile(Counter):
@@ -120,3 +121,31 @@ def test_a_completion_calls_the_node_that_closes(on_hub):
         future = node.propose_async(b"1")
         future.add_done_callback(again)
     assert refused.is_set() and isinstance(future.exception(0), decree.LostError)
+
+
+@pytest.mark.parametrize("opening, call", [
+    ("Node(Machine(), **options)", "propose"), ("Log(**options)", "append"), ("Broadcast(Machine(), **options)", "send")])
+def test_a_failed_sync_ends_the_node_and_not_the_interpreter(opening, call, tmp_path):
+    printed = run_python(f"""
+        import decree, errno, logging, os, pathlib
+
+        class Machine:
+            def apply(self, command): pass
+            def deliver(self, origin, message): pass
+
+        logging.disable()
+        options = dict(data_dir="{tmp_path}/data")
+        with decree.{opening} as node:
+            node.{call}(b"a")
+            pathlib.Path(os.environ["DISK_TRIGGER"]).write_text(str(errno.ENODATA))
+            try:
+                node.{call}(b"b")
+                print("acknowledged")
+            except (decree.LostError, decree.EndedError):
+                pass
+            try:
+                node.wait_closed()
+            except decree.EndedError as error:
+                print(error.fate.name, errno.errorcode[error.errno], os.strerror(error.errno) in str(error))
+        """, LD_PRELOAD=os.environ["FAILING_DISK"], DISK_TRIGGER=str(tmp_path / "fail"))
+    assert printed == "FAILED ENODATA True\n"

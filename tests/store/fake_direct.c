@@ -20,6 +20,13 @@ struct fs_appender {
     uint64_t refused_sum; /* of the bytes and the offset of the last write that ended with EAGAIN */
 };
 
+static bool fake_is_durable(struct fs *fs, const char *directory, char *ret_kind)
+{
+    (void)fs, (void)directory;
+    memcpy(ret_kind, "fake", sizeof("fake"));
+    return true;
+}
+
 static struct fs_appender *fake_create(struct fs *fs)
 {
     struct fs_appender *appender = calloc(1, sizeof(*appender));
@@ -116,7 +123,8 @@ static int fake_end(struct fs_appender *appender, bool wait)
 
 void fake_direct_init(struct fake_direct *fake, struct fake_disk *disk)
 {
-    static const struct fs_direct_ops direct = {.create = fake_create,
+    static const struct fs_direct_ops direct = {.is_durable = fake_is_durable,
+                                                .create = fake_create,
                                                 .destroy = fake_destroy,
                                                 .attach = fake_attach,
                                                 .write = fake_write,

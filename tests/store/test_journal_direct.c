@@ -231,32 +231,64 @@ static void test_the_thread_repeats_a_refused_write_with_the_same_bytes(void **s
 
 static void test_a_full_disk_is_a_pause(void **state)
 {
+    static const int errors[] = {ENOSPC, EDQUOT};
+
     (void)state;
-    begin_write(-ENOSPC);
-    atomic_store(&owner.fake.write_error, -ENOSPC);
-    append(5, true);
-    await_all();
-    assert_int_equal(atomic_load(&owner.fake.write_error), 0); /* the thread has met it too */
-    assert_int_equal(atomic_load(&owner.fatals), 0);
+    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
+        begin_write(-errors[i]);
+        atomic_store(&owner.fake.write_error, -errors[i]);
+        append(5, true);
+        await_all();
+        assert_int_equal(atomic_load(&owner.fake.write_error), 0); /* the thread has met it too */
+        assert_int_equal(atomic_load(&owner.fatals), 0);
+    }
 }
 
-static void test_an_io_error_of_the_owners_write_is_a_failed_sync(void **state)
+/* Runs a story for each errno, which must fail the journal before the last record is reported. */
+static void check_failed_syncs(void (*fail_write)(int error))
 {
-    (void)state;
-    begin_write(-EIO);
-    while (atomic_load(&owner.fatals) == 0)
-        turn();
-    assert_int_equal(owner.persisted, owner.appended - 1);
+    static const int errors[] = {EIO, ENODATA, ENOLINK, ETIMEDOUT, EILSEQ, EROFS, EINVAL};
+
+    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
+        start_owner(NULL);
+        fail_write(-errors[i]);
+        while (journal_thread_failure(owner.thread) == NULL && owner.persisted < owner.appended)
+            turn();
+        assert_int_equal(owner.persisted, owner.appended - 1);
+        assert_int_equal(journal_thread_failure(owner.thread)->system_errno, errors[i]);
+        assert_int_equal(atomic_load(&owner.fatals), 1);
+        stop_owner(NULL);
+    }
 }
 
-static void test_an_io_error_of_the_threads_write_is_a_failed_sync(void **state)
+static void test_any_other_error_of_the_owners_write_is_a_failed_sync(void **state)
 {
     (void)state;
-    atomic_store(&owner.fake.write_error, -EIO);
+    check_failed_syncs(begin_write);
+}
+
+static void fail_write_of_thread(int error)
+{
+    owner.fake.begin_error = -ENOSYS;
     append(1, true);
-    while (atomic_load(&owner.fatals) == 0)
-        turn();
-    assert_int_equal(owner.persisted, 0);
+    await_all();
+    atomic_store(&owner.fake.write_error, error);
+    append(1, true);
+}
+
+static void test_any_other_error_of_the_threads_write_is_a_failed_sync(void **state)
+{
+    (void)state;
+    check_failed_syncs(fail_write_of_thread);
+}
+
+static void test_a_file_system_that_refuses_the_first_direct_write_gets_cached_ones(void **state)
+{
+    (void)state;
+    atomic_store(&owner.fake.write_error, -EINVAL);
+    append(1, true);
+    await_all();
+    assert_int_equal(atomic_load(&owner.fatals), 0);
 }
 
 static void test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread(void **state)
@@ -308,8 +340,9 @@ int main(void)
         STORY(test_a_close_waits_for_the_write),
         STORY(test_the_thread_repeats_a_refused_write_with_the_same_bytes),
         STORY(test_a_full_disk_is_a_pause),
-        STORY(test_an_io_error_of_the_owners_write_is_a_failed_sync),
-        STORY(test_an_io_error_of_the_threads_write_is_a_failed_sync),
+        cmocka_unit_test(test_any_other_error_of_the_owners_write_is_a_failed_sync),
+        cmocka_unit_test(test_any_other_error_of_the_threads_write_is_a_failed_sync),
+        STORY(test_a_file_system_that_refuses_the_first_direct_write_gets_cached_ones),
         STORY(test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread),
         STORY(test_a_file_system_without_direct_writes_gets_cached_ones_and_syncs),
         STORY(test_the_owners_writes_continue_through_several_segments),

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: MIT */
+/* node_failure.h -- how the machines of the log and of broadcast end their node. */
+#ifndef DECREE_NODE_NODE_FAILURE_H
+#define DECREE_NODE_NODE_FAILURE_H
+
+/* For apply, which may run before decree_node_open() has returned the node: there is no memory for the command.
+ * The node of this thread ends with DECREE_FATE_FAILED after its turn. Until then the machine must ignore
+ * commands, save nothing, and complete requests with LOST. */
+void node_fail_for_memory(void);
+
+#endif

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT */
+/* failing_disk.c -- a library for LD_PRELOAD that makes a disk fail. It reads these variables:
+ *
+ *     DISK_MAGIC      what statfs() reports as the type of each file system
+ *     DISK_TRIGGER    a path; while a file is there, syncs and direct writes fail with the errno in it
+ *     DISK_FILES      only those of the files whose path ends with this text
+ *     DISK_SYNCS      a path; each fdatasync() of a segment appends a byte to this file
+ *
+ * Asynchronous writes are refused, so the journal's thread makes all writes.
+ */
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statfs.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define FIND_NEXT(pointer, name) (*(void **)&(pointer) = dlsym(RTLD_NEXT, name))
+
+static bool has_ending(int file, const char *ending)
+{
+    char link[64], path[PATH_MAX];
+    size_t size = strlen(ending);
+    ssize_t length;
+
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file);
+    length = readlink(link, path, sizeof(path));
+    return length >= (ssize_t)size && memcmp(path + length - size, ending, size) == 0;
+}
+
+/* Sets errno if it returns true. */
+static bool fails(int file)
+{
+    const char *path = getenv("DISK_TRIGGER"), *files = getenv("DISK_FILES");
+    int trigger = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    char text[16] = "";
+    bool is_armed;
+
+    if (trigger < 0)
+        return false;
+    is_armed = read(trigger, text, sizeof(text) - 1) > 0 && has_ending(file, files ? files : "");
+    close(trigger);
+    errno = (int)strtol(text, NULL, 10);
+    return is_armed;
+}
+
+static void count_sync(int file)
+{
+    const char *path = getenv("DISK_SYNCS");
+    FILE *syncs = path != NULL && has_ending(file, ".journal") ? fopen(path, "ae") : NULL;
+
+    if (syncs == NULL)
+        return;
+    (void)fputc('.', syncs);
+    (void)fclose(syncs);
+}
+
+int fdatasync(int file)
+{
+    int (*next)(int);
+
+    FIND_NEXT(next, "fdatasync");
+    count_sync(file);
+    return fails(file) ? -1 : next(file);
+}
+
+int fsync(int file)
+{
+    int (*next)(int);
+
+    FIND_NEXT(next, "fsync");
+    return fails(file) ? -1 : next(file);
+}
+
+/* With 64-bit offsets, the headers give this function and the next one the names that end with 64. */
+ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
+{
+    ssize_t (*next)(int, const struct iovec *, int, off_t);
+
+    FIND_NEXT(next, "pwritev64");
+    return (fcntl(file, F_GETFL) & O_DIRECT) != 0 && fails(file)
+               ? -1
+               : next(file, pieces, count, offset);
+}
+
+int statfs(const char *path, struct statfs *status)
+{
+    int (*next)(const char *, struct statfs *);
+    const char *magic = getenv("DISK_MAGIC");
+    int result;
+
+    FIND_NEXT(next, "statfs64");
+    result = next(path, status);
+    if (result == 0 && magic != NULL)
+        status->f_type = (__typeof__(status->f_type))strtoul(magic, NULL, 0);
+    return result;
+}
+
+long syscall(long number, ...)
+{
+    long (*next)(long, ...), words[6];
+    va_list arguments;
+
+    if (number == SYS_io_setup) {
+        errno = EAGAIN;
+        return -1;
+    }
+    va_start(arguments, number);
+    for (size_t i = 0; i < 6; i++)
+        words[i] = va_arg(arguments, long);
+    va_end(arguments);
+    FIND_NEXT(next, "syscall");
+    return next(number, words[0], words[1], words[2], words[3], words[4], words[5]);
+}

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: MIT
+"""test_failing_disk.py -- disks that fail their syncs, and file systems that would ignore direct ones; see failing_disk.c."""
+import errno
+import os
+import subprocess
+
+import pytest
+
+import rpc
+from nodes import DECREE
+from ports import free_ports
+from wait import wait_until
+
+SHIM = os.environ["FAILING_DISK"]
+EXT4, FUSE = "0xef53", "0x65735546"
+
+
+def serve(make_cluster, *arguments, **variables):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=SHIM, **variables)
+    cluster.wait_for_leader()
+    node.client.put(b"before", b"x", timeout=60)
+    return cluster, node
+
+
+@pytest.mark.parametrize("magic, number", [(EXT4, errno.ENODATA), (EXT4, errno.ETIMEDOUT), (EXT4, errno.EINVAL), (FUSE, errno.ENOLINK)])
+def test_each_error_of_the_journal_ends_the_member(make_cluster, tmp_path, magic, number):
+    cluster, node = serve(make_cluster, DISK_MAGIC=magic, DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES=".journal")
+    (tmp_path / "fail").write_text(str(number))
+    with pytest.raises(rpc.Failure):
+        node.client.put(b"after", b"y", timeout=60)
+    assert node.wait() == 74
+    assert f"journal_sync_failed errno={number} " in node.text_of_log()
+    cluster.started()
+    assert node.client.range(b"before", timeout=60).kvs[0].value == b"x"
+
+
+def put_much(node):
+    """Makes the member write another segment and a checkpoint."""
+    for _ in range(8):
+        node.client.put(b"large", bytes(500_000), timeout=60)
+
+
+@pytest.mark.parametrize("file", ["segment.new", "checkpoint.new", "/n1"])
+def test_a_failed_sync_of_another_file_or_the_folder_ends_it_too(make_cluster, tmp_path, file):
+    _, node = serve(make_cluster, "--journal-bytes", "1048576", DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES=file)
+    (tmp_path / "fail").write_text(str(errno.ENODATA))
+    with pytest.raises(rpc.Failure):
+        for _ in range(20):
+            put_much(node)
+    assert node.wait() == 74
+    assert f"journal_sync_failed errno={errno.ENODATA} " in node.text_of_log()
+
+
+def test_an_exhausted_quota_only_delays_a_checkpoint(make_cluster, tmp_path):
+    _, node = serve(make_cluster, "--journal-bytes", "1048576", DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES="checkpoint.new")
+    (tmp_path / "fail").write_text(str(errno.EDQUOT))
+    put_much(node)
+    wait_until(lambda: f"checkpoint_failed errno={errno.EDQUOT} " in node.text_of_log(), 60, "the checkpoint fails")
+    node.client.put(b"after", b"y", timeout=60)
+    assert node.terminate() == 0
+
+
+@pytest.mark.parametrize("magic, name", [(FUSE, "fuse"), ("0x794c7630", "overlayfs"), ("0x12345", "0x12345")])
+def test_each_put_is_synced_where_direct_writes_may_not_be_durable(make_cluster, tmp_path, magic, name):
+    syncs = tmp_path / "syncs"
+    _, node = serve(make_cluster, DISK_MAGIC=magic, DISK_SYNCS=str(syncs))
+    before = syncs.stat().st_size
+    for _ in range(20):
+        node.client.put(b"k", b"v", timeout=60)
+    assert syncs.stat().st_size >= before + 20
+    assert f"journal_writes way=cached file_system={name} " in node.text_of_log()
+
+
+def test_the_log_names_direct_writes(make_cluster):
+    _, node = serve(make_cluster, DISK_MAGIC=EXT4)
+    assert "journal_writes way=direct file_system=ext4" in node.text_of_log()
+
+
+def test_a_failed_sync_ends_a_synod(tmp_path):
+    """The node has opened when it prints its first line. It proposes until its peers answer, and syncs each ballot."""
+    own, *others = (f":{port}" for port in free_ports(3))
+    with subprocess.Popen([DECREE, "synod", f"-self={own}", f"-others={','.join(others)}", f"-path={tmp_path}/data", "-first=tea",
+                           "-timeout=0", "--json"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          env=dict(os.environ, LD_PRELOAD=SHIM, DISK_TRIGGER=str(tmp_path / "fail"))) as process:
+        try:
+            assert process.stdout.readline()
+            (tmp_path / "fail").write_text(str(errno.ENODATA))
+            assert os.strerror(errno.ENODATA) in process.communicate(timeout=60)[0]
+        finally:
+            process.kill()
+    assert process.returncode == 74
