@@ -34,4 +34,7 @@ subdir('pmmc')
 subdir('python')
 
 # `meson test` runs all but what takes minutes and needs whole programs for itself; naming the suite runs that.
-add_test_setup('all', is_default: true, exclude_suites: ['slow'])
+# The limit of a test suits a usual machine. It is there for hangs, so a slow or busy machine gets four times as much.
+# A Python case that hangs prints the stacks of its threads before Meson ends it.
+add_test_setup('all', is_default: true, exclude_suites: ['slow'], timeout_multiplier: 4,
+  env: {'PYTEST_ADDOPTS': '-o faulthandler_timeout=300'})

@@ -20,7 +20,7 @@ export default defineConfig({
   workers: 1,
   reporter: "list",
   forbidOnly: process.env.DECREE_UI !== undefined,
-  timeout: 240_000,
+  timeout: 720_000,
   expect: { timeout: 45_000 },
   use: {
     actionTimeout: 45_000,

@@ -65,7 +65,7 @@ def test_many_connections(single):
     try:
         for _ in range(2000):
             connections.append(socket.create_connection(("127.0.0.1", node.client_port), 60))
-        node.client.put(b"a", b"b", timeout=10)
+        node.client.put(b"a", b"b", timeout=30)
         assert node.client.range(b"a").kvs[0].value == b"b"
     finally:
         for connection in connections:

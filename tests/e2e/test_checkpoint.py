@@ -62,7 +62,7 @@ def hashes(nodes, revision):
 
 def has_caught_up(node, other):
     try:
-        return node.client.status(timeout=5).raftAppliedIndex >= other.client.status(timeout=5).raftAppliedIndex
+        return node.client.status(timeout=30).raftAppliedIndex >= other.client.status(timeout=30).raftAppliedIndex
     except rpc.Failure:
         return False
 

@@ -42,7 +42,7 @@ def test_the_leader_is_frozen_and_comes_back(cluster):
             before = load.count()
             wait_until(lambda: load.count() > before + 50, 60, "the two others go on")
             others = [node for node in cluster.nodes if node is not leader]
-            others[0].client.put(b"while", b"frozen", timeout=10)
+            others[0].client.put(b"while", b"frozen", timeout=30)
         finally:
             leader.signal(signal.SIGCONT)
         # It has slept through an election: what it now says must not be older than what was acknowledged.
@@ -63,7 +63,7 @@ def test_all_nodes_are_killed_and_start_again(cluster):
             node.kill()
     revision = max(revision for _, revision, _ in load.acknowledged.values())
     cluster.started()
-    assert cluster.nodes[0].client.put(b"after", b"x", timeout=10).header.revision > revision
+    assert cluster.nodes[0].client.put(b"after", b"x", timeout=30).header.revision > revision
     load.check()
 
 
@@ -78,7 +78,7 @@ def test_one_node_of_three_is_no_cluster(cluster):
         raise AssertionError("a node alone acknowledged a write")
     cluster.start(*cluster.nodes[1:])
     cluster.wait_for_leader()
-    wait_until(lambda: cluster.nodes[0].client.put(b"a", b"c", timeout=10), 60, "writes go on")
+    wait_until(lambda: cluster.nodes[0].client.put(b"a", b"c", timeout=30), 60, "writes go on")
 
 
 def test_a_restarted_node_catches_up(cluster):

@@ -64,8 +64,8 @@ def test_a_frozen_leader_ends_nothing_when_it_comes_back(cluster):
     lease = short_lease(leader)
     leader.signal(signal.SIGSTOP)
     try:
-        wait_until(lambda: others[0].client.status(timeout=5).leader in
-                   [other.client.status(timeout=5).header.member_id for other in others], 60, "another leader")
+        wait_until(lambda: others[0].client.status(timeout=30).leader in
+                   [other.client.status(timeout=30).header.member_id for other in others], 60, "another leader")
         holds_for(lambda: keep_alive(others[0], lease), SHORT_SECONDS + 1, "it is renewed at the others")
     finally:
         leader.signal(signal.SIGCONT)

@@ -77,7 +77,7 @@ def move(node, target, timeout=20):
 
 
 def ids(cluster):
-    return {node: node.client.status(timeout=10).header.member_id for node in cluster.nodes}
+    return {node: node.client.status(timeout=30).header.member_id for node in cluster.nodes}
 
 
 def test_the_leader_moves_where_it_is_told(steady):

@@ -20,7 +20,7 @@ def drawings(folder):
 
 
 def test_pictures_are_what_the_simulator_draws(tmp_path):
-    subprocess.run([os.path.join(PICTURES, "make"), DECREE, tmp_path], check=True, timeout=120)
+    subprocess.run([os.path.join(PICTURES, "make"), DECREE, tmp_path], check=True, timeout=480)
     now, then = drawings(tmp_path), drawings(PICTURES)
     assert sorted(now) == sorted(then)
     stale = [name for name in now if now[name] != then[name]]

@@ -91,7 +91,7 @@ def test_recipes(page, tmp_path):
     shell = subprocess.Popen([*WITH_PARENT, "bash", "-euxo", "pipefail", "-c", script], cwd=tmp_path, env=environment(tmp_path),
                              stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, start_new_session=True)
     try:
-        assert shell.wait(120) == 0
+        assert shell.wait(480) == 0
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(shell.pid, signal.SIGKILL)

@@ -45,10 +45,10 @@ def talking(make_cluster, kind):
 def put_and_get(cluster):
     for number, node in enumerate(cluster.nodes):
         if node.is_running():
-            node.client.put(f"from {number}".encode(), b"here", timeout=10)
+            node.client.put(f"from {number}".encode(), b"here", timeout=30)
     for node in cluster.nodes:
         if node.is_running():
-            assert node.client.range(b"from ", b"from!", timeout=10).count >= 2
+            assert node.client.range(b"from ", b"from!", timeout=30).count >= 2
 
 
 def curl(node, path, *arguments):

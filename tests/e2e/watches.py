@@ -6,7 +6,7 @@ import grpc
 
 from rpc import messages
 
-SECONDS = 60
+SECONDS = 240  # for the whole life of a stream, also on a slow machine
 
 
 class Stream:

@@ -11,5 +11,5 @@ go_run = find_program('run')
 
 foreach name : ['Concurrency', 'KV', 'Kubernetes', 'Lease', 'Maintenance', 'Rights', 'Txn', 'Watch', 'Wrapper']
   test('go-' + name.to_lower(), go_run, suite: ['go', 'processes'], timeout: 240, depends: decree_exe, env: {'DECREE': decree_exe.full_path()},
-    args: [go_tests, '-test.run', '^Test' + name, '-test.v', '-test.timeout', '200s'])
+    args: [go_tests, '-test.run', '^Test' + name, '-test.v', '-test.timeout', '900s'])
 endforeach

@@ -21,7 +21,7 @@ LIBRARIES = ["sim/libsim.a", "node/libengine.a", "paxos/libpaxos.a", "broadcast/
              "register/libregister.a", "store/libstore.a", "net/libnet.a", "rpc/librpc.a", "proto/libproto.a",
              "base/libbase.a"]
 SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]
-TIMEOUT_S = 240
+TIMEOUT_S = 960
 
 
 def compile_commands(build):

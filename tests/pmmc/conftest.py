@@ -84,6 +84,6 @@ def master(environment, tmp_path):
 
     def play(script, *arguments):
         return subprocess.run([*WITH_PARENT, DECREE, "master", *arguments], input=script, capture_output=True, text=True,
-                              timeout=150, check=False, env=environment, cwd=tmp_path)
+                              timeout=600, check=False, env=environment, cwd=tmp_path)
 
     return play

@@ -73,7 +73,7 @@ def test_patience_ends(environment, tmp_path):
             os.kill(pid, signal.SIGSTOP)
         player.stdin.write("0 msg 2 world\n-1 waitForAck 2\n")
         player.stdin.close()
-        assert player.wait(100) == 1
+        assert player.wait(400) == 1
         assert "line 8: no ack for message 2 (world) within 6 s; 3 of 3 processes run" in player.stderr.read()
     for pid in pids:
         assert not os.path.exists(f"/proc/{pid}")

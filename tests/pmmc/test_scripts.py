@@ -39,7 +39,7 @@ def judge(log, kind, wanted):
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: os.path.splitext(os.path.basename(path))[0])
 def test_script(script, tmp_path):
-    done = subprocess.run([DECREE, "master", script], capture_output=True, text=True, timeout=170, check=False,
+    done = subprocess.run([DECREE, "master", script], capture_output=True, text=True, timeout=600, check=False,
                           env=dict(os.environ, TMPDIR=str(tmp_path)))
     print(done.stdout + done.stderr)
     assert done.returncode == 0

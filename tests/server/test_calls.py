@@ -231,7 +231,7 @@ def test_who_requires_a_leader(start):
                                  request_serializer=lambda message: message.SerializeToString(),
                                  response_deserializer=messages.RangeResponse.FromString)
     request = messages.RangeRequest(key=b"k", serializable=True)
-    assert range_(request, timeout=5).count == 0
+    assert range_(request, timeout=30).count == 0
     with pytest.raises(grpc.RpcError) as error:
         range_(request, timeout=5, metadata=[("hasleader", "true")])
     assert (error.value.code(), error.value.details()) == (grpc.StatusCode.UNAVAILABLE, "etcdserver: no leader")

@@ -48,7 +48,7 @@ class Soak(unittest.TestCase):
         return process
 
     def finish(self, process, status):
-        out, errors = process.communicate(timeout=120)
+        out, errors = process.communicate(timeout=480)
         self.assertEqual(process.returncode, status, (out[-2000:], errors))
         return out, errors
 

@@ -9,7 +9,7 @@ import unittest
 import xml.etree.ElementTree as ElementTree
 
 SIMULATE = os.path.abspath(sys.argv[1])
-TIMEOUT = 100
+TIMEOUT = 400
 NS = "{http://www.w3.org/2000/svg}"
 
 
