@@ -281,7 +281,7 @@ static void choose_medium(struct sim_options *options)
 {
     struct prng prng;
 
-    prng_init(&prng, checksum("medium", 6, options->seed));
+    prng_init(&prng, checksum("direct writes", 13, options->seed));
     if (prng_below(&prng, 8) == 0)
         options->medium_fails = random_magnitude(&prng, 200, 5000);
 }

@@ -225,10 +225,11 @@ void broadcasts_apply(struct broadcasts *broadcasts, unsigned node, const uint8_
     struct holdback *holdback = &broadcasts->holdbacks[node];
     struct envelope message;
     bool any = false;
+    bool has_memory;
 
     assert(node >= 1 && node <= SIM_NODES_MAX);
-    if (!holdback_take_in(holdback, data, size))
-        assert(!"out of memory");
+    has_memory = holdback_take_in(holdback, data, size);
+    assert(has_memory);
     while (holdback_next(holdback, &message)) {
         on_deliver(broadcasts, node, &message);
         any = true;

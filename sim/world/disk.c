@@ -339,7 +339,7 @@ static int disk_attach(struct fs_appender *given, const char *path, uint64_t off
 static int disk_append(struct fs_appender *given, const struct iovec *pieces, size_t count,
                        uint64_t offset)
 {
-    static const int errors[] = {ENOSPC, EDQUOT, EIO, ENODATA, ENOLINK, ETIMEDOUT, EILSEQ, EROFS};
+    static const int errors[] = {ENOSPC, EDQUOT, EIO, ESTALE, ENOLINK, ETIMEDOUT, EILSEQ, EROFS};
     const struct disk_appender *appender = (struct disk_appender *)given;
     struct disk *disk = appender->disk;
     struct disk_file *file = disk_handle(disk, appender->handle);
