@@ -285,6 +285,16 @@ static void choose_old_copies(struct sim_options *options)
     options->counters = prng_below(&prng, 3) == 0;
 }
 
+/* Few runs write directly, because a crash then tears no frame. */
+static void choose_medium(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("direct writes", 13, options->seed));
+    if (prng_below(&prng, 8) == 0)
+        options->medium_fails = random_magnitude(&prng, 200, 5000);
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -296,6 +306,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_network(ret_options, &prng);
     choose_nodes(ret_options, &prng);
     choose_disk(ret_options, &prng);
+    choose_medium(ret_options);
     ret_options->broadcast = choose_fault(&prng, ret_options->heartbeat,
                                           10 * ret_options->heartbeat);
     ret_options->hand_over = choose_fault(&prng, ret_options->heartbeat, 5 * ret_options->election);
