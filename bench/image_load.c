@@ -218,7 +218,7 @@ static void measure_images(const struct kv *kv, struct bytes *bytes, const char 
                                      .write = slab_files_write,
                                      .finish = slab_files_finish,
                                      .unmap = slab_files_unmap,
-                                     .slabs_waiting = SLABS_WAITING};
+                                     .bytes_max = (uint64_t)SLABS_WAITING << 20};
     struct kv_options options = {.slab_files = folder != NULL ? &port : NULL};
     struct watch writing = {0}, loading = {0}, freeing = {0};
 
@@ -226,7 +226,9 @@ static void measure_images(const struct kv *kv, struct bytes *bytes, const char 
         struct slab_files *files = NULL;
 
         if (folder != NULL)
-            check(slab_files_open(&files, folder, NULL) == 0, "no memory");
+            check(slab_files_open(&files, folder, (struct slab_files_limits){64u << 20, 0}, NULL) ==
+                      0,
+                  "no memory");
         port.context = files;
         write_image(kv, bytes, &writing);
         free_in_steps(load_image(bytes, &options, &loading), &freeing);

@@ -94,23 +94,6 @@ void kv_unpin(const struct kv *kv)
     --*pins_of(kv);
 }
 
-static uint32_t *record_pins_of(const struct kv *kv)
-{
-    return &((struct kv *)(uintptr_t)kv)->record_pins;
-}
-
-void kv_pin_records(const struct kv *kv)
-{
-    kv_pin(kv);
-    ++*record_pins_of(kv);
-}
-
-void kv_unpin_records(const struct kv *kv)
-{
-    kv_unpin(kv);
-    --*record_pins_of(kv);
-}
-
 uint32_t kv_pins(const struct kv *kv)
 {
     return kv->pins;
@@ -118,7 +101,7 @@ uint32_t kv_pins(const struct kv *kv)
 
 bool kv_moves_slabs(const struct kv *kv)
 {
-    return kv->pins == kv->record_pins && kv->deletions == NULL;
+    return kv->deletions == NULL;
 }
 
 void kv_move_slab(struct kv *kv)
@@ -126,6 +109,11 @@ void kv_move_slab(struct kv *kv)
     assert(kv->sub == 0);
     if (kv_moves_slabs(kv))
         store_move_slab(&kv->store);
+}
+
+void kv_retry_files(struct kv *kv)
+{
+    store_retry_files(&kv->store);
 }
 
 /* Removes obsolete records of a key, at most count_max. Returns their number. */

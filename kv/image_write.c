@@ -32,7 +32,7 @@ struct image_writer *image_writer_new(const struct kv *kv)
 
     if (writer == NULL)
         return NULL;
-    kv_pin_records(kv);
+    kv_pin(kv);
     writer->kv = kv;
     writer->phase = PHASE_MEASURE;
     writer->rest = snapshot_writer_new_bare(kv);
@@ -50,7 +50,7 @@ void image_writer_free(struct image_writer *writer)
 {
     if (writer == NULL)
         return;
-    kv_unpin_records(writer->kv);
+    kv_unpin(writer->kv);
     snapshot_writer_free(writer->rest);
     image_slabs_release(&writer->slabs);
     image_out_release(&writer->out);

@@ -302,6 +302,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats)
         .changes = kv->store.record_count,
         .record_bytes = kv->store.record_bytes,
         .memory_bytes = kv->allocator.bytes,
+        .slab_bytes = kv->store.memory_bytes,
         .file_bytes = kv->store.file_bytes,
         .leases = kv->leases.count,
     };

@@ -152,6 +152,7 @@ struct kv_reader {
     bool is_counted;                 /* all */
     bool has_place;
     uint64_t place; /* a record of the next key */
+    uint64_t shown; /* the place of the pair that the visitor has now; it may read this */
     uint32_t keys_per_step;
     size_t bytes_per_step;
 };
@@ -195,6 +196,7 @@ struct kv_stats {
     uint64_t changes;      /* records that can be read, at any revision */
     uint64_t record_bytes; /* of these records */
     uint64_t memory_bytes; /* allocated, index and unused room included */
+    uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
     uint64_t file_bytes;   /* of slabs in files */
     uint64_t leases;
 };
@@ -238,11 +240,19 @@ enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
 /* Returns true if there is more to do. */
 bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
 
+/* After a first step that left more to do, and any number of further ones: the next steps show the same
+ * pairs again, from the first. The store must be pinned since then. */
+void kv_reader_rewind(struct kv_reader *reader);
+
 /* After the last step. */
 struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 
-/* Between the two, compaction frees no memory, and all bytes that kv has lent stay valid: for
- * readers that work in slices. */
+/* The pair that a reader has shown at this place, while the store is pinned. Its bytes are valid as a
+ * visitor's are. */
+struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
+
+/* Between the two, compaction frees no memory, and all records keep their places: for readers that work
+ * in slices. Slabs still move to files, so a reader must not keep borrowed bytes between two slices. */
 void kv_pin(const struct kv *kv);
 void kv_unpin(const struct kv *kv);
 
@@ -265,8 +275,11 @@ bool kv_tidy(struct kv *kv);
  * waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
-/* Whether kv_tidy() may move slabs to files now. Readers and large deletions prevent it. */
+/* Whether kv_tidy() may move slabs to files now. Large deletions prevent it. */
 bool kv_moves_slabs(const struct kv *kv);
+
+/* Slabs that stayed in memory because their files could not be written get another try. */
+void kv_retry_files(struct kv *kv);
 
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
  * that is above kv_settled(). */

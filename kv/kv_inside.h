@@ -39,10 +39,9 @@ struct kv {
     int64_t trimmed;   /* main; compaction has cleaned the index of older records */
     uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
     bool trim_begun;
-    uint32_t swept;       /* after trimming: slabs that were checked for waste */
-    uint32_t pins;        /* readers that need all records to stay in place */
-    uint32_t record_pins; /* of these, readers that let slabs move to files */
-    size_t leases_freed;  /* by kv_free_some(): places */
+    uint32_t swept;      /* after trimming: slabs that were checked for waste */
+    uint32_t pins;       /* readers that need all records to stay in place */
+    size_t leases_freed; /* by kv_free_some(): places */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -180,11 +179,6 @@ uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int6
 
 /* Whether the key's record at this position can be read after a compaction to this revision. */
 bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, int64_t compacted);
-
-/* As kv_pin(), for images, which take long: slabs may move to files meanwhile, as positions stay
- * valid. Otherwise all that is written until the end would stay in memory. */
-void kv_pin_records(const struct kv *kv);
-void kv_unpin_records(const struct kv *kv);
 
 /* Between commands: may move a full slab to a file, which makes bytes borrowed from it invalid. */
 void kv_move_slab(struct kv *kv);

@@ -37,6 +37,7 @@ static void show(struct kv_reader *reader, uint64_t position, struct slice *slic
     pair = kv_pair_of(&record);
     if (reader->request.keys_only)
         pair.value = (struct kv_bytes){NULL, 0};
+    reader->shown = position;
     slice->visit(slice->context, &pair);
     size = pair.key.size + pair.value.size;
     slice->bytes -= size < slice->bytes ? size : slice->bytes;
@@ -151,6 +152,13 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
     return more;
 }
 
+void kv_reader_rewind(struct kv_reader *reader)
+{
+    reader->left = wanted(&reader->request);
+    reader->count = reader->is_counted ? reader->count : 0;
+    reader->has_place = false;
+}
+
 struct kv_range_result kv_reader_result(const struct kv_reader *reader)
 {
     const struct kv_range_request *request = &reader->request;
@@ -159,6 +167,14 @@ struct kv_range_result kv_reader_result(const struct kv_reader *reader)
         .count = reader->count,
         .more = !request->count_only && request->limit > 0 && reader->count > request->limit,
     };
+}
+
+struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place)
+{
+    struct record record;
+
+    store_read(&kv->store, place, &record);
+    return kv_pair_of(&record);
 }
 
 enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,

@@ -23,9 +23,9 @@ struct kv_slab_file_port { /* write is NULL: all slabs stay in memory */
      * written. */
     bool (*finish)(void *context, bool wait, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, size_t size);
-    /* While an image is loaded, so many slabs may wait for their files. If there are more, the
-     * loader waits. So its memory is bounded, however slow the disk is. */
-    uint32_t slabs_waiting;
+    /* If the slabs in memory take more than this, all but the newest are due for a file, and the store
+     * waits for these files. So its memory is bounded, however slow the disk is. 0: no bound. */
+    uint64_t bytes_max;
     /* The contents will be read soon. Must be quick. May be NULL. */
     void (*prefetch)(void *context, const uint8_t *mapped, size_t size);
     /* No slab moves to a file while the store has less memory than this returns. May be NULL. */

@@ -37,6 +37,8 @@ static void store_free_memory(struct store *store, struct slab *slab, bool has_f
 {
     if (slab->bytes != NULL && store->files.discard != NULL)
         store->files.discard(store->files.context, slab->bytes, slab->size, has_file);
+    assert(store->memory_bytes >= slab->size);
+    store->memory_bytes -= slab->size;
     allocator_free(store->allocator, slab->bytes, slab->size);
 }
 
@@ -73,27 +75,32 @@ static bool finish_writing(struct store *store, bool wait)
     return true;
 }
 
-/* Returns the number of slabs that are due for a file. */
-static uint64_t store_slabs_due(const struct store *store)
+static bool store_is_over_bound(const struct store *store)
 {
-    const struct kv_slab_file_port *files = &store->files;
-    uint64_t others = (uint64_t)store->next_to_write + 1 + files->slabs_in_memory;
-
-    if (files->write == NULL || others >= store->slab_count)
-        return 0;
-    if (files->bytes_held != NULL && store->allocator->bytes < files->bytes_held(files->context))
-        return 0;
-    return store->slab_count - others;
+    return store->files.bytes_max != 0 && store->memory_bytes > store->files.bytes_max;
 }
 
-void store_move_slab(struct store *store)
+static bool store_has_slab_due(const struct store *store)
+{
+    const struct kv_slab_file_port *files = &store->files;
+    uint64_t newer = (uint64_t)store->next_to_write + 1;
+
+    if (files->write == NULL || newer >= store->slab_count)
+        return false;
+    if (store_is_over_bound(store))
+        return true;
+    return newer + files->slabs_in_memory < store->slab_count &&
+           (files->bytes_held == NULL ||
+            store->allocator->bytes >= files->bytes_held(files->context));
+}
+
+static void store_begin_writing(struct store *store)
 {
     const struct slab *slab;
 
-    if (store->writing && !finish_writing(store, false))
-        return;
+    assert(!store->writing);
     for (uint32_t checked = 0; checked < FILE_CANDIDATES_MAX; checked++) {
-        if (store_slabs_due(store) == 0)
+        if (!store_has_slab_due(store))
             return;
         slab = &store->slabs[store->next_to_write++];
         if (slab->used < FILE_BYTES_MIN || slab->in_file)
@@ -103,6 +110,20 @@ void store_move_slab(struct store *store)
         store->files.write(store->files.context, slab->bytes, slab->used);
         return;
     }
+}
+
+void store_move_slab(struct store *store)
+{
+    do {
+        if (store->writing && !finish_writing(store, store_is_over_bound(store)))
+            return;
+        store_begin_writing(store);
+    } while (store_is_over_bound(store) && (store->writing || store_has_slab_due(store)));
+}
+
+void store_retry_files(struct store *store)
+{
+    store->next_to_write = store->writing ? store->next_to_write : 0;
 }
 
 static bool is_being_written(const struct store *store, uint32_t number)
@@ -128,7 +149,7 @@ void store_release(struct store *store)
     if (store->writing)
         (void)finish_writing(store, true);
     (void)store_release_some(store, UINT32_MAX);
-    assert(store->file_bytes == 0);
+    assert(store->file_bytes == 0 && store->memory_bytes == 0);
     allocator_free(store->allocator, store->slabs, store->slab_capacity * sizeof(struct slab));
     *store = (struct store){.allocator = store->allocator};
 }
@@ -176,6 +197,7 @@ static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expect
     struct slab slab = {.size = size, .first_revision = first_revision};
 
     slab.bytes = allocator_new(store->allocator, slab.size);
+    store->memory_bytes += slab.size;
     if (store->files.prepare != NULL)
         store->files.prepare(store->files.context, slab.bytes, (size_t)expected);
     return store_push_slab(store, &slab);
@@ -331,6 +353,7 @@ struct rewrite store_rewrite_begin(struct store *store, uint32_t number)
                                  .first_revision = old->first_revision};
     if (rewrite.slab.size > 0)
         rewrite.slab.bytes = allocator_new(store->allocator, rewrite.slab.size);
+    store->memory_bytes += rewrite.slab.size;
     return rewrite;
 }
 
@@ -434,9 +457,4 @@ void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
     store->record_count += record_count;
     store->record_bytes += size;
     store_move_slab(store);
-    while (store_slabs_due(store) > store->files.slabs_waiting) {
-        if (store->writing)
-            (void)finish_writing(store, true);
-        store_move_slab(store);
-    }
 }

@@ -51,7 +51,7 @@ struct store {
     uint32_t slab_count, slab_capacity;
     uint64_t record_count, record_bytes; /* without the waste */
     struct kv_slab_file_port files;
-    uint64_t file_bytes;
+    uint64_t memory_bytes, file_bytes; /* of slabs */
     uint32_t next_to_write; /* slabs before this one are in files, or had no reason or room to be */
     uint32_t slab_writing;  /* while writing: the slab that is being written to a file */
     bool writing;
@@ -126,10 +126,14 @@ struct rewrite {
     struct slab slab;
 };
 
-/* Moves at most one full slab to a file: takes over the file that is ready, and has the next slab
- * written. A slab of which compaction left little stays in memory, because the number of mapped
- * files is limited. Call it between commands: bytes borrowed before are invalid. */
+/* Takes over the file that is ready, and has the next full slab written. While the slabs in memory exceed
+ * the bound of the port, it waits and goes on. A slab of which compaction left little stays in memory,
+ * because the number of mapped files is limited. Call it between commands: bytes borrowed before are
+ * invalid. */
 void store_move_slab(struct store *store);
+
+/* Slabs whose files could not be written become due again. */
+void store_retry_files(struct store *store);
 
 /* Is so much of the slab waste, and nothing to be added to it, that a copy without it is worth its
  * while? */
@@ -156,8 +160,7 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
  * records that are newer than all others. */
 uint8_t *store_load_begin(struct store *store, uint32_t size);
 
-/* The slab has so many bytes and records. Moves older slabs to files, and waits if the disk is much slower than the
- * caller, so that not all of the store has to fit into memory. */
+/* The slab has so many bytes and records. Moves older slabs to files, as store_move_slab() does. */
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
                     int64_t first_revision);
 

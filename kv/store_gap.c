@@ -38,6 +38,7 @@ static void resize_slab(struct store *store, struct slab *slab, uint64_t size)
 {
     assert(size <= UINT32_MAX);
     slab->bytes = allocator_resize(store->allocator, slab->bytes, slab->size, (size_t)size);
+    store->memory_bytes += size - slab->size;
     slab->size = (uint32_t)size;
 }
 

@@ -56,6 +56,7 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                                       .logger = config->logger,
                                       .value = config->value,
                                       .roster = config->roster,
+                                      .queue_bytes_max = config->queue_bytes_max,
                                       .tls = config->tls};
 
     _Static_assert(PEER_NETWORK_SENTENCE_BYTES >= PEER_LINKS_ERROR_BYTES, "room for any error");

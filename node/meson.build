@@ -4,7 +4,7 @@ engine_inc = include_directories('engine', 'roster')
 engine_lib = static_library('engine',
   'engine/engine.c', 'engine/engine_checkpoint.c', 'engine/engine_loader.c', 'engine/engine_open.c', 'engine/engine_registers.c', 'engine/engine_transfer.c', 'engine/lsn_map.c',
   'engine/engine_change.c', 'engine/engine_follow.c', 'engine/engine_greet.c', 'engine/engine_members.c', 'engine/engine_peers.c',
-  'engine/engine_repair.c', 'engine/engine_steward.c', 'engine/engine_survey.c', 'engine/salvaged_votes.c',
+  'engine/engine_repair.c', 'engine/engine_steward.c', 'engine/engine_survey.c', 'engine/engine_votes.c', 'engine/salvaged_votes.c',
   'roster/greeting.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/roster_move.c', 'roster/standing.c',
   include_directories: [public_inc, engine_inc],
   dependencies: [base_dep, paxos_dep, register_dep, port_dep], kwargs: library_rules)
@@ -23,6 +23,7 @@ node_lib = static_library('node',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
   'synod/synod_host.c', 'synod/synod_host_open.c', 'synod/synod_journal.c',
   'system/cpu_quota.c', 'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/slab_files.c',
+  'system/memory_limit.c', 'system/spill_heap.c', 'system/spilled_value.c', 'system/unnamed_file.c',
   include_directories: node_rooms,
   dependencies: [engine_dep, base_dep, broadcast_dep, log_dep, store_dep, net_dep, loop_dep, thread_dep], kwargs: library_rules)
 node_dep = declare_dependency(link_with: node_lib, include_directories: [public_inc, node_rooms],

@@ -76,6 +76,7 @@ void log_accept(struct log *log, const struct decree_pvalue *pvalue)
     while (pvalue->slot >= log->first + log->capacity)
         log_forget_first(log);
     held = log_at(log, pvalue->slot);
+    log->ahead_bytes = log->ahead_bytes - log_value_size(held) + log_value_size(pvalue);
     decree_value_ref(pvalue->command.value);
     decree_value_unref(held->command.value);
     *held = *pvalue;
@@ -102,6 +103,7 @@ const struct decree_pvalue *log_deliver(struct log *log)
     assert(log->delivered < log->decided);
     next = log_at(log, ++log->delivered);
     log->kept_bytes += log_value_size(next);
+    log->ahead_bytes -= log_value_size(next);
     return next;
 }
 
@@ -120,6 +122,8 @@ static decree_slot log_later(decree_slot a, decree_slot b)
 void log_load(struct log *log, decree_slot slot)
 {
     assert(slot > log->delivered);
+    for (decree_slot at = log->delivered + 1; at <= slot && at <= log->last; at++)
+        log->ahead_bytes -= log_value_size(log_at(log, at));
     for (; log->first <= slot && log->first <= log->last; log->first++)
         log_clear(log_at(log, log->first));
     log->first = slot + 1;

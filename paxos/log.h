@@ -35,8 +35,9 @@ struct log {
     uint32_t capacity; /* slots, a power of two */
     uint32_t window;   /* slots, half of it */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
-    decree_slot end;     /* 0: none */
-    uint64_t kept_bytes; /* of values in [first, delivered] */
+    decree_slot end;      /* 0: none */
+    uint64_t kept_bytes;  /* of values in [first, delivered] */
+    uint64_t ahead_bytes; /* of values after delivered */
 };
 
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);

@@ -68,6 +68,11 @@ const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_
     return log_has(&paxos->log, slot) ? log_at(&paxos->log, slot) : NULL;
 }
 
+uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos)
+{
+    return paxos->log.ahead_bytes;
+}
+
 struct decree_ballot paxos_configured_ballot(const struct decree_paxos *paxos)
 {
     return paxos->configured_ballot;

@@ -25,6 +25,9 @@ bool paxos_has_recorded(const struct decree_paxos *paxos);
 /* The vote in a slot that is not delivered; NULL: none. Borrowed until the next step or take. */
 const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot);
 
+/* The bytes of the values in slots that are not delivered. */
+uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos);
+
 /* All slots before the present configuration were chosen in this ballot, or in lower ones. */
 struct decree_ballot paxos_configured_ballot(const struct decree_paxos *paxos);
 

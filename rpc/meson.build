@@ -9,7 +9,7 @@ rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_client.c', 'h
 rpc_call_sources = files(
   'arena.c', 'http_port.c',
   'grpc/deadline_wheel.c', 'grpc/grpc.c', 'grpc/grpc_admission.c', 'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_counters.c',
-  'grpc/grpc_deadline.c', 'grpc/grpc_encoding.c', 'grpc/grpc_local.c', 'grpc/grpc_local_stream.c', 'grpc/grpc_methods.c',
+  'grpc/grpc_deadline.c', 'grpc/grpc_encoding.c', 'grpc/grpc_local.c', 'grpc/grpc_local_stream.c', 'grpc/grpc_methods.c', 'grpc/grpc_pieces.c',
   'grpc/grpc_parse.c', 'grpc/grpc_status.c', 'grpc/grpc_stream.c', 'grpc/reply.c',
   'http/http_call.c',
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',

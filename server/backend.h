@@ -34,6 +34,7 @@ enum backend_role {
 };
 
 struct host_metrics;
+struct member_memory;
 
 struct backend {
     const struct backend_ops *ops;
@@ -54,6 +55,7 @@ struct backend {
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
     uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
+    struct member_memory *memory; /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };
@@ -82,7 +84,8 @@ struct backend_status {
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
-#define BACKEND_NO_SPACE 1 /* of callers that ask room() first; all other errors are negative */
+#define BACKEND_NO_SPACE 1    /* of callers that ask room() first; all other errors are negative */
+#define BACKEND_MEMORY_FULL 3 /* likewise, of those that ask member_memory.is_full */
 
 struct backend_ops {
     /* Orders a command of kv/command.h. command is borrowed; the adapter takes its own reference.

@@ -88,6 +88,18 @@ void deferred_calls_add(struct deferred_calls *calls, struct deferred_call *defe
     schedule_steps(calls);
 }
 
+void deferred_calls_wake(struct deferred_calls *calls, const struct grpc_call *call)
+{
+    for (struct list_link *at = calls->waiting.next; at != &calls->waiting; at = at->next) {
+        if (list_owner(at, struct deferred_call, link)->call != call)
+            continue;
+        list_remove(at);
+        list_append(&calls->working, at);
+        schedule_steps(calls);
+        return;
+    }
+}
+
 bool deferred_call_resume(struct deferred_call *deferred, bool late)
 {
     bool waiting = grpc_resume(deferred->call);

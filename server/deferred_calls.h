@@ -45,6 +45,9 @@ void deferred_calls_start(struct deferred_calls *calls, uv_loop_t *loop);
  * only step comes at once, with stop. */
 void deferred_calls_add(struct deferred_calls *calls, struct deferred_call *deferred);
 
+/* If this call waits, its next step comes in the next turn. */
+void deferred_calls_wake(struct deferred_calls *calls, const struct grpc_call *call);
+
 /* For the last step. Returns true if the step has to answer the call now. late: the client, if it
  * still waits, gets etcd's timeout instead. */
 bool deferred_call_resume(struct deferred_call *deferred, bool late);

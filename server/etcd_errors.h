@@ -68,6 +68,15 @@
     X(NAME_NOT_TEXT, GRPC_INVALID_ARGUMENT, "decree: a name must be UTF-8 without a zero byte")  \
     X(MALFORMED_REQUEST, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message")  \
     X(NO_MEMORY, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests")                       \
+    X(MEMORY_FULL, GRPC_RESOURCE_EXHAUSTED,                                                      \
+      "decree: the index of the store has reached its part of this member's memory limit; "      \
+      "delete keys and compact, or give the member more memory")                                 \
+    X(ANSWER_TOO_LARGE, GRPC_RESOURCE_EXHAUSTED,                                                 \
+      "decree: gRPC cannot carry an answer above 4 GiB; read the range in pages, with a limit")  \
+    X(ANSWER_NO_ROOM, GRPC_RESOURCE_EXHAUSTED,                                                   \
+      "decree: neither memory nor disk has room for this answer now; try again")                 \
+    X(ANSWER_UNREAD, GRPC_RESOURCE_EXHAUSTED,                                                    \
+      "decree: the client has read nothing of this answer for a minute, and a compaction waits") \
     X(SESSION_EXPIRED, GRPC_UNKNOWN, "mutex: session is expired")                                \
     X(NOT_LEADER, GRPC_UNKNOWN, "election: not leader")                                          \
     X(ELECTION_NO_LEADER, GRPC_UNKNOWN, "election: no leader")                                   \

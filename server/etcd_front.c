@@ -307,6 +307,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     }
     front->logger = options->logger;
     grpc.http1 = front->web.http1;
+    grpc.stream_unsent_bytes_max = front->web.limits.unsent_bytes_max;
     grpc.message_bytes_max = (uint32_t)(front->services.request_bytes_max + MESSAGE_OVERHEAD_BYTES);
     error = grpc_open(&front->grpc, loop, &grpc);
     if (error != 0) {

@@ -16,6 +16,8 @@ enum etcd_error etcd_error_of_backend(int error)
         return ETCD_NO_MEMORY;
     if (error == BACKEND_NO_SPACE)
         return ETCD_NO_SPACE;
+    if (error == BACKEND_MEMORY_FULL)
+        return ETCD_MEMORY_FULL;
     return ETCD_STOPPED;
 }
 

@@ -216,23 +216,35 @@ static const struct backend_ops ops = {.propose = propose,
                                        .room = room,
                                        .hand_over = hand_over};
 
+/* No turn tidies the store while the journal is replayed. No watch is open then, which would need the
+ * changes that a compaction removes. */
+static void tidy_in_replay(struct kv_backend *backend)
+{
+    const struct member_memory *memory = backend->base.memory;
+
+    if (spill_heap_memory_bytes(memory->stores) > memory->budget.slabs)
+        while (!kv_is_tidy(backend->stores.kv) && kv_tidy(backend->stores.kv)) {}
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
 
     assert(slot > 0);
+    if (backend->host == NULL)
+        tidy_in_replay(backend);
     backend->stores.applied_bytes += size;
     kv_apply(backend->stores.kv, data, size, &backend->result);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }
 
-int kv_backend_init(struct kv_backend *backend, const char *data_dir, const struct logger *logger)
+int kv_backend_init(struct kv_backend *backend, const char *data_dir, struct member_memory *memory)
 {
     *backend = (struct kv_backend){
-        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER}};
+        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER, .memory = memory}};
     kv_backend_set_quota(backend, 0);
-    return kv_stores_init(&backend->stores, data_dir, logger);
+    return kv_stores_init(&backend->stores, data_dir, memory);
 }
 
 int kv_backend_load_base(struct kv_backend *backend, const char *data_dir, char *error_text)
@@ -368,9 +380,12 @@ struct decree_machine kv_backend_machine(struct kv_backend *backend)
 
 bool kv_backend_tidy(struct kv_backend *backend)
 {
-    bool more = kv_stores_free_some(&backend->stores);
+    bool more = kv_stores_free_some(&backend->stores), is_untidy = kv_tidy(backend->stores.kv);
+    struct kv_stats stats;
 
-    if (kv_tidy(backend->stores.kv))
+    kv_stats(backend->stores.kv, &stats);
+    member_memory_follow(backend->base.memory, &stats);
+    if (is_untidy)
         return true;
     if (backend->host != NULL)
         kv_quota_check(&backend->quota);

@@ -32,9 +32,9 @@ struct kv_backend {
     char catching_up[KV_BACKEND_REASON_BYTES];       /* likewise */
 };
 
-/* Makes an empty store, which keeps what is older in files of data_dir. logger is borrowed until
+/* Makes an empty store, which keeps what is older in files of data_dir. memory is borrowed until
  * release. Errors: NOMEM. */
-int kv_backend_init(struct kv_backend *backend, const char *data_dir, const struct logger *logger);
+int kv_backend_init(struct kv_backend *backend, const char *data_dir, struct member_memory *memory);
 
 /* Fills the store from the base that the data directory was restored with, see snapshot_file.h.
  * Errors, with an explanation in error_text, of SENTENCE_BYTES: NOMEM, IO, INVALID, VERSION,

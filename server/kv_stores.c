@@ -7,20 +7,14 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include <uv.h>
-
 #include <decree/error.h>
 
 #include "image.h"
 #include "random_seed.h"
-#include "store.h"
 
 #define SLABS_IN_MEMORY 16u /* of 1 MiB at most */
-#define SLABS_WAITING_MIN 256u
-#define WAITING_PART 8u /* of the memory, for slabs that wait for their files */
-#define HELD_BYTES_MAX (UINT64_C(512) << 20)
-#define HELD_PART 32u /* of the memory, for slabs that are held in a burst */
 #define WRITING_CHECK_MS 1u
+#define RETRY_FILES_NS UINT64_C(5000000000)
 #define MS_NS UINT64_C(1000000)
 
 struct kv_old_store {
@@ -37,32 +31,30 @@ struct kv_loading {
 
 static void out_of_memory(void *context, size_t size)
 {
-    log_error(context, "out_of_memory",
-              "bytes=%zu reason=\"a command cannot be applied; the node must stop\"", size);
+    const struct member_memory *memory = context;
+
+    log_error(
+        memory->logger, "out_of_memory",
+        "bytes=%zu limit=%" PRIu64 " source=%s reason=\"neither memory nor the disk has room for "
+        "the store; the member must stop\" hint=\"raise the limit, or free space on the disk\"",
+        size, memory->limit.bytes, memory_source_name(memory->limit.source));
     _Exit(EX_OSERR);
 }
 
-/* Of the machine, or of the container. */
-static uint64_t available_memory_bytes(void)
+static void *resize_in_store(void *context, void *block, size_t size)
 {
-    uint64_t memory = uv_get_total_memory(), limit = uv_get_constrained_memory();
+    const struct member_memory *memory = context;
 
-    return limit != 0 && limit < memory ? limit : memory;
+    return spill_heap_resize(memory->stores, block, size);
 }
 
-/* A start must not wait for the disk as long as there is memory. */
-static uint32_t slabs_waiting(void)
+static int open_slab_files(const struct kv_stores *stores, struct slab_files **ret_files)
 {
-    uint64_t slabs = available_memory_bytes() / WAITING_PART / STORE_SLAB_BYTES_MAX;
+    const struct memory_budget *budget = &stores->memory->budget;
 
-    return slabs > SLABS_WAITING_MIN ? (uint32_t)slabs : SLABS_WAITING_MIN;
-}
-
-static uint64_t bytes_held_in_burst(void)
-{
-    uint64_t bytes = available_memory_bytes() / HELD_PART;
-
-    return bytes < HELD_BYTES_MAX ? bytes : HELD_BYTES_MAX;
+    return slab_files_open(ret_files, stores->data_dir,
+                           (struct slab_files_limits){budget->cached, budget->recalled},
+                           stores->logger);
 }
 
 void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
@@ -75,27 +67,28 @@ void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
         .finish = slab_files_finish,
         .unmap = slab_files_unmap,
         .prefetch = slab_files_prefetch,
-        .slabs_waiting = slabs_waiting(),
+        .bytes_max = stores->memory->budget.slabs,
         .bytes_held = slab_files_held,
         .prepare = slab_files_prepare,
         .discard = slab_files_discard,
     };
     *ret_options = (struct kv_options){
-        .context = (void *)(uintptr_t)stores->logger,
+        .context = stores->memory,
+        .resize = resize_in_store,
         .out_of_memory = out_of_memory,
         .slab_files = ret_files,
         .seed = random_seed(),
     };
 }
 
-int kv_stores_init(struct kv_stores *stores, const char *data_dir, const struct logger *logger)
+int kv_stores_init(struct kv_stores *stores, const char *data_dir, struct member_memory *memory)
 {
     struct kv_slab_file_port files;
     struct kv_options options;
 
     *stores = (struct kv_stores){
-        .data_dir = strdup(data_dir), .logger = logger, .held_bytes_max = bytes_held_in_burst()};
-    if (stores->data_dir == NULL || slab_files_open(&stores->files, data_dir, logger) != 0) {
+        .data_dir = strdup(data_dir), .logger = memory->logger, .memory = memory};
+    if (stores->data_dir == NULL || open_slab_files(stores, &stores->files) != 0) {
         kv_stores_release(stores);
         return DECREE_NOMEM;
     }
@@ -129,7 +122,11 @@ void kv_stores_follow_load(struct kv_stores *stores, uint64_t now_ns)
 {
     bool is_burst = burst_goes_on(&stores->burst, stores->applied_bytes, now_ns);
 
-    slab_files_hold(stores->files, is_burst ? stores->held_bytes_max : 0);
+    slab_files_hold(stores->files, is_burst ? stores->memory->budget.held : 0);
+    if (stores->memory->is_full && now_ns - stores->retried_ns > RETRY_FILES_NS) {
+        stores->retried_ns = now_ns;
+        kv_retry_files(stores->kv);
+    }
 }
 
 uint64_t kv_stores_check_in_ms(struct kv_stores *stores)
@@ -191,8 +188,7 @@ struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
     if (loading == NULL)
         return NULL;
     loading->old = malloc(sizeof(*loading->old));
-    if (loading->old != NULL &&
-        slab_files_open(&loading->files, stores->data_dir, stores->logger) == 0) {
+    if (loading->old != NULL && open_slab_files(stores, &loading->files) == 0) {
         kv_stores_options(stores, loading->files, &files, &options);
         loading->loader = image_loader_new(&options);
     }

@@ -15,6 +15,7 @@
 #include "burst.h"
 #include "kv.h"
 #include "logger.h"
+#include "member_memory.h"
 #include "slab_files.h"
 
 struct kv_old_store;
@@ -27,19 +28,21 @@ struct kv_stores {
     const struct logger *logger;
     uint64_t applied_bytes; /* of all commands; the owner adds to it */
     struct burst burst;
-    uint64_t held_bytes_max;
+    struct member_memory *memory;
+    uint64_t retried_ns; /* when slabs without a file last got another try */
 };
 
-/* Makes an empty store, which keeps its older slabs in files of data_dir. logger is borrowed until
+/* Makes an empty store, which keeps its older slabs in files of data_dir. memory is borrowed until
  * release. Errors: NOMEM. */
-int kv_stores_init(struct kv_stores *stores, const char *data_dir, const struct logger *logger);
+int kv_stores_init(struct kv_stores *stores, const char *data_dir, struct member_memory *memory);
 void kv_stores_release(struct kv_stores *stores);
 
 /* The options for a store with these files. ret_files is a part of them. */
 void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
                        struct kv_slab_file_port *ret_files, struct kv_options *ret_options);
 
-/* Holds full slabs in memory during a burst of commands, and releases them at its end. */
+/* Holds full slabs in memory during a burst of commands, and releases them at its end. While the
+ * memory is full, slabs whose files could not be written get another try now and then. */
 void kv_stores_follow_load(struct kv_stores *stores, uint64_t now_ns);
 
 /* Returns the time after which kv_stores_follow_load() and kv_tidy() may have work on an idle member; 0:

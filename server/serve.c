@@ -55,6 +55,7 @@ struct member {
     struct loop_part part; /* awake while compaction has left memory to be freed */
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
+    struct member_memory memory;
     struct kv_backend backend;
     struct log_backend log_backend;
     struct machines machines;
@@ -238,6 +239,15 @@ static void on_member_fate(void *context, enum engine_fate fate, const char *tex
 
 /* ---- starting ---- */
 
+/* The state beside the store. */
+static uint64_t member_other_bytes(const struct member *member)
+{
+    struct ordered_log_stats log;
+
+    ordered_log_stats(member->log_backend.items, &log);
+    return log.memory_bytes;
+}
+
 /* Returns true if there is more to do at once. */
 static bool member_tidy(struct member *member)
 {
@@ -248,6 +258,7 @@ static bool member_tidy(struct member *member)
     if (member_has_front(member))
         etcd_front_notify_watches(member->front);
     kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
+    member->memory.other_bytes = member_other_bytes(member);
     has_more = kv_backend_tidy(&member->backend);
     check_in_ms = kv_stores_check_in_ms(stores);
     if (check_in_ms != 0)
@@ -365,6 +376,15 @@ static struct host_member_options member_roster_options(struct member *member)
     return members;
 }
 
+static struct host_memory member_node_memory(const struct member_memory *memory)
+{
+    return (struct host_memory){.proposal_bytes = memory->budget.proposals,
+                                .vote_bytes = memory->budget.votes,
+                                .log_bytes = memory->budget.log,
+                                .link_bytes = memory->budget.link,
+                                .salvage = memory->stores};
+}
+
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -387,6 +407,7 @@ static int member_open_node(struct member *member, char *error_text)
         .register_versions = options->register_versions,
         .journal_bytes = options->journal_bytes,
         .cached_writes = options->cached_writes,
+        .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
         .logger = options->logger,
         .loading = on_member_loading,
@@ -406,10 +427,14 @@ static int member_open_node(struct member *member, char *error_text)
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
+    const struct memory_budget *budget = &member->memory.budget;
     uint32_t election_ms = member_rules(options).election_ms;
     struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
                                   .header_bytes_max = options->header_bytes_max,
                                   .header_count_max = options->header_count_max,
+                                  .request_bytes_max = (size_t)budget->requests,
+                                  .answer_bytes_max = (size_t)budget->answers,
+                                  .connection_answer_bytes_max = (size_t)budget->connection_answers,
                                   .request_ms = options->request_ms};
     struct etcd_front_options front = {
         .backend = &member->backend.base,
@@ -603,7 +628,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 {
     const struct serve_options *options = member->options;
     struct decree_machine store;
-    int error = kv_backend_init(&member->backend, options->data_dir, options->logger);
+    int error = kv_backend_init(&member->backend, options->data_dir, &member->memory);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -631,6 +656,10 @@ static int open_store(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
+    if (member_memory_init(&member->memory, &options->memory_limit, options->request_bytes_max,
+                           options->data_dir, options->logger) != 0)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    member_memory_log(&member->memory);
     error = snapshot_base_find(options->data_dir, options->cluster_token, member->token, &restored,
                                error_text);
     return error == 0 ? init_machines(member, restored, error_text) : error;
@@ -669,6 +698,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     failpoints_free(member->failpoints);
     kv_backend_release(&member->backend);
     log_backend_release(&member->log_backend);
+    member_memory_release(&member->memory);
     serve_tls_release(&member->tls);
     uv_loop_close(&member->loop);
 out:

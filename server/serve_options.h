@@ -6,6 +6,7 @@
 #include "auth_options.h"
 #include "auto_compaction.h"
 #include "host.h"
+#include "memory_limit.h"
 #include "serve_tls.h"
 
 #define SERVE_ADDRESSES_MAX 8u
@@ -45,8 +46,9 @@ struct serve_options { /* borrowed until serve_run() returns; 0 takes the defaul
     uint32_t heartbeat_ms, election_ms;
     uint64_t register_versions; /* kept of each register; default: all */
     uint64_t journal_bytes; /* size at which a checkpoint replaces the journal; 0: the default */
-    bool cached_writes;     /* as in host_options */
-    uint32_t spin_us;       /* see spinner.h; 0: the loop never polls */
+    struct memory_limit memory_limit; /* has no default; see memory_limit_find() */
+    bool cached_writes;               /* as in host_options */
+    uint32_t spin_us;                 /* see spinner.h; 0: the loop never polls */
     /* Where failpoints are armed, a loopback address; NULL: there are none. */
     const char *failpoints_host;
     uint16_t failpoints_port; /* 0: any, see the line 'ready' */

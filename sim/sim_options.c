@@ -276,6 +276,15 @@ static void choose_roster(struct sim_options *options, struct prng *prng)
     options->change_crash = choose_fault(prng, 50000, 600000);
 }
 
+/* With a generator of its own, so that the other knobs of a seed do not depend on it. */
+static void choose_memory(struct sim_options *options, uint64_t seed)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("memory", 6, seed));
+    options->vote_bytes_max = prng_below(&prng, 4) == 0 ? random_magnitude(&prng, 256, 65536) : 0;
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -284,6 +293,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     prng_init(&prng, checksum("options", 7, seed));
     choose_cluster(ret_options, &prng);
     choose_limits(ret_options, &prng);
+    choose_memory(ret_options, seed);
     choose_network(ret_options, &prng);
     choose_nodes(ret_options, &prng);
     choose_disk(ret_options, &prng);

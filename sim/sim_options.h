@@ -82,6 +82,7 @@
     X(message_bytes_max, BYTES, "limit of the values in one message")                             \
     X(log_bytes_max, BYTES, "limit of decided values in a node's memory")                         \
     X(proposal_bytes_max, BYTES, "limit of a node's undecided values")                            \
+    X(vote_bytes_max, BYTES, "limit of n1's votes ahead of its state, half of n2's; 0: none")     \
     X(segment_bytes, BYTES, "size of the journal's segments")                                     \
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
     X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")

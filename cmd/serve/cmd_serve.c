@@ -3,7 +3,6 @@
 #include "cmd_serve.h"
 
 #include <assert.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include "etcd_version.h"
 #include "exit_status.h"
 #include "failpoint_port.h"
+#include "member_memory.h"
 #include "peer_listener.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
@@ -109,6 +109,7 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
     shared_flags_write(&settings.options, arguments, shared_flags);
     settings.options.shared_flags = shared_flags;
     log_settings(&settings, arguments, &logger.logger);
+    member_memory_prepare_process(&settings.options.memory_limit);
     error = serve_run(&settings.options, sentence);
     if (error == 0)
         return EXIT_OK;
@@ -118,22 +119,11 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
     return status;
 }
 
-/* A batch of large values takes some MiB for a few milliseconds. By default glibc would return them to the
- * kernel after each batch, and the next one would pay for new pages. */
-static void serve_keep_freed_memory(void)
-{
-#ifdef M_TRIM_THRESHOLD
-    (void)mallopt(M_MMAP_THRESHOLD, 8 << 20);
-    (void)mallopt(M_TRIM_THRESHOLD, 32 << 20);
-#endif
-}
-
 static int serve(struct serve_arguments *arguments, const char *command, int argc, char **argv)
 {
     int status;
 
     signal(SIGHUP, SIG_IGN); /* until the member handles it */
-    serve_keep_freed_memory();
     serve_arguments_parse(arguments, command, argc, argv);
     status = serve_with(arguments, command);
     etcd_flags_release(&arguments->etcd);

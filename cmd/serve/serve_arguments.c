@@ -43,6 +43,7 @@ enum option_key {
     KEY_ELECTION_MS,
     KEY_REGISTER_VERSIONS,
     KEY_JOURNAL_BYTES,
+    KEY_MEMORY_LIMIT,
     KEY_CACHED_WRITES,
     KEY_SPIN_US,
     KEY_FAILPOINTS,
@@ -87,6 +88,10 @@ static const struct argp_option own_options[] = {
      "Size of the journal at which the member writes its state to a file and deletes the journal before it. A smaller "
      "journal makes restarts faster and costs more writes. The least is 1 MiB (default: 64 to 192 MiB, larger for a "
      "larger store, and up to 512 MiB in a bulk load)",
+     1},
+    {"memory-limit", KEY_MEMORY_LIMIT, "SIZE", 0,
+     "Memory that the member may use, such as 200MiB or 2GB; at least 64MiB. A lower limit of its cgroup, of ulimit or "
+     "of the machine counts instead (variable DECREE_MEMORY_LIMIT; default: the lowest of these)",
      1},
     {"transport", KEY_TRANSPORT, "tcp|http|grpc", 0,
      "Protocol between members, the same on all: tcp is the fastest; http sends readable JSON; grpc sends protobuf "
@@ -157,7 +162,7 @@ static const char doc[] =
     "  ./etcd --name n1 --auto-compaction-retention 1h\n"
     "\n"
     "Exit status: 0 stopped by a signal, or removed from the cluster; "
-    "64 wrong command line; 74 a port or the disk failed; 75 another process "
+    "64 wrong command line; 71 neither memory nor the disk has room for the store; 74 a port or the disk failed; 75 another process "
     "uses the data directory; 78 the quorums are unsafe, or the data directory was emptied, cannot be repaired, or belongs to another "
     "cluster or member.";
 
@@ -211,6 +216,9 @@ static error_t serve_parse_tuning(int key, const char *argument, struct argp_sta
     case KEY_JOURNAL_BYTES:
         arguments->journal_bytes = command_line_number(argument, "--journal-bytes",
                                                        JOURNAL_BYTES_MIN, JOURNAL_BYTES_MAX, state);
+        return 0;
+    case KEY_MEMORY_LIMIT:
+        arguments->memory_limit = argument;
         return 0;
     case KEY_CACHED_WRITES:
         arguments->cached_writes = true;

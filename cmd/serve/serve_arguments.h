@@ -12,6 +12,7 @@ struct serve_arguments { /* NULL and 0: not given */
     const char *cluster, *listen, *data, *token, *failpoints, *log;
     uint32_t prepare_quorum, vote_quorum, heartbeat_ms, election_ms, register_versions;
     uint64_t journal_bytes;
+    const char *memory_limit;
     uint32_t spin_us;
     bool has_spin, cached_writes;
     enum peer_network network;

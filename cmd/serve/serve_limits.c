@@ -2,15 +2,21 @@
 /* serve_limits.c -- see serve_limits.h. */
 #include "serve_limits.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "environment.h"
 #include "go_values.h"
+#include "memory_budget.h"
 #include "text_number.h"
 
 #define REQUEST_BYTES_MAX (32 << 20)
 #define TXN_OPS_MOST 10000
 #define STREAMS_MOST 262144
 #define PROGRESS_MS_MIN 100
+#define MEMORY_VARIABLE "DECREE_MEMORY_LIMIT"
+#define MEMORY_BYTES_MAX 1e18
 #define MS_NS INT64_C(1000000)
 #define HOUR_MS INT64_C(3600000)
 
@@ -113,4 +119,47 @@ int serve_limits_read(struct serve_settings *settings, const struct etcd_flags *
     settings->options.watch_progress_ms = limits_progress_ms(etcd);
     error = limits_read_sizes(settings, etcd, error_text);
     return error != 0 ? error : limits_read_retention(settings, etcd, by_revision, error_text);
+}
+
+/* K, M, G and T count in 1024s as in Docker and systemd, also with "i" or "iB"; with "B" they count in
+ * 1000s. Returns 0 for an unknown unit. */
+static double limits_unit_bytes(const char *unit)
+{
+    static const char PREFIXES[] = "kKmMgGtT";
+    const char *prefix = unit[0] != '\0' ? strchr(PREFIXES, unit[0]) : NULL;
+    double factor = 1024, bytes = 1;
+
+    if (prefix == NULL)
+        return unit[0] == '\0' || strcasecmp(unit, "B") == 0 ? 1 : 0;
+    if (strcasecmp(unit + 1, "B") == 0)
+        factor = 1000;
+    else if (unit[1] != '\0' && strcasecmp(unit + 1, "i") != 0 && strcasecmp(unit + 1, "iB") != 0)
+        return 0;
+    for (ptrdiff_t i = 0; i <= (prefix - PREFIXES) / 2; i++)
+        bytes *= factor;
+    return bytes;
+}
+
+int serve_limits_read_memory(struct serve_options *options, const char *text, char *error_text)
+{
+    const char *label = text != NULL ? "--memory-limit" : MEMORY_VARIABLE;
+    double bytes = 0;
+    char *unit;
+
+    if (text == NULL)
+        text = environment_setting(MEMORY_VARIABLE);
+    if (text != NULL && text[0] != '\0' && strcmp(text, "0") != 0) {
+        bytes = strtod(text, &unit);
+        bytes *= limits_unit_bytes(unit + (unit[0] == ' '));
+        if (!(bytes > 0 && bytes < MEMORY_BYTES_MAX))
+            return sentence_fail(error_text, DECREE_INVALID,
+                                 "%s must be a size such as 200MiB or 2GB, not '%.100s'", label,
+                                 text);
+        if (bytes < (double)MEMORY_LIMIT_BYTES_MIN)
+            return sentence_fail(
+                error_text, DECREE_INVALID,
+                "%s must be at least 64MiB, not '%.100s'; a bare number counts bytes", label, text);
+    }
+    options->memory_limit = memory_limit_find("", (uint64_t)bytes);
+    return 0;
 }

@@ -18,6 +18,7 @@
  */
 #include "engine_cores.h"
 #include "engine_inside.h"
+#include "engine_votes.h"
 
 #include <assert.h>
 
@@ -336,14 +337,14 @@ bool engine_turn(struct engine *engine)
 void engine_on_message(struct engine *engine, const struct decree_message *message)
 {
     struct decree_event event = {.type = DECREE_EVENT_MESSAGE, .u.message = *message};
-    int error = engine_step(engine, &event);
+    int error = engine_votes_have_room(engine, message) ? engine_step(engine, &event) : DECREE_FULL;
 
     assert(engine->started);
     engine_count_received(engine, message);
     if (error == DECREE_FULL) {
         engine->stepped = true; /* take, to make room in the core */
         engine_turn(engine);
-        error = engine_step(engine, &event);
+        error = engine_votes_have_room(engine, message) ? engine_step(engine, &event) : DECREE_FULL;
     }
     if (error != 0)
         engine->counters.messages_refused++;

@@ -77,6 +77,7 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct engine_hooks hooks;
+    uint64_t vote_bytes_max; /* see engine_votes.h; 0: no bound */
 };
 
 struct engine_counters {

@@ -37,6 +37,7 @@ struct engine {
     decree_lsn persisted_stepped;         /* core's lsn: reported to the core as durable */
     decree_lsn sync_asked;                /* core's lsn: the journal was asked to sync up to it */
     decree_slot applied;
+    uint64_t vote_bytes_max;
     bool started, busy; /* busy: effects are borrowed, the core must not be stepped */
     bool stepped;       /* since the last take */
     bool full_reported; /* a request was refused, and none was accepted since */

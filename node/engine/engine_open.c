@@ -184,6 +184,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->proposals_max = core.proposals_max;
     engine->reads_max = core.reads_max;
     engine->machine = config->machine;
+    engine->vote_bytes_max = config->vote_bytes_max;
     engine->peers = engine_member_set(&core);
     engine->loading_peers = config->machine.load_begin == NULL ? 0
                                                                : engine_member_bit(engine->self);

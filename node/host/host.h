@@ -29,6 +29,14 @@
 #include "tls_context.h"
 
 struct host;
+struct spill_heap;
+
+struct host_memory {                    /* bounds; 0 and NULL take the defaults */
+    uint64_t proposal_bytes, log_bytes; /* as in decree_config */
+    uint64_t vote_bytes;                /* as in engine_config */
+    uint64_t link_bytes;                /* of the messages that wait for one peer */
+    struct spill_heap *salvage; /* borrowed; its files take the votes of a damaged journal */
+};
 
 struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct cluster_spec cluster;
@@ -51,7 +59,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
-    bool cached_writes;            /* the journal uses the page cache, and only its thread writes */
+    bool cached_writes; /* the journal uses the page cache, and only its thread writes */
+    struct host_memory memory;
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
     const struct logger *logger;   /* borrowed; may be NULL */

@@ -7,6 +7,7 @@
 #include "host_inside.h"
 #include "members_file.h"
 #include "salvage.h"
+#include "spilled_value.h"
 #include "volatile_journal.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -65,16 +66,32 @@ static int restore_one(void *context, const struct decree_record *record)
     return engine_restore(host->engine, record);
 }
 
+struct salvaging {
+    struct engine *engine;
+    struct spill_heap *heap;
+};
+
+/* The engine keeps all votes until the repair ends, and these may be hundreds of MiB. */
 static int salvage_one(void *context, const struct decree_record *record)
 {
-    return engine_salvage(context, record);
+    const struct salvaging *salvaging = context;
+    struct decree_record kept = *record;
+    int error;
+
+    if (record->type != DECREE_RECORD_ACCEPT)
+        return engine_salvage(salvaging->engine, record);
+    kept.pvalue.command.value = spilled_value(salvaging->heap, record->pvalue.command.value);
+    error = engine_salvage(salvaging->engine, &kept);
+    decree_value_unref(kept.pvalue.command.value);
+    return error;
 }
 
-static int read_salvaged(struct host *host, char *error_text)
+static int read_salvaged(struct host *host, const struct host_start *start, char *error_text)
 {
+    struct salvaging salvaging = {host->engine, start->options.memory.salvage};
     struct store_error store_error = {0};
     struct salvage_summary summary;
-    int error = salvage_read(host->common.disk, salvage_one, host->engine, &summary, &store_error);
+    int error = salvage_read(host->common.disk, salvage_one, &salvaging, &summary, &store_error);
 
     if (error != 0)
         return sentence_fail(error_text, error, "cannot read the damaged journal: %s",
@@ -90,7 +107,7 @@ static int read_salvaged(struct host *host, char *error_text)
 
 static int replay(struct host *host, struct host_start *start, char *error_text)
 {
-    int error = start->standing.doubt != 0 ? read_salvaged(host, error_text) : 0;
+    int error = start->standing.doubt != 0 ? read_salvaged(host, start, error_text) : 0;
     uint64_t began_ns;
 
     host->restored = host->loaded_bytes = 0;

@@ -108,6 +108,7 @@ static int open_network(struct host *host, const struct host_start *start,
         .logger = options->logger,
         .roster = host->members.can_change ? &host->roster_source : NULL,
         .tls = options->tls,
+        .queue_bytes_max = options->memory.link_bytes,
     };
     int error;
 

@@ -7,23 +7,18 @@
 #include <decree/paxos.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "thread_util.h"
+#include "unnamed_file.h"
 
 #define CHECK_INTERVAL_NS UINT64_C(1000000000)
-#define RESIDENT_BYTES_MAX (UINT64_C(64) << 20) /* of files, the program's own text included */
-#define CHECKS_PER_ROUND 8u                     /* after so many, each mapping had its turn */
-#define JOURNAL_ROOM_BYTES (UINT64_C(64) << 20) /* one segment */
-#define RECALLED_BYTES_MAX \
-    (UINT64_C(256) << 20) /* another program may take all room that is freed */
+#define CHECKS_PER_ROUND 8u /* after so many, each mapping had its turn */
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
 #endif
@@ -43,6 +38,7 @@ struct piece_list {
 
 struct slab_files {
     char *directory;
+    struct slab_files_limits limits;
     const struct logger *logger;
     pthread_t thread;
     pthread_mutex_t mutex;
@@ -123,37 +119,11 @@ static void log_failure(struct slab_files *files, int error)
     files->failed = error != 0;
 }
 
-/* UINT64_MAX: unknown. */
-static uint64_t free_disk_bytes(const struct slab_files *files)
-{
-    struct statvfs status;
-
-    if (statvfs(files->directory, &status) != 0 || status.f_blocks == 0)
-        return UINT64_MAX;
-    return (uint64_t)(geteuid() == 0 ? status.f_bfree : status.f_bavail) * status.f_frsize;
-}
-
-/* Returns a descriptor, or a negative errno. NFS and older overlayfs have no O_TMPFILE. */
-static int open_nameless(const char *directory)
-{
-    int file = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    char path[PATH_MAX];
-
-    if (file < 0 && errno == EOPNOTSUPP) {
-        (void)snprintf(path, sizeof(path), "%s/slab.XXXXXX", directory);
-        file = mkostemp(path, O_CLOEXEC);
-        if (file >= 0)
-            (void)unlink(path);
-    }
-    return file < 0 ? -errno : file;
-}
-
 /* Returns the mapped file, or NULL if it could not be made. */
 static uint8_t *make_file(struct slab_files *files, struct piece slab)
 {
     uint8_t *mapped = NULL;
-    bool has_room = free_disk_bytes(files) >= 2 * JOURNAL_ROOM_BYTES + slab.size;
-    int file = has_room ? open_nameless(files->directory) : -ENOSPC;
+    int file = unnamed_file_open(files->directory, slab.size);
     int error = file < 0 ? -file : write_and_map(file, slab, &mapped);
 
     if (file >= 0)
@@ -199,14 +169,15 @@ static bool recall_file(struct piece *mapping)
 
 static void leave_room_for_journal(struct slab_files *files)
 {
-    uint64_t room = free_disk_bytes(files), before = files->recalled_bytes;
+    uint64_t room = unnamed_file_room(files->directory), before = files->recalled_bytes;
 
-    for (size_t i = 0; i < files->mapped.count && room < JOURNAL_ROOM_BYTES; i++) {
+    for (size_t i = 0; i < files->mapped.count && room < UNNAMED_FILE_JOURNAL_BYTES; i++) {
         struct piece *mapping = &files->mapped.items[i];
 
         if (mapping->is_recalled)
             continue;
-        if (files->recalled_bytes + mapping->size > RECALLED_BYTES_MAX || !recall_file(mapping))
+        if (files->recalled_bytes + mapping->size > files->limits.recalled_bytes ||
+            !recall_file(mapping))
             break;
         files->recalled_bytes += mapping->size;
         room += mapping->size;
@@ -239,7 +210,7 @@ static void trim_mapped(struct slab_files *files)
     size_t count = files->mapped.count / CHECKS_PER_ROUND + 1;
 
     assert(files->mapped.count > 0);
-    if (resident_file_bytes() <= RESIDENT_BYTES_MAX)
+    if (resident_file_bytes() <= files->limits.resident_bytes)
         return;
     for (size_t i = 0; i < count; i++) {
         const struct piece *mapping;
@@ -406,12 +377,13 @@ static void free_files(struct slab_files *files)
 }
 
 int slab_files_open(struct slab_files **ret_files, const char *directory,
-                    const struct logger *logger)
+                    struct slab_files_limits limits, const struct logger *logger)
 {
     struct slab_files *files = calloc(1, sizeof(*files));
 
     if (files == NULL)
         return DECREE_NOMEM;
+    files->limits = limits;
     files->logger = logger;
     files->state = WRITE_IDLE;
     pthread_mutex_init(&files->mutex, NULL);

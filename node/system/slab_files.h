@@ -8,10 +8,10 @@
  * error is noticed here, and the slab stays in memory.
  *
  * The journal has the first claim to the disk. No file takes of the last 128 MiB, and while less than 64
- * MiB are free, files move back to memory, up to 256 MiB of them.
+ * MiB are free, files move back to memory, up to a limit.
  *
  * A thread of its own writes, maps and unmaps, because a slow disk must not block the owner. Once a
- * second it checks how many bytes of files are mapped into the process' memory: above 64 MiB it
+ * second it checks how many bytes of files are mapped into the process' memory: above a limit it
  * releases one mapping in eight, in turn. The next reader of such a page pays about a microsecond.
  *
  * If the kernel has dropped a page and the disk fails to read it back, SIGBUS ends the process; a
@@ -34,10 +34,16 @@
 
 struct slab_files;
 
+struct slab_files_limits {
+    uint64_t resident_bytes; /* of mapped files, the program's own text included */
+    uint64_t
+        recalled_bytes; /* of files that move back to memory; another program may take all freed room */
+};
+
 /* directory is copied; it must exist when the first slab is written. logger is borrowed until
  * close, and the thread uses it. Errors: NOMEM. */
 int slab_files_open(struct slab_files **ret_files, const char *directory,
-                    const struct logger *logger);
+                    struct slab_files_limits limits, const struct logger *logger);
 
 /* Whether the thread has released all files. Then slab_files_close() does not wait for long. */
 bool slab_files_is_empty(struct slab_files *files);

@@ -385,7 +385,7 @@ static void grpc_on_stream_closed(struct http2_stream *stream)
 
     grpc_count_handled(call, GRPC_CANCELLED);
     deadline_disarm(&call->server->wheel, &call->deadline);
-    if (stream->in_parts)
+    if (stream->in_parts || call->ending != NULL)
         grpc_stream_closed(call);
     if (call->has_token || call->has_admission)
         grpc_dismiss(call);

@@ -190,6 +190,17 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
 typedef void grpc_local_done(void *context, enum grpc_status status, const char *text,
                              const uint8_t *message, size_t size);
 
+struct grpc_piece { /* of a message */
+    const uint8_t *data;
+    size_t size, at, message_bytes;
+};
+
+/* Takes a piece, which is borrowed for the call. FULL: the same piece comes again after
+ * grpc_local_writable(), or, if the call is no stream, after grpc_local_piece_writable(). Other errors end
+ * the call. After the pieces of its answer, done() gets an empty message. */
+typedef int grpc_local_piece(void *context, struct grpc_call *call, const struct grpc_piece *piece);
+void grpc_local_piece_writable(struct grpc_call *call);
+
 struct grpc_local_request {
     const char *path;    /* borrowed for the call */
     const void *message; /* likewise */
@@ -200,6 +211,7 @@ struct grpc_local_request {
     grpc_local_done *done;      /* of a call that is no stream */
     void *context;              /* of done, or of the events */
     struct byte_buffer *answer; /* not NULL: done() finds the message there, and may keep it */
+    grpc_local_piece *piece;    /* NULL: all messages come whole */
 };
 
 /* Calls a method as a client would, admit() and deadline included. done is called once, later, from
@@ -288,6 +300,21 @@ bool grpc_resume(struct grpc_call *call);
  * client has read enough of the answers before this one. It is not called if he goes away before, or
  * if the deadline passes. */
 void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call));
+
+/* ---- messages in pieces, for streams and for kept calls ---- */
+
+bool grpc_takes_pieces(const struct grpc_call *call);
+
+/* Of the answers of all connections. */
+size_t grpc_unsent_bytes(const struct grpc_call *call);
+
+/* Sends the next piece, which is copied; no other message may come between two pieces. A call that is no
+ * stream keeps call->answer set, which is called when there is room after FULL. Errors: as
+ * grpc_stream_send(), and TOO_LARGE. */
+int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
+
+/* Ends a call that is no stream, after its last piece and grpc_resume(). */
+void grpc_reply_pieces_end(struct grpc_call *call);
 
 /* ---- for handlers of streams ---- */
 

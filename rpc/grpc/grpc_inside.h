@@ -33,6 +33,7 @@ struct grpc_local {
     struct list_link link; /* in one of the server's three lists, until its end is reported */
     grpc_local_done *done; /* of a call that is no stream */
     const struct grpc_local_events *events; /* of a stream */
+    grpc_local_piece *piece;
     void *context;
     struct byte_buffer *answer; /* of grpc_local_request */
     enum grpc_status status;    /* of the answer */

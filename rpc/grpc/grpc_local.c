@@ -184,6 +184,7 @@ struct grpc_local *grpc_local_new(struct grpc_server *server,
     list_init(&call->deadline.link);
     list_init(&call->stream_link);
     local->done = request->done;
+    local->piece = request->piece;
     local->context = request->context;
     local->answer = request->answer;
     list_init(&local->link);

@@ -54,7 +54,7 @@ static void local_report_messages(struct grpc_local *local)
             stream->out_sent += GRPC_PREFIX_BYTES + size;
     }
     if (local_unsent(local) == 0) {
-        stream->out.size = 0;
+        byte_buffer_reset(&stream->out, local->call.server->options.stream_unsent_bytes_max);
         stream->out_sent = 0;
     }
 }
@@ -64,6 +64,7 @@ static void local_report_room(struct grpc_local *local)
     struct grpc_call *call = &local->call;
 
     if (!call->wants_writable || call->stream.answered ||
+        (local->blocked && local_unsent(local) == 0) ||
         local_unsent(local) > call->server->options.stream_unsent_bytes_max / 2)
         return;
     call->wants_writable = false;

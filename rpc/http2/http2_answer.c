@@ -30,8 +30,8 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = stream->out.size - stream->out_sent;
 
-    if (left == 0) {
-        stream->out.size = 0;
+    if (left == 0) { /* a thousand idle streams may keep as much as all may leave unsent */
+        byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
         stream->out_sent = 0;
     }
     if (stream->wants_room && left <= stream->out_sent) {

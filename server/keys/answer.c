@@ -15,10 +15,14 @@
 #include "deferred_calls.h"
 #include "kv_checks.h"
 #include "kv_propose.h"
+#include "member_memory.h"
 #include "range_reader.h"
+#include "spool.h"
 
 #define LENGTH_BYTES 5u
 #define COMPACTION_WAITS_MS 5000u
+#define UNREAD_MS 60000u                /* that a client may hold up a compaction without reading */
+#define FRAME_BYTES ((size_t)256 << 10) /* of out, from which on pairs become parts */
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
@@ -28,6 +32,8 @@ struct answer_part {
     struct range_request request;
     uint8_t *bytes; /* of the request */
     bool is_deleted;
+    struct spool pairs; /* if it has bytes, these are the part, and there is no reader */
+    const struct spool_block *next_block;
 };
 
 struct output {
@@ -61,7 +67,26 @@ static bool write_some(struct range_reader *reader, bool is_deleted, struct byte
     return false;
 }
 
+static bool write_part(struct answer_part *part, struct byte_buffer *out)
+{
+    if (part->pairs.size == 0)
+        return write_some(&part->reader, part->is_deleted, out);
+    for (size_t end = out->size + FRAME_BYTES;
+         part->next_block != NULL && out->size < end && !out->failed;
+         part->next_block = part->next_block->next)
+        byte_buffer_append(out, part->next_block->bytes, part->next_block->size);
+    return part->next_block != NULL && !out->failed;
+}
+
 /* ---- making ---- */
+
+/* NULL: the member has no budget, and nothing waits in spools. */
+static struct spill_heap *spools_of(const struct grpc_call *call)
+{
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    return memory != NULL ? memory->spools : NULL;
+}
 
 void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revision)
 {
@@ -91,38 +116,80 @@ static void place_readers(struct answer *answer)
         range_reader_move(&answer->parts[i].reader, &answer->parts[i].request);
 }
 
-static void add_part(struct answer *answer, const struct range_reader *reader, bool is_deleted)
+/* Returns the new part, which is empty; NULL: the answer has failed. */
+static struct answer_part *add_part(struct answer *answer)
 {
-    struct answer_part part = {
-        .at = answer->out->size, .reader = *reader, .is_deleted = is_deleted};
     struct answer_part *parts = realloc(answer->parts, (answer->part_count + 1) * sizeof(*parts));
 
-    if (parts != NULL)
-        answer->parts = parts;
-    if (parts == NULL || !copy_request(&part, reader->request)) {
-        range_reader_release(&part.reader);
+    if (parts == NULL) {
         answer->out->failed = true;
-        return;
+        return NULL;
     }
-    parts[answer->part_count++] = part;
+    answer->parts = parts;
+    parts[answer->part_count++] = (struct answer_part){.at = answer->out->size};
     place_readers(answer);
-    kv_pin(reader->reader.kv);
+    kv_pin(call_kv(answer->call));
+    answer->counted_pins++;
     call_services(answer->call)->deferred_calls->pins++;
+    return &parts[answer->part_count - 1];
 }
 
+/* A range that one slice cannot finish becomes a part as a whole, so that out stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
                                uint64_t moment, bool is_deleted)
 {
+    size_t before = answer->out->size;
     struct range_reader reader;
+    struct answer_part *part = NULL;
     enum kv_error error = range_reader_init(&reader, call_kv(answer->call), request, moment);
 
     if (error != KV_OK)
         return error;
-    if (write_some(&reader, is_deleted, answer->out))
-        add_part(answer, &reader, is_deleted);
-    else
+    range_reader_sort_in(&reader, spools_of(answer->call));
+    if ((before >= FRAME_BYTES && moment != 0) || write_some(&reader, is_deleted, answer->out)) {
+        answer->out->size = before;
+        range_reader_rewind(&reader);
+        part = add_part(answer);
+    }
+    if (part == NULL) {
         range_reader_release(&reader);
+        return KV_OK;
+    }
+    part->reader = reader;
+    part->is_deleted = is_deleted;
+    if (!copy_request(part, request))
+        answer->out->failed = true;
+    range_reader_move(&part->reader, &part->request);
     return KV_OK;
+}
+
+/* Pairs that follow each other share a part. */
+static void spool_pair(struct answer *answer, const struct byte_buffer *bytes)
+{
+    struct answer_part *part = answer->part_count > 0 ? &answer->parts[answer->part_count - 1]
+                                                      : NULL;
+
+    if (part == NULL || part->pairs.size == 0 || part->at != answer->out->size)
+        part = add_part(answer);
+    if (part == NULL)
+        return;
+    part->pairs.heap = spools_of(answer->call);
+    spool_append(&part->pairs, bytes->data, bytes->size);
+    part->next_block = part->pairs.first;
+    answer->out->failed = answer->out->failed || bytes->failed || part->pairs.failed;
+}
+
+void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only)
+{
+    struct byte_buffer bytes = {0};
+
+    if (answer->out->size < FRAME_BYTES) {
+        pair_write(answer->out, field, pair, keys_only);
+        return;
+    }
+    pair_write(&bytes, field, pair, keys_only);
+    spool_pair(answer, &bytes);
+    byte_buffer_release(&bytes);
 }
 
 enum kv_error answer_range(struct answer *answer, const struct range_request *request,
@@ -181,11 +248,19 @@ void answer_message_end(struct answer *answer, size_t begun)
     add_length(answer, begun - 1, answer->out->size);
 }
 
+static void stop_counting_pins(struct answer *answer)
+{
+    if (answer->counted_pins > 0)
+        call_services(answer->call)->deferred_calls->pins -= answer->counted_pins;
+    answer->counted_pins = 0;
+}
+
 static void release(struct answer *answer, const struct kv *kv)
 {
-    call_services(answer->call)->deferred_calls->pins -= (uint32_t)answer->part_count;
+    stop_counting_pins(answer);
     for (size_t i = 0; i < answer->part_count; i++) {
         range_reader_release(&answer->parts[i].reader);
+        spool_release(&answer->parts[i].pairs);
         free(answer->parts[i].bytes);
         kv_unpin(kv);
     }
@@ -211,6 +286,10 @@ struct large_answer { /* of a kept call */
     struct byte_buffer whole;
     size_t part, copied; /* parts that are whole; bytes of the frame */
     const struct kv *kv;
+    bool is_measured;   /* it is too large: whole has only the latest slice */
+    struct spool spool; /* while it is sent in pieces */
+    size_t size;        /* of the message, likewise; else 0 */
+    uint64_t read_ms;   /* when the client last took a piece */
 };
 
 static void copy_frame(struct large_answer *large, size_t end)
@@ -220,8 +299,10 @@ static void copy_frame(struct large_answer *large, size_t end)
     large->copied = end;
 }
 
+/* Writes them to the whole answer, or to the frame of one that was only measured. */
 static void write_lengths(struct large_answer *large)
 {
+    uint8_t *bytes = large->is_measured ? large->frame.data : large->whole.data;
     const struct answer *answer = &large->answer;
 
     for (size_t i = 0; i < answer->length_count; i++) {
@@ -232,13 +313,12 @@ static void write_lengths(struct large_answer *large)
             const struct answer_part *part = &answer->parts[j];
 
             if (part->at <= length->at)
-                at += part->size;
+                at += large->is_measured ? 0 : part->size;
             else if (part->at <= length->end)
                 size += part->size;
         }
         for (unsigned j = 0; j < LENGTH_BYTES; j++, size >>= 7)
-            large->whole.data[at + j] = (uint8_t)((size & 0x7f) |
-                                                  (j + 1 < LENGTH_BYTES ? 0x80 : 0));
+            bytes[at + j] = (uint8_t)((size & 0x7f) | (j + 1 < LENGTH_BYTES ? 0x80 : 0));
     }
 }
 
@@ -251,13 +331,151 @@ static bool put_together(struct large_answer *large)
 
     copy_frame(large, part->at);
     before = large->whole.size;
-    more = write_some(&part->reader, part->is_deleted, &large->whole);
+    more = write_part(part, &large->whole);
     part->size += large->whole.size - before;
     if (more || large->whole.failed)
         return more;
     if (++large->part < large->answer.part_count)
         return true;
     copy_frame(large, large->frame.size);
+    return false;
+}
+
+static void large_answer_free(struct large_answer *large)
+{
+    assert(large->answer.part_count == 0);
+    spool_release(&large->spool);
+    byte_buffer_release(&large->whole);
+    byte_buffer_release(&large->frame);
+    free(large);
+}
+
+/* ---- sending in pieces ---- */
+
+/* The gateway converts pieces as its client reads them, but a whole answer at once. */
+static bool needs_spool(const struct grpc_call *call, size_t size)
+{
+    const struct member_memory *memory;
+
+    if (size < SPOOL_WORTH_BYTES)
+        return false;
+    memory = call_backend(call)->memory;
+    return memory != NULL && grpc_takes_pieces(call) &&
+           (call->local != NULL || grpc_unsent_bytes(call) + size > memory->budget.answers / 2);
+}
+
+static void on_room(struct grpc_call *call)
+{
+    call->answer = on_room;
+    deferred_calls_wake(call_services(call)->deferred_calls, call);
+}
+
+/* The next slice, or with no parts left the rest of the answer, moves from whole to the spool. */
+static void spool_whole(struct large_answer *large, size_t skipped)
+{
+    if (large->whole.size > skipped)
+        spool_append(&large->spool, large->whole.data + skipped, large->whole.size - skipped);
+    large->spool.failed = large->spool.failed || large->whole.failed;
+    byte_buffer_release(&large->whole);
+}
+
+/* Returns as spool_send(), for all of the answer. */
+static int send_some(struct large_answer *large)
+{
+    int result;
+
+    if (large->spool.first == NULL && large->answer.part_count > 0) {
+        if (!put_together(large))
+            release(&large->answer, large->kv);
+        spool_whole(large, 0);
+    }
+    result = spool_send(&large->spool, large->deferred.call, large->size);
+    return result == 0 ? large->answer.part_count > 0 : result;
+}
+
+static bool holds_up_compaction(const struct large_answer *large, uint64_t now_ms)
+{
+    return large->answer.part_count > 0 && now_ms - large->read_ms > UNREAD_MS &&
+           (!kv_is_tidy(large->kv) || large->kv != call_kv(large->deferred.call));
+}
+
+static enum deferred_state sending_step(struct deferred_call *deferred, bool stop)
+{
+    struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
+    struct grpc_call *call = deferred->call;
+    uint64_t now_ms = uv_now(call_services(call)->deferred_calls->loop);
+    size_t sent = large->spool.sent;
+    int result = stop ? DECREE_CLOSED : send_some(large);
+
+    if (result > 0 || large->spool.sent > sent)
+        large->read_ms = now_ms;
+    if (result > 0)
+        return DEFERRED_WORKS;
+    if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
+        return DEFERRED_WAITS;
+    assert(result != 0 || large->spool.sent == large->size);
+    release(&large->answer, large->kv); /* first: the call may be gone after the next line */
+    if (deferred_call_resume(deferred, stop)) {
+        if (result == 0)
+            grpc_reply_pieces_end(call);
+        else
+            etcd_fail(call, result == DECREE_FULL        ? ETCD_ANSWER_UNREAD
+                            : result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE
+                                                         : ETCD_ANSWER_NO_ROOM);
+    }
+    large_answer_free(large);
+    return DEFERRED_DONE;
+}
+
+/* Like a snapshot, an answer that is read again holds up compaction, but no other answers. */
+static void begin_second_reading(struct large_answer *large)
+{
+    large->size = large->frame.size - GRPC_ROOM_BYTES;
+    for (size_t i = 0; i < large->answer.part_count; i++) {
+        struct answer_part *part = &large->answer.parts[i];
+
+        large->size += part->size;
+        part->next_block = part->pairs.first;
+        range_reader_rewind(&part->reader);
+    }
+    large->part = 0;
+    large->copied = GRPC_ROOM_BYTES;
+    byte_buffer_release(&large->whole);
+    stop_counting_pins(&large->answer);
+}
+
+static void begin_sending(struct large_answer *large)
+{
+    struct grpc_call *call = large->deferred.call;
+
+    large->spool.heap = spools_of(call);
+    if (large->is_measured) {
+        begin_second_reading(large);
+    } else {
+        large->size = large->whole.size - GRPC_ROOM_BYTES;
+        release(&large->answer, large->kv);
+        byte_buffer_release(&large->frame);
+        spool_whole(large, GRPC_ROOM_BYTES);
+    }
+    large->read_ms = uv_now(call_services(call)->deferred_calls->loop);
+    large->deferred.step = sending_step;
+    call->answer = on_room;
+}
+
+/* ---- the first reading ---- */
+
+static bool read_some(struct large_answer *large)
+{
+    const struct grpc_call *call = large->deferred.call;
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    if (memory != NULL && large->whole.size > memory->budget.whole_answer &&
+        grpc_takes_pieces(call))
+        large->is_measured = true;
+    if (large->is_measured)
+        byte_buffer_reset(&large->whole, 2 * FRAME_BYTES + memory->budget.whole_answer / 16);
+    if (put_together(large))
+        return true;
     if (!large->whole.failed)
         write_lengths(large);
     return false;
@@ -268,16 +486,33 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
     struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
     struct grpc_call *call = deferred->call;
 
-    if (!stop && put_together(large))
+    if (!stop && read_some(large))
         return DEFERRED_WORKS;
     call_services(call)->deferred_calls->large_answers--;
+    if (!stop && !large->whole.failed &&
+        (large->is_measured || needs_spool(call, large->whole.size))) {
+        begin_sending(large);
+        return DEFERRED_WORKS;
+    }
     release(&large->answer, large->kv); /* first: the call may be gone after the next line */
     if (deferred_call_resume(deferred, stop))
         grpc_reply_whole(call, &large->whole);
-    byte_buffer_release(&large->whole);
-    byte_buffer_release(&large->frame);
-    free(large);
+    large_answer_free(large);
     return DEFERRED_DONE;
+}
+
+/* The frame may be kept for long, and has had room for a slice. */
+static struct byte_buffer take_frame(struct byte_buffer *out)
+{
+    struct byte_buffer frame = {0};
+
+    byte_buffer_append(&frame, out->data, out->size);
+    if (frame.failed)
+        frame = *out;
+    else
+        byte_buffer_release(out);
+    *out = (struct byte_buffer){0};
+    return frame;
 }
 
 static void answer_later(struct answer *answer)
@@ -293,10 +528,15 @@ static void answer_later(struct answer *answer)
     }
     *large = (struct large_answer){.deferred = {.call = call, .step = large_answer_step},
                                    .answer = *answer,
-                                   .frame = *answer->out,
                                    .kv = call_kv(call)};
-    *answer->out = (struct byte_buffer){0};
-    calls->large_answers++;
+    if (answer->part_count > 0) {
+        large->frame = take_frame(answer->out);
+        calls->large_answers++;
+    } else {
+        large->whole = *answer->out;
+        *answer->out = (struct byte_buffer){0};
+        begin_sending(large);
+    }
     grpc_keep(call);
     grpc_lift_own_deadline(call);
     deferred_calls_add(calls, &large->deferred);
@@ -363,10 +603,11 @@ static void answer_again(struct answer *answer, void (*again)(struct grpc_call *
 
 void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))
 {
-    if (answer->part_count == 0 || answer->out->failed) {
+    if (answer->out->failed ||
+        (answer->part_count == 0 && !needs_spool(answer->call, answer->out->size))) {
         release(answer, call_kv(answer->call));
         grpc_reply_end(answer->call);
-    } else if (again != NULL && !has_room(answer->call)) {
+    } else if (answer->part_count > 0 && again != NULL && !has_room(answer->call)) {
         answer_again(answer, again);
     } else {
         answer_later(answer);

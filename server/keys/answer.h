@@ -6,6 +6,10 @@
  * What a slice can read is written at once, and mostly that is all. The rest of a large range is a
  * part: it is written later, in slices between turns of the loop, and the call is kept until then.
  * Parts pin the store, so they show it as it is now.
+ *
+ * An answer that is too large for the budget of memory is read twice: once for its size, and again while
+ * the client takes it. What the client has not taken yet waits in a spool, as do whole answers while too
+ * many bytes are unsent.
  */
 #ifndef DECREE_SERVER_ANSWER_H
 #define DECREE_SERVER_ANSWER_H
@@ -25,6 +29,7 @@ struct answer {
     struct answer_part *parts;
     struct answer_length *lengths;
     size_t part_count, length_count;
+    uint32_t counted_pins; /* in deferred_calls.pins */
 };
 
 /* Begins the response of a call of KV with its header. */
@@ -34,6 +39,9 @@ void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revisio
  * After an error the caller calls answer_fail(). Errors: as kv_range(). */
 enum kv_error answer_range(struct answer *answer, const struct range_request *request,
                            uint64_t moment);
+
+/* As pair_write(). */
+void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only);
 
 /* Appends the pairs that a delete_range has deleted, which were too many for its result. */
 void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes range_end,

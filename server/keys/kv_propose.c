@@ -7,6 +7,7 @@
 
 #include "kept_call.h"
 #include "kv_checks.h"
+#include "member_memory.h"
 #include "rights.h"
 
 static void free_value(struct decree_value *value)
@@ -57,8 +58,11 @@ static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
 {
     int error = DECREE_NOMEM;
+    bool grows = value != NULL && takes_room(command);
 
-    if (value != NULL && takes_room(command) && !backend->ops->room(backend, value->size))
+    if (grows && backend->memory != NULL && backend->memory->is_full)
+        error = BACKEND_MEMORY_FULL;
+    else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;
     else if (value != NULL)
         error = backend->ops->propose(backend, value, done, argument);

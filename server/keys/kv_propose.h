@@ -16,7 +16,7 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
                                            const struct command *command);
 
 /* Proposes the command, if the store has room for it. After an error done is not called. Errors:
- * those of backend_ops.propose, and BACKEND_NO_SPACE. */
+ * those of backend_ops.propose, BACKEND_NO_SPACE and BACKEND_MEMORY_FULL. */
 int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
              void *argument);
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "kv_propose.h"
+#include "member_memory.h"
 #include "rights.h"
 
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes)
@@ -75,6 +76,8 @@ bool kv_quota_room(struct kv_quota *quota, size_t size)
 
 void kv_quota_check(struct kv_quota *quota)
 {
-    if (!fits(quota, 0))
+    const struct member_memory *memory = quota->backend->memory;
+
+    if (!fits(quota, 0) || (memory != NULL && memory->is_in_danger))
         raise_alarm(quota);
 }

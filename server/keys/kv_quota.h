@@ -26,7 +26,7 @@ void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t byte
 /* Do so many bytes more fit? If not, the alarm is raised. Not to be called from a completion. */
 bool kv_quota_room(struct kv_quota *quota, size_t size);
 
-/* Raises the alarm if the store holds too much; to be called between turns, when what compaction
+/* Raises the alarm if the store holds too much for the quota or for the memory; to be called between turns, when what compaction
  * left was given back. */
 void kv_quota_check(struct kv_quota *quota);
 

@@ -26,15 +26,18 @@ static void put_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
     const struct kv_result *outcome = kv_proposed(call, error, result);
-    struct byte_buffer *out;
+    struct answer answer;
 
     (void)slot;
     if (outcome == NULL)
         return;
-    out = kv_reply_begin(call, outcome->revision);
-    if (outcome->pair_count > 0)
-        pair_write(out, 2, &outcome->pairs[0], false);
-    grpc_reply_end(call);
+    if (outcome->pair_count == 0) {
+        kv_reply(call, outcome->revision);
+        return;
+    }
+    answer_begin(&answer, call, outcome->revision);
+    answer_pair(&answer, 2, &outcome->pairs[0], false);
+    answer_end(&answer, NULL);
 }
 
 static int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
@@ -78,7 +81,7 @@ static void delete_range_done(void *argument, int error, decree_slot slot, void 
     answer_begin(&answer, call, outcome->revision);
     number_write(answer.out, 2, outcome->deleted);
     for (size_t i = 0; i < outcome->pair_count; i++)
-        pair_write(answer.out, 3, &outcome->pairs[i], false);
+        answer_pair(&answer, 3, &outcome->pairs[i], false);
     if (outcome->unread != 0)
         answer_deleted(&answer, deletion_of(call)->key, deletion_of(call)->range_end,
                        outcome->unread);

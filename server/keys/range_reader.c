@@ -6,6 +6,11 @@
 #define VISITS_PER_STEP 1024u
 #define BYTES_PER_STEP ((size_t)1 << 20)
 
+static struct kv_pair pair_in_store(const void *context, uint64_t place)
+{
+    return kv_pair_at(context, place);
+}
+
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
                                 const struct range_request *request, uint64_t moment)
 {
@@ -23,8 +28,21 @@ enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv
     };
 
     *reader = (struct range_reader){.request = request, .is_sorted = is_sorted};
-    range_sort_begin(&reader->sort, request);
+    range_sort_begin(&reader->sort, request, (struct range_source){kv, pair_in_store, NULL});
     return kv_reader_init(&reader->reader, kv, &wanted);
+}
+
+void range_reader_sort_in(struct range_reader *reader, struct spill_heap *heap)
+{
+    reader->sort.source.heap = heap;
+}
+
+void range_reader_rewind(struct range_reader *reader)
+{
+    if (reader->is_sorted)
+        reader->at = 0;
+    else
+        kv_reader_rewind(&reader->reader);
 }
 
 void range_reader_move(struct range_reader *reader, const struct range_request *request)
@@ -36,7 +54,9 @@ void range_reader_move(struct range_reader *reader, const struct range_request *
 
 static void gather(void *context, const struct kv_pair *pair)
 {
-    range_sort_add(context, pair);
+    struct range_reader *reader = context;
+
+    range_sort_add(&reader->sort, pair, reader->reader.shown);
 }
 
 static bool visit_some(struct range_reader *reader, kv_visit *visit, void *context)
@@ -46,10 +66,10 @@ static bool visit_some(struct range_reader *reader, kv_visit *visit, void *conte
 
     for (unsigned i = 0; i < VISITS_PER_STEP && bytes < BYTES_PER_STEP && reader->at < sort->count;
          i++) {
-        const struct kv_pair *pair = &sort->pairs[reader->at++];
+        struct kv_pair pair = kv_pair_at(reader->reader.kv, sort->items[reader->at++].place);
 
-        visit(context, pair);
-        bytes += pair->key.size + pair->value.size;
+        visit(context, &pair);
+        bytes += pair.key.size + pair.value.size;
     }
     return reader->at < sort->count;
 }
@@ -58,11 +78,12 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
 {
     if (!reader->is_sorted)
         return kv_reader_step(&reader->reader, visit, context);
-    if (!reader->is_read && kv_reader_step(&reader->reader, gather, &reader->sort))
+    if (!reader->is_read && kv_reader_step(&reader->reader, gather, reader))
         return true;
     reader->is_read = true;
-    if (reader->at == 0 && range_sort_step(&reader->sort))
+    if (!reader->is_ordered && range_sort_step(&reader->sort))
         return true;
+    reader->is_ordered = true;
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 

@@ -13,7 +13,7 @@ struct range_reader {
     struct kv_reader reader;
     const struct range_request *request;
     struct range_sort sort;
-    bool is_sorted, is_read;
+    bool is_sorted, is_read, is_ordered;
     size_t at; /* sorted pairs that were visited */
 };
 
@@ -21,6 +21,12 @@ struct range_reader {
  * kv_range(). */
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
                                 const struct range_request *request, uint64_t moment);
+
+/* Before the first step: a heap for the memory that sorting takes. */
+void range_reader_sort_in(struct range_reader *reader, struct spill_heap *heap);
+
+/* As kv_reader_rewind(). */
+void range_reader_rewind(struct range_reader *reader);
 
 /* The request has moved. */
 void range_reader_move(struct range_reader *reader, const struct range_request *request);

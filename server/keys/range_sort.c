@@ -48,39 +48,52 @@ static int compare_bytes(struct kv_bytes a, struct kv_bytes b)
     return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
 }
 
-static int compare_numbers(int64_t a, int64_t b)
+static int compare_numbers(uint64_t a, uint64_t b)
 {
     return (a > b) - (a < b);
 }
 
-static int compare_targets(const struct kv_pair *a, const struct kv_pair *b,
-                           enum sort_target target)
+static uint64_t first_bytes_of(struct kv_bytes value)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < sizeof(bytes); i++)
+        bytes = bytes << 8 | (i < value.size ? value.data[i] : 0);
+    return bytes;
+}
+
+/* Versions and revisions are never negative. */
+static uint64_t rank_of(const struct kv_pair *pair, enum sort_target target, uint64_t number)
 {
     switch (target) {
     case SORT_KEY:
-        return compare_bytes(a->key, b->key);
+        return number;
     case SORT_VERSION:
-        return compare_numbers(a->version, b->version);
+        return (uint64_t)pair->version;
     case SORT_CREATE:
-        return compare_numbers(a->create_revision, b->create_revision);
+        return (uint64_t)pair->create_revision;
     case SORT_MOD:
-        return compare_numbers(a->mod_revision, b->mod_revision);
+        return (uint64_t)pair->mod_revision;
     case SORT_VALUE:
-        return compare_bytes(a->value, b->value);
+        return first_bytes_of(pair->value);
     }
     assert(false);
     return 0;
 }
 
-static int compare_pairs(const void *left, const void *right, void *context)
+static int compare_items(const void *left, const void *right, void *context)
 {
-    const struct range_request *request = context;
-    const struct kv_pair *a = left, *b = right;
-    int order = compare_targets(a, b, (enum sort_target)request->sort_target);
+    const struct range_sort *sort = context;
+    const struct range_source *source = &sort->source;
+    const struct range_item *a = left, *b = right;
+    int order = compare_numbers(a->rank, b->rank);
 
-    if (request->sort_order == SORT_DESCEND)
+    if (order == 0 && sort->request->sort_target == SORT_VALUE)
+        order = compare_bytes(source->pair_at(source->context, a->place).value,
+                              source->pair_at(source->context, b->place).value);
+    if (sort->request->sort_order == SORT_DESCEND)
         order = -order;
-    return order != 0 ? order : compare_bytes(a->key, b->key);
+    return order != 0 ? order : compare_numbers(a->number, b->number);
 }
 
 uint64_t range_fetch_limit(const struct range_request *request)
@@ -96,24 +109,25 @@ uint64_t range_fetch_limit(const struct range_request *request)
 
 /* ---- adding ---- */
 
-void range_sort_begin(struct range_sort *sort, const struct range_request *request)
+void range_sort_begin(struct range_sort *sort, const struct range_request *request,
+                      struct range_source source)
 {
     bool is_short = request->limit > 0 && request->limit <= (int64_t)RUN_PAIRS / 2;
 
-    *sort = (struct range_sort){.request = request, .keep = is_short ? (size_t)request->limit : 0};
+    *sort = (struct range_sort){
+        .request = request, .source = source, .keep = is_short ? (size_t)request->limit : 0};
 }
 
 static void sort_run(struct range_sort *sort, size_t begin, size_t count)
 {
     if (count > 1)
-        qsort_r(sort->pairs + begin, count, sizeof(*sort->pairs), compare_pairs,
-                (void *)(uintptr_t)sort->request);
+        qsort_r(sort->items + begin, count, sizeof(*sort->items), compare_items, sort);
 }
 
 static void make_room(struct range_sort *sort)
 {
     size_t capacity = sort->capacity == 0 ? 64 : 2 * sort->capacity;
-    struct kv_pair *pairs;
+    struct range_item *items;
 
     if (sort->keep > 0 && sort->count == RUN_PAIRS) {
         sort_run(sort, 0, sort->count);
@@ -121,23 +135,25 @@ static void make_room(struct range_sort *sort)
     }
     if (sort->count < sort->capacity)
         return;
-    pairs = realloc(sort->pairs, capacity * sizeof(*pairs));
-    if (pairs == NULL) {
+    items = spill_heap_resize(sort->source.heap, sort->items, capacity * sizeof(*items));
+    if (items == NULL) {
         sort->failed = true;
         return;
     }
-    sort->pairs = pairs;
+    sort->items = items;
     sort->capacity = capacity;
 }
 
-void range_sort_add(struct range_sort *sort, const struct kv_pair *pair)
+void range_sort_add(struct range_sort *sort, const struct kv_pair *pair, uint64_t place)
 {
+    uint64_t rank = rank_of(pair, (enum sort_target)sort->request->sort_target, sort->added);
+
     if (!is_within(sort->request, pair))
         return;
     make_room(sort);
-    sort->added++;
     if (!sort->failed)
-        sort->pairs[sort->count++] = *pair;
+        sort->items[sort->count++] = (struct range_item){place, rank, sort->added};
+    sort->added++;
 }
 
 /* ---- sorting ---- */
@@ -163,31 +179,31 @@ static void begin_merge(struct range_sort *sort)
 
 static void merge_one(struct range_sort *sort)
 {
-    const struct kv_pair *pairs = sort->pairs;
+    const struct range_item *items = sort->items;
     bool from_left;
 
     if (sort->at == sort->end)
         begin_merge(sort);
     from_left = sort->right == sort->end ||
-                (sort->left < sort->middle && compare_pairs(&pairs[sort->left], &pairs[sort->right],
-                                                            (void *)(uintptr_t)sort->request) <= 0);
-    sort->merged[sort->at++] = pairs[from_left ? sort->left++ : sort->right++];
+                (sort->left < sort->middle &&
+                 compare_items(&items[sort->left], &items[sort->right], sort) <= 0);
+    sort->merged[sort->at++] = items[from_left ? sort->left++ : sort->right++];
 }
 
 /* Returns true if there is more to do. */
 static bool merge_some(struct range_sort *sort)
 {
-    struct kv_pair *pairs = sort->pairs;
+    struct range_item *items = sort->items;
 
     if (sort->merged == NULL)
-        sort->merged = malloc(sort->count * sizeof(*pairs));
+        sort->merged = spill_heap_resize(sort->source.heap, NULL, sort->count * sizeof(*items));
     sort->failed = sort->merged == NULL;
     for (unsigned i = 0; i < MERGED_PER_STEP && sort->at < sort->count && !sort->failed; i++)
         merge_one(sort);
     if (sort->failed || sort->at < sort->count)
         return !sort->failed;
-    sort->pairs = sort->merged;
-    sort->merged = pairs;
+    sort->items = sort->merged;
+    sort->merged = items;
     sort->run *= 2;
     return !begin_pass(sort);
 }
@@ -217,7 +233,7 @@ bool range_sort_step(struct range_sort *sort)
 
 void range_sort_release(struct range_sort *sort)
 {
-    free(sort->pairs);
-    free(sort->merged);
-    sort->pairs = sort->merged = NULL;
+    (void)spill_heap_resize(sort->source.heap, sort->items, 0);
+    (void)spill_heap_resize(sort->source.heap, sort->merged, 0);
+    sort->items = sort->merged = NULL;
 }

@@ -28,24 +28,28 @@ static void write_revision(struct byte_buffer *out, int64_t revision)
     message_end(out, begun);
 }
 
+static struct kv_pair pair_in_result(const void *context, uint64_t place)
+{
+    return ((const struct kv_pair *)context)[place];
+}
+
 static void write_range(struct writing *writing, const struct kv_op_result *op,
                         const struct range_request *request)
 {
     const struct kv_pair *pairs = &writing->result->pairs[op->first_pair];
-    struct range_sort sort = {.more = op->more};
-    size_t count = op->pair_count;
+    bool is_sorted = range_is_sorted(request) && !request->count_only;
+    struct range_sort sort = {.count = op->pair_count, .more = op->more};
 
-    if (range_is_sorted(request) && !request->count_only) {
-        range_sort_begin(&sort, request);
-        for (size_t i = 0; i < count; i++)
-            range_sort_add(&sort, &pairs[i]);
+    if (is_sorted) {
+        range_sort_begin(&sort, request, (struct range_source){pairs, pair_in_result, NULL});
+        for (size_t i = 0; i < op->pair_count; i++)
+            range_sort_add(&sort, &pairs[i], i);
         while (range_sort_step(&sort)) {}
         writing->out->failed = writing->out->failed || sort.failed;
-        pairs = sort.pairs;
-        count = sort.count;
     }
-    for (size_t i = 0; i < count && !writing->out->failed; i++)
-        pair_write(writing->out, 2, &pairs[i], request->keys_only);
+    for (size_t i = 0; i < sort.count && !writing->out->failed; i++)
+        answer_pair(writing->answer, 2, &pairs[is_sorted ? sort.items[i].place : i],
+                    request->keys_only);
     number_write(writing->out, 3, sort.more ? 1 : 0);
     number_write(writing->out, 4, op->count);
     range_sort_release(&sort);
@@ -64,7 +68,7 @@ static void write_put(struct writing *writing, const struct kv_op_result *op)
 {
     write_revision(writing->out, op->revision);
     if (op->pair_count > 0)
-        pair_write(writing->out, 2, &writing->result->pairs[op->first_pair], false);
+        answer_pair(writing->answer, 2, &writing->result->pairs[op->first_pair], false);
 }
 
 static void write_delete_range(struct writing *writing, const struct kv_op_result *op,
@@ -73,7 +77,7 @@ static void write_delete_range(struct writing *writing, const struct kv_op_resul
     write_revision(writing->out, op->revision);
     number_write(writing->out, 2, op->count);
     for (size_t i = 0; i < op->pair_count; i++)
-        pair_write(writing->out, 3, &writing->result->pairs[op->first_pair + i], false);
+        answer_pair(writing->answer, 3, &writing->result->pairs[op->first_pair + i], false);
     if (op->unread != 0)
         answer_deleted(writing->answer, command->key, command->range_end, op->unread);
 }

@@ -2,6 +2,8 @@
 /* log_backend.c -- proposals go straight to the engine: server and node share the loop's thread. */
 #include "log_backend.h"
 
+#include "member_memory.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -193,6 +195,13 @@ static void release_value(struct decree_value *value)
     free((char *)value - offsetof(struct owned_value, value));
 }
 
+bool log_backend_is_full(const struct log_backend *backend)
+{
+    const struct member_memory *memory = backend->store != NULL ? backend->store->memory : NULL;
+
+    return memory != NULL && memory->is_full;
+}
+
 int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
                      uint64_t request_id, const struct decree_log_value *values,
                      uint32_t value_count, struct decree_value **ret_command)
@@ -206,6 +215,8 @@ int log_backend_make(const struct log_backend *backend, const struct command_cal
 
     if (size > backend->item_bytes_max)
         return DECREE_TOO_LARGE;
+    if (log_backend_is_full(backend))
+        return DECREE_NOMEM;
     owned = malloc(sizeof(*owned) + size);
     if (owned == NULL)
         return DECREE_NOMEM;

@@ -55,6 +55,9 @@ const struct kv *log_backend_users(const struct log_backend *backend);
 enum kv_error log_backend_permits(const struct log_backend *backend,
                                   const struct command_caller *caller, enum auth_access access);
 
+/* Whether the state has reached its part of the member's memory; then no item is made. */
+bool log_backend_is_full(const struct log_backend *backend);
+
 /* A command of these values, to be proposed; one reference. Errors: TOO_LARGE, NOMEM. */
 int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
                      uint64_t request_id, const struct decree_log_value *values,

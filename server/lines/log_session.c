@@ -500,6 +500,8 @@ void log_session_enter(struct log_session *session, uint64_t request_id,
         log_complain(&complaint, LOG_ERROR_TOO_LARGE,
                      "an item may have at most %" PRIu32 " bytes in total",
                      backend->item_bytes_max);
+    else if (error != 0 && log_backend_is_full(backend))
+        log_complain(&complaint, LOG_ERROR_MEMORY, "the member's memory is full; raise its limit");
     else if (error != 0)
         log_complain(&complaint, LOG_ERROR_MEMORY, "out of memory");
     if (error != 0) {

@@ -113,7 +113,8 @@ static void on_concerned(void *context, struct watch *watch)
 
 static bool is_full(const struct watch_batch *batch)
 {
-    if (batch->seen_count >= CHANGES_MAX || batch->hit_count >= HITS_MAX)
+    if (batch->seen_count >= CHANGES_MAX || batch->hit_count >= HITS_MAX ||
+        batch->seen_bytes >= batch->bytes_max)
         return true;
     return batch->seen_bytes >= EVENT_BYTES_MAX &&
            (batch->event_count >= LARGE_EVENTS_MAX || batch->hit_bytes >= HIT_BYTES_MAX);
@@ -179,6 +180,16 @@ void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
         watch_event_write(out, change, NULL);
 }
 
+/* The previous values of one revision can be as large as the store. */
+static void forget_bytes_if_many(struct watch_batch *batch)
+{
+    if (batch->bytes.size <= 2 * KEPT_BYTES + 4 * batch->bytes_max)
+        return;
+    batch->bytes.size = 0;
+    for (size_t i = 0; i < batch->event_count; i++)
+        batch->events[i].end[0] = batch->events[i].end[1] = 0;
+}
+
 struct kv_bytes watch_batch_event(struct watch_batch *batch, uint32_t number, bool prev_kv)
 {
     struct watch_event *event = &batch->events[number];
@@ -186,6 +197,7 @@ struct kv_bytes watch_batch_event(struct watch_batch *batch, uint32_t number, bo
 
     assert(number < batch->event_count);
     if (event->end[which] == 0) {
+        forget_bytes_if_many(batch);
         event->begin[which] = batch->bytes.size;
         watch_event_write_whole(&batch->bytes, batch->kv, &event->change, prev_kv);
         if (batch->bytes.failed)

@@ -34,6 +34,7 @@ struct watch_batch {
     size_t seen_count; /* changes looked at */
     size_t seen_bytes; /* of these, of those that somebody gets */
     size_t hit_bytes;  /* likewise, as often as somebody gets them */
+    size_t bytes_max;  /* of seen_bytes; the owner sets it. Some times as much of bytes is kept */
     struct byte_buffer bytes;
     const struct watch_set *set; /* while it is collected */
     uint32_t event;              /* likewise, the number of the change's event */

@@ -5,11 +5,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "member_memory.h"
 #include "rights.h"
 #include "watch_hub_inside.h"
 
 #define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
-#define KEPT_BYTES (4u * 1024 * 1024)     /* of the response buffer, between two responses */
+#define KEPT_BYTES (2u * 1024 * 1024)     /* of the response buffer, between two responses */
 
 static const struct kv *hub_kv(struct watch_hub *hub)
 {
@@ -18,9 +19,25 @@ static const struct kv *hub_kv(struct watch_hub *hub)
 
 /* ---- events to one watcher ---- */
 
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool)
+{
+    const struct member_memory *memory = stream->hub->backend->memory;
+
+    if (memory == NULL || stream->sink->send_spool == NULL ||
+        (spool->size == 0 && out->size <= memory->budget.whole_event))
+        return;
+    spool->heap = memory->spools;
+    spool->failed = spool->failed || out->failed;
+    if (out->size > from)
+        spool_append(spool, out->data + from, out->size - from);
+    out->size = from;
+}
+
 /* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment; 0: all
  * are appended. */
-static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit)
+static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
+                              struct spool *spool)
 {
     struct watch_batch *batch = &hub->batch;
     struct byte_buffer *out = &hub->out;
@@ -28,10 +45,13 @@ static uint32_t append_events(struct watch_hub *hub, const struct watcher *watch
     for (size_t count = 0; hit != 0; hit = batch->hits[hit].next, count++) {
         struct kv_bytes event = watch_batch_event(batch, batch->hits[hit].event, watcher->prev_kv);
 
-        if (watcher->fragment && count > 0 && out->size + event.size >= FRAGMENT_BYTES)
+        if (watcher->fragment && count > 0 &&
+            spool->size + out->size + event.size >= FRAGMENT_BYTES)
             return hit;
         out->failed = out->failed || event.size == 0;
         byte_buffer_append(out, event.data, event.size);
+        if (out->size >= SPOOL_WORTH_BYTES)
+            hub_spool_response(watcher->stream, out, 0, spool);
     }
     return 0;
 }
@@ -42,6 +62,19 @@ static void continue_at(struct watcher *watcher, const struct kv_change *change)
     watcher->next_sub = change->sub;
 }
 
+static int send_written(struct watch_hub *hub, struct watch_stream *stream, struct spool *spool)
+{
+    int error;
+
+    if (spool->size == 0 && !spool->failed)
+        return hub->out.failed ? DECREE_NOMEM
+                               : stream->sink->send(stream, hub->out.data, hub->out.size);
+    hub_spool_response(stream, &hub->out, 0, spool);
+    error = stream->sink->send_spool(stream, spool);
+    spool_release(spool);
+    return error;
+}
+
 /* After an error the watcher continues at the first event that was not sent. */
 static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
 {
@@ -50,16 +83,16 @@ static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
     uint32_t hit = watcher->first_hit;
 
     while (hit != 0) {
+        struct spool spool = {0};
         uint32_t first = hit;
         int error;
 
         byte_buffer_reset(&hub->out, KEPT_BYTES);
         watch_events_begin(&hub->out, &hub->head, watcher->id);
-        hit = append_events(hub, watcher, hit);
+        hit = append_events(hub, watcher, hit, &spool);
         if (hit != 0)
             watch_response_fragment(&hub->out);
-        error = hub->out.failed ? DECREE_NOMEM
-                                : stream->sink->send(stream, hub->out.data, hub->out.size);
+        error = send_written(hub, stream, &spool);
         if (error != 0) {
             continue_at(watcher, &batch->events[batch->hits[first].event].change);
             return error;
@@ -271,6 +304,8 @@ struct watch_hub *watch_hub_new(struct backend *backend)
     if (hub == NULL)
         return NULL;
     hub->backend = backend;
+    hub->batch.bytes_max = backend->memory != NULL ? (size_t)backend->memory->budget.whole_event / 4
+                                                   : SIZE_MAX / 16;
     list_init(&hub->streams);
     hub_places_init(hub);
     return hub;

@@ -27,6 +27,8 @@
 struct watch_hub;
 
 /* Where a stream's responses go. */
+struct spool;
+
 struct watch_sink {
     /* An etcdserverpb.WatchResponse, to be copied. FULL: not now, watch_stream_writable() is called
      * when there is room. Other errors end the stream. */
@@ -39,6 +41,9 @@ struct watch_sink {
     /* Users or roles have changed. Called before any later event is sent; may end the stream as fail()
      * does. May be NULL. */
     void (*rights_changed)(struct watch_stream *stream);
+    /* As send(), for a response that is too large for the memory. The spool is empty afterwards, unless
+     * there was an error. May be NULL. */
+    int (*send_spool)(struct watch_stream *stream, struct spool *spool);
 };
 
 struct watch_stream { /* the owner's memory */

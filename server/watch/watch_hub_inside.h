@@ -3,6 +3,7 @@
 #ifndef DECREE_SERVER_WATCH_HUB_INSIDE_H
 #define DECREE_SERVER_WATCH_HUB_INSIDE_H
 
+#include "spool.h"
 #include "watch_batch.h"
 #include "watch_hub.h"
 
@@ -24,6 +25,7 @@ struct watch_large {
     uint64_t served_place;
     bool served_all; /* it gets no further event of this revision */
     struct byte_buffer out;
+    struct spool spool;  /* the bytes of a very large response before those in out */
     size_t event_count;  /* in out */
     int64_t first_sub;   /* of the first of them */
     const struct kv *kv; /* that they are read from, pinned; NULL: none */
@@ -84,6 +86,11 @@ void hub_stop_large(struct watch_hub *hub);
 
 /* Moves the watcher to those that get the changes of such a revision. */
 void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
+
+/* watch_hub.c: if the response for this stream is too large for the memory, moves the bytes of out from
+ * `from` on to the spool. Once the spool has some, it takes all. */
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool);
 
 /* watch_stream.c: a response without events. Errors as watch_sink.send. */
 int hub_respond(struct watch_stream *stream, const struct watch_response *response);

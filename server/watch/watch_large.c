@@ -120,6 +120,7 @@ static void begin_response(struct watch_hub *hub, const struct watcher *watcher)
     struct byte_buffer head = {0};
 
     response_header_write(&head, &header);
+    spool_release(&hub->large.spool);
     byte_buffer_reset(&hub->large.out, 0);
     byte_buffer_append(&hub->large.out, room, sizeof(room));
     watch_events_begin(&hub->large.out, &head, watcher->id);
@@ -134,6 +135,9 @@ static int send_out(struct watch_hub *hub, struct watch_stream *stream)
 
     if (out->failed)
         return DECREE_NOMEM;
+    hub_spool_response(stream, out, GRPC_ROOM_BYTES, &hub->large.spool);
+    if (hub->large.spool.size > 0 || hub->large.spool.failed)
+        return stream->sink->send_spool(stream, &hub->large.spool);
     if (stream->sink->send_whole != NULL)
         return stream->sink->send_whole(stream, out);
     return stream->sink->send(stream, out->data + GRPC_ROOM_BYTES, out->size - GRPC_ROOM_BYTES);
@@ -164,7 +168,7 @@ static bool add_event(void *context, const struct kv_change *change)
 
     if (!has_key(watcher, change->pair.key) || !watcher_wants(watcher, change))
         return true;
-    if (watcher->fragment && hub->large.out.size >= FRAGMENT_BYTES) {
+    if (watcher->fragment && hub->large.spool.size + hub->large.out.size >= FRAGMENT_BYTES) {
         watch_response_fragment(&hub->large.out);
         if (!send_response(hub, watcher))
             return false;
@@ -174,6 +178,8 @@ static bool add_event(void *context, const struct kv_change *change)
     if (hub->large.event_count++ == 0)
         hub->large.first_sub = change->sub;
     watch_event_write_whole(&hub->large.out, hub->large.kv, change, watcher->prev_kv);
+    if (hub->large.out.size >= SPOOL_WORTH_BYTES)
+        hub_spool_response(watcher->stream, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
     hub->large.served_all = watcher->range_end_size == 0; /* a revision changes a key once */
     return !hub->large.served_all;
 }
@@ -204,6 +210,7 @@ static void release_store(struct watch_large *large)
 {
     if (large->kv == NULL)
         return;
+    spool_release(&large->spool);
     byte_buffer_release(&large->out);
     kv_unpin(large->kv);
     large->kv = NULL;

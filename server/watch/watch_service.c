@@ -5,19 +5,33 @@
  *
  * A new watch needs a valid token and READ on its range. An open watch needs only the right: when its
  * user loses that, the whole stream ends.
+ *
+ * A large response waits in a spool if the memory has no room for it, and the stream is full until then.
  */
 #include "services.h"
 
 #include <assert.h>
 #include <stdio.h>
 
+#include "member_memory.h"
 #include "rights.h"
 #include "service_routes.h"
+#include "spool.h"
 #include "watch_hub.h"
 
 #define REFUSAL_BYTES 160u
 
-_Static_assert(sizeof(struct watch_stream) <= GRPC_STATE_BYTES, "a call has room for its stream");
+struct watch_call {
+    struct watch_stream stream; /* first */
+    struct spool waiting;       /* a response that is being sent in pieces */
+};
+
+_Static_assert(sizeof(struct watch_call) <= GRPC_STATE_BYTES, "a call has room for its stream");
+
+static struct spool *watch_spool_of(struct watch_stream *stream)
+{
+    return &list_owner(stream, struct watch_call, stream)->waiting;
+}
 
 static struct watch_stream *watch_stream_of(struct grpc_call *call)
 {
@@ -29,13 +43,60 @@ static struct grpc_call *watch_call_of(struct watch_stream *stream)
     return list_owner(stream, struct grpc_call, state);
 }
 
+/* Returns 0 if nothing waits any more. */
+static int send_waiting(struct watch_stream *stream)
+{
+    struct spool *spool = watch_spool_of(stream);
+    int result;
+
+    do
+        result = spool_send(spool, watch_call_of(stream), spool->size);
+    while (result > 0);
+    if (result != DECREE_FULL)
+        spool_release(spool);
+    return result;
+}
+
+static int send_spool(struct watch_stream *stream, struct spool *spool)
+{
+    int error;
+
+    if (watch_spool_of(stream)->size > 0)
+        return DECREE_FULL;
+    *watch_spool_of(stream) = *spool;
+    *spool = (struct spool){.heap = spool->heap};
+    error = send_waiting(stream);
+    return error == DECREE_FULL ? 0 : error;
+}
+
+static bool has_no_room(struct watch_stream *stream, size_t size)
+{
+    const struct grpc_call *call = watch_call_of(stream);
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    return memory != NULL && call->local == NULL &&
+           grpc_unsent_bytes(call) + size > memory->budget.answers / 2;
+}
+
 static int send_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
-    return grpc_stream_send(watch_call_of(stream), response, size);
+    struct grpc_call *call = watch_call_of(stream);
+    struct spool spool = {0};
+
+    if (watch_spool_of(stream)->size > 0)
+        return DECREE_FULL;
+    if (size < SPOOL_WORTH_BYTES || !has_no_room(stream, size))
+        return grpc_stream_send(call, response, size);
+    spool.heap = call_backend(call)->memory->spools;
+    spool_append(&spool, response, size);
+    return send_spool(stream, &spool);
 }
 
 static int send_whole_response(struct watch_stream *stream, struct byte_buffer *buffer)
 {
+    if (watch_spool_of(stream)->size > 0 || has_no_room(stream, buffer->size))
+        return send_response(stream, buffer->data + GRPC_ROOM_BYTES,
+                             buffer->size - GRPC_ROOM_BYTES);
     return grpc_stream_send_whole(watch_call_of(stream), buffer);
 }
 
@@ -60,12 +121,13 @@ static void watch_call_judge(struct watch_stream *stream)
 }
 
 static const struct watch_sink SINK = {send_response, watch_call_fail, send_whole_response,
-                                       watch_call_judge};
+                                       watch_call_judge, send_spool};
 
 static void watch_call_open(struct grpc_call *call)
 {
     const struct services *services = grpc_context(call);
 
+    *watch_spool_of(watch_stream_of(call)) = (struct spool){0};
     watch_stream_open(watch_stream_of(call), services->watch_hub, &SINK);
 }
 
@@ -112,7 +174,12 @@ static void watch_call_half_close(struct grpc_call *call)
 static void watch_call_writable(struct grpc_call *call)
 {
     struct watch_stream *stream = watch_stream_of(call);
+    int error = send_waiting(stream);
 
+    if (error != 0 && error != DECREE_FULL)
+        etcd_fail(call, ETCD_ANSWER_NO_ROOM);
+    if (error != 0)
+        return;
     watch_stream_writable(stream);
     if (stream->request_waits)
         grpc_stream_resume(call);
@@ -120,6 +187,7 @@ static void watch_call_writable(struct grpc_call *call)
 
 static void watch_call_gone(struct grpc_call *call)
 {
+    spool_release(watch_spool_of(watch_stream_of(call)));
     watch_stream_close(watch_stream_of(call));
 }
 

@@ -90,6 +90,9 @@ struct gateway_question {
     struct http_call *call;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer answer; /* has the message, when the method is done */
+    struct gateway_pieces pieces;
+    struct grpc_call
+        *sender; /* not NULL: the answer comes in pieces; call is NULL if its client is gone */
 };
 
 unsigned gateway_http_status(enum grpc_status status)
@@ -181,6 +184,49 @@ void gateway_answer(struct gateway *gateway, struct http_call *call,
     arena_reset(&gateway->arena);
 }
 
+static void on_pieces_writable(struct http_call *call, void *context)
+{
+    const struct gateway_question *question = context;
+
+    assert(question->call == call);
+    grpc_local_piece_writable(question->sender);
+}
+
+static void on_pieces_gone(struct http_call *call, void *context)
+{
+    struct gateway_question *question = context;
+
+    on_pieces_writable(call, context); /* the method learns of it with its next piece */
+    question->call = NULL;
+}
+
+static int on_piece(void *context, struct grpc_call *sender, const struct grpc_piece *piece)
+{
+    static const struct http_stream_events events = {on_pieces_writable, on_pieces_gone};
+    struct gateway_question *question = context;
+
+    if (question->sender == NULL && !http_call_resume(question->call)) {
+        question->call = NULL;
+    } else if (question->sender == NULL) {
+        http_call_add_header(question->call, GATEWAY_HEADER);
+        http_stream_begin(question->call, 200, JSON_TYPE, &events, question);
+    }
+    question->sender = sender;
+    if (question->call == NULL)
+        return DECREE_CLOSED;
+    return gateway_pieces_write(&question->pieces, question->gateway, question->call, piece);
+}
+
+/* The status was sent, so only a broken connection can show that the answer is not whole. */
+static void end_pieces(struct gateway_question *question, enum grpc_status status)
+{
+    if (question->call != NULL && status != GRPC_OK)
+        http_stream_break(question->call);
+    if (question->call != NULL)
+        http_stream_end(question->call);
+    gateway_pieces_release(&question->pieces);
+}
+
 static void on_done(void *context, enum grpc_status status, const char *text,
                     const uint8_t *message, size_t size)
 {
@@ -189,7 +235,9 @@ static void on_done(void *context, enum grpc_status status, const char *text,
                     gateway_answer_large(question->gateway, question->call, question->output,
                                          &question->answer, message, size);
 
-    if (!is_large && http_call_resume(question->call)) {
+    if (question->sender != NULL) {
+        end_pieces(question, status);
+    } else if (!is_large && http_call_resume(question->call)) {
         if (status == GRPC_OK)
             gateway_answer(question->gateway, question->call, question->output, message, size);
         else
@@ -276,7 +324,11 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
     if (error == DECREE_INVALID)
         error = gateway_stream(gateway, call, &request, descriptor);
     if (error == DECREE_INVALID) {
-        *question = (struct gateway_question){gateway, call, descriptor->output, {0}};
+        *question = (struct gateway_question){.gateway = gateway,
+                                              .call = call,
+                                              .output = descriptor->output,
+                                              .pieces = {.output = descriptor->output}};
+        request.piece = on_piece;
         request.answer = &question->answer;
         error = grpc_local_call(gateway->grpc, &request);
         if (error == 0) {

@@ -3,12 +3,14 @@
  *
  *     gateway.c         paths; methods that answer once
  *     gateway_large.c   large answers of these
+ *     gateway_pieces.c  messages that come in pieces
  *     gateway_stream.c  methods that answer with a stream
  */
 #ifndef DECREE_SERVER_GATEWAY_INSIDE_H
 #define DECREE_SERVER_GATEWAY_INSIDE_H
 
 #include "gateway.h"
+#include "json_pieces.h"
 
 /* etcd's gateway tells where its answers come from. */
 #define GATEWAY_HEADER ((struct http_field){"Grpc-Metadata-Content-Type", "application/grpc"})
@@ -23,6 +25,19 @@ int gateway_stream(struct gateway *gateway, struct http_call *call,
 int gateway_wait(struct gateway *gateway, struct http_call *call,
                  const struct grpc_local_request *request,
                  const ProtobufCMethodDescriptor *descriptor);
+
+struct gateway_pieces { /* the owner sets the first two, and zeros the rest */
+    const ProtobufCMessageDescriptor *output;
+    bool is_line;       /* of a stream */
+    bool is_unfinished; /* a message has begun, and not all of it is written */
+    struct json_pieces json;
+    struct byte_buffer text;
+};
+
+/* Writes a piece to a call whose stream has begun. Errors: FULL, CLOSED, NOMEM. */
+int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
+                         struct http_call *call, const struct grpc_piece *piece);
+void gateway_pieces_release(struct gateway_pieces *pieces);
 
 #define GATEWAY_MESSAGE_BYTES_MAX ((size_t)1024 * 1024 * 1024) /* of one message, unpacked */
 #define GATEWAY_LARGE_BYTES ((size_t)64 * 1024)

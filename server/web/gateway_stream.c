@@ -5,8 +5,9 @@
  *     {"error":{"grpc_code":14,"http_code":503,"message":"...","http_status":"Service Unavailable",
  *               "code":14,"details":[]}}      the last line, if it did not end well
  *
- * Each line is a chunk of its own and sent at once, because clients take a chunk for an object. Who
- * does not read is waited for: the method finds no room, as over HTTP/2.
+ * Each line is a chunk of its own and sent at once, because clients take a chunk for an object. Only
+ * a message that is too large for the budget of memory takes several chunks. Who does not read
+ * is waited for: the method finds no room, as over HTTP/2.
  *
  * While authentication is on, the head waits for the first line, so that a refusal has its HTTP status.
  */
@@ -28,6 +29,7 @@ struct gateway_stream {
     struct grpc_local *local;
     const ProtobufCMessageDescriptor *output;
     bool has_head;
+    struct gateway_pieces pieces;
 };
 
 static void on_writable(struct http_call *call, void *context);
@@ -84,6 +86,15 @@ static int on_message(void *context, const uint8_t *message, size_t size)
     return send_line(stream, &line) == DECREE_FULL ? DECREE_FULL : 0;
 }
 
+static int on_line_piece(void *context, struct grpc_call *sender, const struct grpc_piece *piece)
+{
+    struct gateway_stream *stream = context;
+
+    (void)sender;
+    send_head_once(stream, GRPC_OK);
+    return gateway_pieces_write(&stream->pieces, stream->gateway, stream->call, piece);
+}
+
 static void put_error(struct byte_buffer *line, enum grpc_status status, const char *text)
 {
     unsigned http_status = gateway_http_status(status);
@@ -106,11 +117,14 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
     struct byte_buffer line = {0};
 
     send_head_once(stream, status);
-    if (status != GRPC_OK) {
+    if (stream->pieces.is_unfinished) {
+        http_stream_break(stream->call);
+    } else if (status != GRPC_OK) {
         put_error(&line, status, text);
         (void)send_line(stream, &line); /* a client that does not read is cut off without it */
     }
     http_stream_end(stream->call);
+    gateway_pieces_release(&stream->pieces);
     free(stream);
 }
 
@@ -128,6 +142,7 @@ static void on_gone(struct http_call *call, void *context)
 
     assert(stream->call == call);
     grpc_local_cancel(stream->local);
+    gateway_pieces_release(&stream->pieces);
     free(stream);
 }
 
@@ -143,7 +158,11 @@ int gateway_stream(struct gateway *gateway, struct http_call *call,
 
     if (stream == NULL)
         return DECREE_NOMEM;
-    *stream = (struct gateway_stream){gateway, call, NULL, descriptor->output, false};
+    *stream = (struct gateway_stream){.gateway = gateway,
+                                      .call = call,
+                                      .output = descriptor->output,
+                                      .pieces = {.output = descriptor->output, .is_line = true}};
+    local.piece = on_line_piece;
     local.context = stream;
     error = grpc_local_stream(&stream->local, gateway->grpc, &local, &LOCAL_EVENTS);
     if (error != 0) {

@@ -224,6 +224,7 @@ void metrics(struct http_call *call)
     metrics_auth_put(web->auth, &out);
     metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, &out);
+    metrics_memory_put(web->backend->memory, &out);
     metrics_space_put(web->space, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);
     metrics_tls_put(web->client_tls, web->peer_tls, &out);

@@ -4,6 +4,7 @@
  *     metrics.c           the page, and the table of its plain numbers
  *     metrics_auth.c      logins, tokens and the audit log
  *     metrics_grpc.c      calls of clients, by method
+ *     metrics_memory.c    the limit of memory, and the size of the state
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
  *     metrics_space.c     free space on the disk
@@ -31,6 +32,7 @@ void metrics_grpc_sum(const struct grpc_server *grpc, const char *const *paths,
                       struct grpc_method_counters *ret_sum);
 
 void metrics_node_put(struct backend *backend, struct byte_buffer *out);
+void metrics_memory_put(const struct member_memory *memory, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
 void metrics_members_put(struct backend *backend, struct byte_buffer *out);

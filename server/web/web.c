@@ -9,6 +9,7 @@
 #include "console.h"
 #include "etcd_version.h"
 #include "health.h"
+#include "member_memory.h"
 #include "metrics.h"
 #include "services.h"
 
@@ -94,6 +95,10 @@ static struct http1_limits web_limits(const struct etcd_front_options *options)
 {
     struct http1_limits limits = {.body_bytes_max = body_bytes_max(options->request_bytes_max)};
 
+    if (options->backend->memory != NULL) {
+        limits.request_bytes_max = (size_t)options->backend->memory->budget.requests;
+        limits.unsent_bytes_max = (size_t)options->backend->memory->budget.stream_answers;
+    }
     if (options->limits != NULL) {
         limits.header_bytes_max = options->limits->header_bytes_max;
         limits.header_count_max = options->limits->header_count_max;

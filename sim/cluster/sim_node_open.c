@@ -62,6 +62,12 @@ static struct decree_machine node_machine(struct sim_node *node)
     return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
 }
 
+/* The nodes have unequal limits, and every third has none. */
+static uint64_t node_vote_bytes_max(const struct sim_node *node)
+{
+    return node->cluster->options->vote_bytes_max * (node->id % 3);
+}
+
 static void node_open_engine(struct sim_node *node, const struct engine_members_config *roster)
 {
     decree_node_id members[SIM_NODES_MAX] = {0};
@@ -69,6 +75,7 @@ static void node_open_engine(struct sim_node *node, const struct engine_members_
     struct engine_config config = {.core = core_config(node, members),
                                    .registers = &registers,
                                    .members = roster,
+                                   .vote_bytes_max = node_vote_bytes_max(node),
                                    .machine = node_machine(node),
                                    .hooks = {.context = node,
                                              .on_decision = sim_witness_decision,

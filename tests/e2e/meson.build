@@ -21,6 +21,9 @@ foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'pa
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
 
+test('e2e-memory', e2e_python, suite: ['e2e', 'processes'], timeout: 900, depends: decree_exe, priority: 1,
+  env: e2e_environment, args: [pytest, files('test_memory.py')])
+
 test('e2e-manual', e2e_python, suite: 'e2e', timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])
 

@@ -476,7 +476,7 @@ static void memory_is_bounded_if_the_disk_is_slow(void **state)
                                      .write = files_write,
                                      .finish = files_finish,
                                      .unmap = files_unmap,
-                                     .slabs_waiting = 10};
+                                     .bytes_max = UINT64_C(13) << 20};
     struct kv_options options = {.slab_files = &port};
     struct kv *kv = not_null(kv_new(NULL)), *copy;
     struct bytes bytes, expected;

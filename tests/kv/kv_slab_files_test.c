@@ -31,7 +31,7 @@ struct fake_files {
     unsigned refused; /* in a hundred */
     uint64_t bytes;   /* in files now */
     unsigned written, unmapped;
-    uint64_t held, freed_bytes;
+    uint64_t held, freed_bytes, bytes_max;
 };
 
 static void files_write(void *context, const uint8_t *bytes, size_t size)
@@ -107,6 +107,7 @@ static struct kv *new_with(struct fake_files *files, uint32_t slabs_in_memory)
                                      .finish = files_finish,
                                      .unmap = files_unmap,
                                      .bytes_held = files_held,
+                                     .bytes_max = files->bytes_max,
                                      .prepare = files_spoil,
                                      .discard = files_discard};
     struct kv_options options = {.slab_files = &port};
@@ -279,7 +280,31 @@ static void a_compaction_discards_the_slabs_that_are_held(void **state)
     kv_free(kv);
 }
 
-static void no_slab_of_a_pinned_store_moves(void **state)
+/* As in the replay of a journal: nothing but commands, and the slabs of a burst are held. */
+static void slabs_stay_within_their_bound(void **state)
+{
+    struct fake_files files = {.held = UINT64_MAX, .bytes_max = 2u << 20, .refused = 100};
+    struct kv *kv = new_with(&files, 16);
+    struct kv_stats stats;
+
+    (void)state;
+    prng_init(&files.prng, 1);
+    for (unsigned i = 0; i < 400; i++)
+        put_block(kv, i);
+    kv_stats(kv, &stats);
+    assert_true(stats.slab_bytes > 400 * BLOCK_BYTES);
+    files.refused = 0;
+    kv_retry_files(kv);
+    for (unsigned i = 400; i < 1000; i++) {
+        put_block(kv, i);
+        kv_stats(kv, &stats);
+        assert_true(stats.slab_bytes <= files.bytes_max + (1u << 20));
+    }
+    kv_free(kv);
+    assert_int_equal(files.bytes, 0);
+}
+
+static void slabs_of_a_pinned_store_move(void **state)
 {
     struct fake_files files = {0};
     struct kv *kv = new_with(&files, 0);
@@ -294,11 +319,8 @@ static void no_slab_of_a_pinned_store_moves(void **state)
         put_block(kv, i);
     for (unsigned i = 0; i < 100; i++)
         (void)kv_tidy(kv);
-    assert_int_equal(files.written, 0);
-    kv_unpin(kv);
-    for (unsigned i = 0; i < 1000; i++)
-        (void)kv_tidy(kv);
     assert_true(files.written > 5);
+    kv_unpin(kv);
     kv_free(kv);
     assert_int_equal(files.bytes, 0);
 }
@@ -375,7 +397,8 @@ int main(void)
         cmocka_unit_test(nothing_that_can_be_asked_depends_on_the_shelf),
         cmocka_unit_test(all_but_the_newest_slabs_move_to_files),
         cmocka_unit_test(a_compaction_discards_the_slabs_that_are_held),
-        cmocka_unit_test(no_slab_of_a_pinned_store_moves),
+        cmocka_unit_test(slabs_stay_within_their_bound),
+        cmocka_unit_test(slabs_of_a_pinned_store_move),
         cmocka_unit_test(slabs_move_while_an_image_is_written),
         cmocka_unit_test(a_slab_with_little_left_has_no_file),
     };

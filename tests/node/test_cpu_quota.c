@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* test_cpu_quota.c -- the quotas of systemd and of containers, in both versions of control groups. */
-#include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,42 +11,7 @@
 #include <cmocka.h>
 
 #include "cpu_quota.h"
-#include "fs_util.h"
-
-static char root[64];
-
-static int make_root(void **state)
-{
-    (void)state;
-    (void)snprintf(root, sizeof(root), "/tmp/decree-quota-XXXXXX");
-    return mkdtemp(root) == NULL;
-}
-
-static int remove_entry(const char *path, const struct stat *status, int flag, struct FTW *walk)
-{
-    (void)status, (void)flag, (void)walk;
-    return remove(path);
-}
-
-static int remove_root(void **state)
-{
-    (void)state;
-    return nftw(root, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
-}
-
-static void write_text(const char *folder, const char *name, const char *text)
-{
-    char whole[FS_PATH_MAX], path[FS_PATH_MAX];
-    FILE *file;
-
-    fs_path(whole, root, folder);
-    assert_int_equal(fs_make_directories(fs_system(), whole), 0);
-    fs_path(path, whole, name);
-    file = fopen(path, "we");
-    assert_non_null(file);
-    assert_true(fputs(text, file) >= 0);
-    assert_int_equal(fclose(file), 0);
-}
+#include "mock_root.h"
 
 static void test_the_lowest_quota_of_a_service_and_its_slice_counts(void **state)
 {

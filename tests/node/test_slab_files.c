@@ -83,7 +83,10 @@ static int setup(void **state)
     memcpy(fixture->directory, "/tmp/slabs-XXXXXX", sizeof("/tmp/slabs-XXXXXX"));
     assert_non_null(mkdtemp(fixture->directory));
     fixture->logger = (struct logger){fixture, DECREE_LOG_WARN, count_warning};
-    assert_int_equal(slab_files_open(&fixture->files, fixture->directory, &fixture->logger), 0);
+    assert_int_equal(slab_files_open(&fixture->files, fixture->directory,
+                                     (struct slab_files_limits){64u << 20, 256u << 20},
+                                     &fixture->logger),
+                     0);
     *state = fixture;
     return 0;
 }

@@ -44,3 +44,7 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
 endforeach
 test('log_backend', executable('test_log_backend', 'test_log_backend.c', dependencies: [server_dep, kv_help_dep, cmocka_dep]),
   suite: 'server', timeout: 60)
+foreach name : ['json_pieces', 'memory_budget']
+  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
+    suite: 'server', timeout: 180)
+endforeach

@@ -23,6 +23,7 @@
 #define KEYS_OF_LARGE 10000u
 
 struct member {
+    struct member_memory memory;
     struct kv_backend backend;
     struct decree_machine machine;
     decree_slot slot;
@@ -49,8 +50,11 @@ struct bytes {
 
 static void open_member(struct member *member, const char *directory)
 {
+    const struct memory_limit limit = {UINT64_C(8) << 30, MEMORY_OPTION, UINT64_MAX, UINT64_MAX};
+
     memset(member, 0, sizeof(*member));
-    assert_int_equal(kv_backend_init(&member->backend, directory, NULL), 0);
+    assert_int_equal(member_memory_init(&member->memory, &limit, 0, directory, NULL), 0);
+    assert_int_equal(kv_backend_init(&member->backend, directory, &member->memory), 0);
     member->machine = kv_backend_machine(&member->backend);
 }
 
@@ -162,6 +166,8 @@ static int teardown(void **state)
 
     kv_backend_release(&fixture->ahead.backend);
     kv_backend_release(&fixture->behind.backend);
+    member_memory_release(&fixture->ahead.memory);
+    member_memory_release(&fixture->behind.memory);
     rmdir(fixture->directory);
     free(fixture);
     return 0;
@@ -203,7 +209,7 @@ static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
     struct member *member = &((struct fixture *)*state)->ahead;
     struct kv_stores *stores = &member->backend.stores;
 
-    stores->held_bytes_max = 27 << 20;
+    stores->memory->budget.held = 27 << 20;
     put_mib(member, 22, 0);
     assert_true(slab_files_is_empty(stores->files));
     assert_int_equal(kv_stores_check_in_ms(stores) * 1000000, BURST_CHECK_NS);

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: MIT */
+/* memory_limit.c -- see memory_limit.h.
+ *
+ * /proc/self/cgroup names the process' group in each hierarchy. /proc/self/mountinfo shows where a
+ * hierarchy is mounted, and which of its groups is the top of that mount: a container often sees only its
+ * own group. The usual places below /sys/fs/cgroup are read in any case, because a sandbox may hide /proc.
+ */
+#include "memory_limit.h"
+
+#include <assert.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include <uv.h>
+
+struct limit_search {
+    const char *root;
+    char groups[2][PATH_MAX]; /* of version 2, and of version 1 */
+    struct memory_limit limit;
+};
+
+static void limit_lower(struct memory_limit *limit, uint64_t bytes, enum memory_source source)
+{
+    if (bytes == 0 || bytes >= limit->bytes)
+        return;
+    limit->bytes = bytes;
+    limit->source = source;
+}
+
+static FILE *limit_open(const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+
+    if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
+        return NULL;
+    return fopen(path, "re");
+}
+
+/* The number on the first line that begins with the label; 0 if there is none, also for "max". */
+static uint64_t limit_read(const char *folder, const char *name, const char *label)
+{
+    FILE *file = limit_open(folder, name);
+    uint64_t number = 0;
+    char line[128];
+
+    if (file == NULL)
+        return 0;
+    while (number == 0 && fgets(line, sizeof(line), file) != NULL)
+        if (strncmp(line, label, strlen(label)) == 0)
+            number = strtoull(line + strlen(label), NULL, 10);
+    (void)fclose(file);
+    return number;
+}
+
+static void limit_of_folder(struct memory_limit *limit, const char *folder, bool is_version_1)
+{
+    if (!is_version_1) {
+        limit_lower(limit, limit_read(folder, "memory.max", ""), MEMORY_CGROUP_V2_MAX);
+        limit_lower(limit, limit_read(folder, "memory.high", ""), MEMORY_CGROUP_V2_HIGH);
+        return;
+    }
+    limit_lower(limit, limit_read(folder, "memory.limit_in_bytes", ""), MEMORY_CGROUP_V1);
+    /* This one includes the parents that the mount does not show. */
+    limit_lower(limit, limit_read(folder, "memory.stat", "hierarchical_memory_limit "),
+                MEMORY_CGROUP_V1);
+}
+
+/* Reads the process' group and its parents, up to the group `top`, which is mounted at `place`. */
+static void limit_of_mount(struct limit_search *search, const char *place, const char *top,
+                           bool is_version_1)
+{
+    const char *group = search->groups[is_version_1];
+    size_t skipped = strcmp(top, "/") == 0 ? 0 : strlen(top);
+    size_t place_size = strlen(search->root) + strlen(place);
+    char folder[PATH_MAX], *end;
+
+    if (strncmp(group, top, skipped) != 0 || (group[skipped] != '/' && group[skipped] != '\0'))
+        return;
+    group += skipped;
+    if (strncmp(group, "/../", 4) == 0 || strcmp(group, "/..") == 0) /* outside of the namespace */
+        return;
+    if (snprintf(folder, sizeof(folder), "%s%s%s/", search->root, place, group) >=
+        (int)sizeof(folder))
+        return;
+    while ((end = strrchr(folder + place_size, '/')) != NULL) {
+        *end = '\0';
+        limit_of_folder(&search->limit, folder, is_version_1);
+    }
+}
+
+static bool limit_names_memory(char *list)
+{
+    const char *name;
+
+    while ((name = strsep(&list, ",")) != NULL)
+        if (strcmp(name, "memory") == 0)
+            return true;
+    return false;
+}
+
+/* A line is "NUMBER:CONTROLLERS:GROUP"; version 2 names no controllers. */
+static void limit_take_group(struct limit_search *search, char *line)
+{
+    char *controllers;
+    bool is_version_1;
+
+    (void)strsep(&line, ":");
+    controllers = strsep(&line, ":");
+    if (line == NULL)
+        return;
+    is_version_1 = controllers[0] != '\0';
+    if (!is_version_1 || limit_names_memory(controllers))
+        (void)snprintf(search->groups[is_version_1], PATH_MAX, "%s", line);
+}
+
+/* The kernel writes a space in a path as \040, and a backslash as \134. */
+static char *limit_unescape(char *path)
+{
+    char *to = path;
+
+    for (const char *at = path; *at != '\0'; at++) {
+        if (at[0] != '\\' || strspn(at + 1, "01234567") < 3) {
+            *to++ = *at;
+            continue;
+        }
+        *to++ = (char)((at[1] - '0') * 64 + (at[2] - '0') * 8 + (at[3] - '0'));
+        at += 3;
+    }
+    *to = '\0';
+    return path;
+}
+
+/* A line is "ID PARENT DEVICE TOP PLACE OPTIONS ... - TYPE SOURCE OPTIONS". */
+static void limit_take_mount(struct limit_search *search, char *line)
+{
+    char *rest = strstr(line, " - "), *top = NULL, *place, *type;
+    bool is_version_1;
+
+    if (rest == NULL)
+        return;
+    *rest = '\0';
+    rest += 3;
+    for (int field = 0; field < 4; field++)
+        top = strsep(&line, " ");
+    place = strsep(&line, " ");
+    type = strsep(&rest, " ");
+    (void)strsep(&rest, " ");
+    is_version_1 = strcmp(type, "cgroup") == 0 && limit_names_memory(rest);
+    if (top != NULL && place != NULL && (is_version_1 || strcmp(type, "cgroup2") == 0))
+        limit_of_mount(search, limit_unescape(place), limit_unescape(top), is_version_1);
+}
+
+static void limit_each_line(struct limit_search *search, const char *name,
+                            void (*take)(struct limit_search *search, char *line))
+{
+    FILE *file = limit_open(search->root, name);
+    char *line = NULL;
+    size_t capacity = 0;
+
+    if (file == NULL)
+        return;
+    while (getline(&line, &capacity, file) > 0) {
+        line[strcspn(line, "\n")] = '\0';
+        take(search, line);
+    }
+    free(line);
+    (void)fclose(file);
+}
+
+static uint64_t limit_of_resource(int resource)
+{
+    struct rlimit limit;
+
+    if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
+        return UINT64_MAX;
+    return limit.rlim_cur;
+}
+
+struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
+{
+    struct limit_search search = {.root = root,
+                                  .groups = {"/", "/"},
+                                  .limit = {.bytes = UINT64_MAX,
+                                            .source = MEMORY_MACHINE,
+                                            .data_bytes = limit_of_resource(RLIMIT_DATA),
+                                            .address_bytes = limit_of_resource(RLIMIT_AS)}};
+
+    assert(root != NULL);
+    limit_lower(&search.limit, option_bytes, MEMORY_OPTION);
+    limit_lower(&search.limit, uv_get_total_memory(), MEMORY_MACHINE);
+    limit_each_line(&search, "proc/self/cgroup", limit_take_group);
+    limit_each_line(&search, "proc/self/mountinfo", limit_take_mount);
+    limit_of_mount(&search, "/sys/fs/cgroup", "/", false);
+    limit_of_mount(&search, "/sys/fs/cgroup/memory", "/", true);
+    limit_lower(&search.limit, search.limit.data_bytes, MEMORY_RLIMIT_DATA);
+    limit_lower(&search.limit, search.limit.address_bytes, MEMORY_RLIMIT_AS);
+    return search.limit;
+}
+
+const char *memory_source_name(enum memory_source source)
+{
+    switch (source) {
+    case MEMORY_MACHINE:
+        return "machine";
+    case MEMORY_CGROUP_V1:
+        return "cgroup_v1";
+    case MEMORY_CGROUP_V2_MAX:
+        return "cgroup_v2_max";
+    case MEMORY_CGROUP_V2_HIGH:
+        return "cgroup_v2_high";
+    case MEMORY_RLIMIT_DATA:
+        return "rlimit_data";
+    case MEMORY_RLIMIT_AS:
+        return "rlimit_as";
+    case MEMORY_OPTION:
+        return "option";
+    }
+    return "unknown";
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* memory_limit.h -- the memory that this process may use: the lowest of the machine's memory, the limits of
+ * its control groups and their parents, its resource limits, and a limit that the user names. */
+#ifndef DECREE_NODE_MEMORY_LIMIT_H
+#define DECREE_NODE_MEMORY_LIMIT_H
+
+#include <stdint.h>
+
+enum memory_source {
+    MEMORY_MACHINE = 1,
+    MEMORY_CGROUP_V1,
+    MEMORY_CGROUP_V2_MAX,
+    MEMORY_CGROUP_V2_HIGH,
+    MEMORY_RLIMIT_DATA,
+    MEMORY_RLIMIT_AS,
+    MEMORY_OPTION,
+};
+
+struct memory_limit {
+    uint64_t bytes;
+    enum memory_source source;
+    /* RLIMIT_DATA also counts memory that is reserved and never used, such as most of a thread's stack.
+     * RLIMIT_AS counts mapped files too. UINT64_MAX: there is no such limit. */
+    uint64_t data_bytes, address_bytes;
+};
+
+/* root is "", or a folder with a proc/ and a sys/ of its own. option_bytes: the user's limit; 0: none. */
+struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes);
+
+/* One word, for logs and labels. */
+const char *memory_source_name(enum memory_source source);
+
+#endif

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: MIT */
+/* spill_heap.c -- see spill_heap.h.
+ *
+ * A file has blocks of one size class, or one large block. Files are kept in the order of their addresses,
+ * so a search shows whether a block is in a file, and blocks need no headers. A free block holds the address
+ * of the next free block of its file.
+ */
+#include "spill_heap.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <malloc.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "linked_list.h"
+#include "unnamed_file.h"
+
+#define SHARED_FILE_BYTES ((size_t)1 << 20)
+#define BLOCK_BYTES_MIN ((size_t)16)
+#define CLASSES 48u               /* for blocks up to 128 KiB */
+#define TRIES_AFTER_FAILURE 1024u /* allocations that try no file after one has failed */
+
+struct spill_file {
+    struct list_link link; /* in the list of its class while it has room */
+    uint8_t *bytes;
+    size_t size, block_bytes;
+    size_t fresh; /* the offset from which no block was ever used */
+    size_t used_blocks;
+    void *free_block;
+    uint32_t size_class; /* CLASSES: one large block */
+};
+
+struct spill_heap {
+    char *directory;
+    uint64_t memory_bytes, memory_bytes_max, file_bytes;
+    struct spill_file **files;
+    size_t file_count, file_capacity;
+    struct list_link with_room[CLASSES];
+    enum spill_last_resort last_resort;
+    uint32_t skipped_tries;
+};
+
+/* ---- files ---- */
+
+/* The number of files that begin at or before the address. */
+static size_t spill_files_before(const struct spill_heap *heap, const void *address)
+{
+    size_t low = 0, high = heap->file_count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if ((uintptr_t)heap->files[middle]->bytes <= (uintptr_t)address)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* NULL: the block is from malloc(). */
+static struct spill_file *spill_file_of(const struct spill_heap *heap, const void *block)
+{
+    size_t before = spill_files_before(heap, block);
+    struct spill_file *file = before > 0 ? heap->files[before - 1] : NULL;
+
+    return file != NULL && (uintptr_t)block - (uintptr_t)file->bytes < file->size ? file : NULL;
+}
+
+/* The disk's blocks are taken at once, because a write to a mapped page cannot report a full disk. */
+static uint8_t *spill_map(const struct spill_heap *heap, size_t size)
+{
+    int file = unnamed_file_open(heap->directory, size);
+    void *bytes = MAP_FAILED;
+
+    if (file < 0)
+        return NULL;
+    if (posix_fallocate(file, 0, (off_t)size) == 0)
+        bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    close(file);
+    return bytes == MAP_FAILED ? NULL : bytes;
+}
+
+static bool spill_reserve_place(struct spill_heap *heap)
+{
+    size_t capacity = heap->file_capacity == 0 ? 64 : 2 * heap->file_capacity;
+    struct spill_file **files;
+
+    if (heap->file_count < heap->file_capacity)
+        return true;
+    files = realloc(heap->files, capacity * sizeof(struct spill_file *));
+    if (files == NULL)
+        return false;
+    heap->files = files;
+    heap->file_capacity = capacity;
+    return true;
+}
+
+static struct spill_file *spill_add_file(struct spill_heap *heap, uint32_t size_class,
+                                         size_t block_bytes)
+{
+    size_t size = size_class < CLASSES ? SHARED_FILE_BYTES : block_bytes, at;
+    struct spill_file *file = spill_reserve_place(heap) ? malloc(sizeof(*file)) : NULL;
+    uint8_t *bytes = file != NULL ? spill_map(heap, size) : NULL;
+
+    if (bytes == NULL) {
+        free(file);
+        return NULL;
+    }
+    *file = (struct spill_file){
+        .bytes = bytes, .size = size, .block_bytes = block_bytes, .size_class = size_class};
+    list_init(&file->link);
+    if (size_class < CLASSES)
+        list_append(&heap->with_room[size_class], &file->link);
+    at = spill_files_before(heap, bytes);
+    memmove(&heap->files[at + 1], &heap->files[at],
+            (heap->file_count++ - at) * sizeof(struct spill_file *));
+    heap->files[at] = file;
+    return file;
+}
+
+static void spill_remove_file(struct spill_heap *heap, struct spill_file *file)
+{
+    size_t after = spill_files_before(heap, file->bytes);
+
+    assert(after > 0 && heap->files[after - 1] == file);
+    assert(file->used_blocks == 0);
+    memmove(&heap->files[after - 1], &heap->files[after],
+            (heap->file_count-- - after) * sizeof(struct spill_file *));
+    list_remove(&file->link);
+    munmap(file->bytes, file->size);
+    free(file);
+}
+
+/* ---- blocks in files ---- */
+
+/* Classes are 16 bytes apart up to 128, and then four to each doubling. */
+static uint32_t spill_class_of(size_t size, size_t *ret_block_bytes)
+{
+    size_t bytes = BLOCK_BYTES_MIN, step = BLOCK_BYTES_MIN;
+    uint32_t size_class = 0;
+
+    for (; size_class < CLASSES && bytes < size; size_class++) {
+        if (bytes == 8 * step)
+            step *= 2;
+        bytes += step;
+    }
+    *ret_block_bytes = size_class < CLASSES ? bytes : size;
+    return size_class;
+}
+
+void *spill_heap_in_file(struct spill_heap *heap, size_t size)
+{
+    size_t block_bytes;
+    uint32_t size_class = spill_class_of(size, &block_bytes);
+    struct spill_file *file = size_class < CLASSES && !list_alone(&heap->with_room[size_class])
+                                  ? list_owner(heap->with_room[size_class].next, struct spill_file,
+                                               link)
+                                  : spill_add_file(heap, size_class, block_bytes);
+    void *block;
+
+    assert(size > 0);
+    if (file == NULL)
+        return NULL;
+    block = file->free_block;
+    if (block != NULL) {
+        memcpy(&file->free_block, block, sizeof(void *));
+    } else {
+        block = file->bytes + file->fresh;
+        file->fresh += block_bytes;
+    }
+    if (++file->used_blocks == file->size / block_bytes)
+        list_remove(&file->link);
+    heap->file_bytes += block_bytes;
+    return block;
+}
+
+/* The only file of a class that has room stays even if it is empty, for the next block. */
+static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file, void *block)
+{
+    assert(file->used_blocks > 0);
+    file->used_blocks--;
+    heap->file_bytes -= file->block_bytes;
+    if (file->size_class < CLASSES) {
+        memcpy(block, &file->free_block, sizeof(void *));
+        file->free_block = block;
+        if (list_alone(&file->link))
+            list_append(&heap->with_room[file->size_class], &file->link);
+        if (file->used_blocks > 0 || file->link.next == file->link.previous)
+            return;
+    }
+    spill_remove_file(heap, file);
+}
+
+/* ---- blocks anywhere ---- */
+
+/* With the header of malloc(). */
+static size_t spill_memory_bytes_of(void *block)
+{
+    return block == NULL ? 0 : malloc_usable_size(block) + sizeof(size_t);
+}
+
+static void *spill_resize_in_memory(struct spill_heap *heap, void *block, size_t size)
+{
+    size_t before = spill_memory_bytes_of(block);
+    void *resized = realloc(block, size);
+
+    if (resized != NULL)
+        heap->memory_bytes = heap->memory_bytes - before + spill_memory_bytes_of(resized);
+    return resized;
+}
+
+static void spill_free_block(struct spill_heap *heap, struct spill_file *file, void *block)
+{
+    if (file != NULL) {
+        spill_free_in_file(heap, file, block);
+        return;
+    }
+    heap->memory_bytes -= spill_memory_bytes_of(block);
+    free(block);
+}
+
+static void *spill_new_block(struct spill_heap *heap, size_t size)
+{
+    bool prefers_memory = heap->memory_bytes + size <= heap->memory_bytes_max ||
+                          heap->skipped_tries > 0;
+    void *block = prefers_memory ? spill_resize_in_memory(heap, NULL, size) : NULL;
+
+    heap->skipped_tries -= heap->skipped_tries > 0;
+    if (block == NULL)
+        block = spill_heap_in_file(heap, size);
+    if (block != NULL || heap->last_resort == SPILL_FAILS)
+        return block;
+    heap->skipped_tries = size < SHARED_FILE_BYTES / 8 ? TRIES_AFTER_FAILURE : 0;
+    return spill_resize_in_memory(heap, NULL, size);
+}
+
+static void *spill_resize(struct spill_heap *heap, void *block, size_t size)
+{
+    struct spill_file *file = heap->file_count > 0 ? spill_file_of(heap, block) : NULL;
+    size_t old_size;
+    void *resized;
+
+    if (size == 0) {
+        spill_free_block(heap, file, block);
+        return NULL;
+    }
+    if (file == NULL && heap->memory_bytes + size <= heap->memory_bytes_max) {
+        resized = spill_resize_in_memory(heap, block, size);
+        if (resized != NULL)
+            return resized;
+    }
+    resized = spill_new_block(heap, size);
+    if (resized == NULL || block == NULL)
+        return resized;
+    old_size = file != NULL ? file->block_bytes : malloc_usable_size(block);
+    memcpy(resized, block, old_size < size ? old_size : size);
+    spill_free_block(heap, file, block);
+    return resized;
+}
+
+void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size)
+{
+    if (heap != NULL)
+        return spill_resize(heap, block, size);
+    if (size > 0)
+        return realloc(block, size);
+    free(block);
+    return NULL;
+}
+
+/* ---- the heap ---- */
+
+struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_max,
+                                  enum spill_last_resort last_resort)
+{
+    struct spill_heap *heap = calloc(1, sizeof(*heap));
+
+    if (heap == NULL)
+        return NULL;
+    heap->directory = strdup(directory);
+    heap->memory_bytes_max = memory_bytes_max;
+    heap->last_resort = last_resort;
+    for (uint32_t i = 0; i < CLASSES; i++)
+        list_init(&heap->with_room[i]);
+    if (heap->directory != NULL)
+        return heap;
+    free(heap);
+    return NULL;
+}
+
+void spill_heap_free(struct spill_heap *heap)
+{
+    if (heap == NULL)
+        return;
+    assert(heap->memory_bytes == 0 && heap->file_bytes == 0);
+    while (heap->file_count > 0)
+        spill_remove_file(heap, heap->files[heap->file_count - 1]);
+    free(heap->files);
+    free(heap->directory);
+    free(heap);
+}
+
+uint64_t spill_heap_memory_bytes(const struct spill_heap *heap)
+{
+    return heap->memory_bytes;
+}
+
+uint64_t spill_heap_file_bytes(const struct spill_heap *heap)
+{
+    return heap->file_bytes;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* spill_heap.h -- a heap that takes a bounded amount of memory, and continues in files.
+ *
+ * Some allocations cannot be refused: a replica must apply each decided command, and a start must load the
+ * whole index. Such blocks come from malloc() up to a bound. Further blocks are in unnamed files that are
+ * mapped into memory. The kernel can write their pages to the disk and free them, as it would with swap,
+ * so the process becomes slower and is not killed.
+ *
+ * One thread calls all functions.
+ */
+#ifndef DECREE_NODE_SPILL_HEAP_H
+#define DECREE_NODE_SPILL_HEAP_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct spill_heap;
+
+enum spill_last_resort { SPILL_TAKES_MEMORY = 1, SPILL_FAILS }; /* if no file can be made */
+
+/* directory is copied; it must exist when the first file is made. Returns NULL when out of memory. */
+struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_max,
+                                  enum spill_last_resort last_resort);
+void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL is fine */
+
+/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it is just these. */
+void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size);
+
+/* A block in a file, however much memory is left; spill_heap_resize() frees it. NULL: no file can be made. */
+void *spill_heap_in_file(struct spill_heap *heap, size_t size);
+
+uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
+uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
+
+#endif

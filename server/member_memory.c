@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: MIT */
+/* member_memory.c -- see member_memory.h. */
+#include "member_memory.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <malloc.h>
+#include <pthread.h>
+#include <sys/resource.h>
+
+#include <uv.h>
+
+#include <decree/error.h>
+
+#define MIB (UINT64_C(1) << 20)
+#define MESSAGE_BYTES_MIN (2 * MIB)
+#define MESSAGE_OVERHEAD_BYTES (MIB / 2)
+#define OWN_THREADS 10u
+#define OWN_STACK_BYTES (MIB / 2)
+#define POOL_THREADS 4u
+#define POOL_STACK_BYTES (2 * MIB)
+#define POOL_STACK_BYTES_FIXED (8 * MIB) /* from libuv 1.45 on, whatever RLIMIT_STACK says */
+#define LIBUV_1_45 0x012d00u
+#define LOW_LIMIT_BYTES (1024 * MIB)
+
+/* ---- the process ---- */
+
+static bool memory_counts_stacks(const struct memory_limit *limit)
+{
+    return limit->data_bytes / 2 < limit->bytes || limit->address_bytes != UINT64_MAX;
+}
+
+static uint64_t memory_of_stacks(const struct memory_limit *limit)
+{
+    if (!memory_counts_stacks(limit))
+        return 0;
+    return OWN_THREADS * OWN_STACK_BYTES +
+           POOL_THREADS * (uv_version() < LIBUV_1_45 ? POOL_STACK_BYTES : POOL_STACK_BYTES_FIXED);
+}
+
+/* By default each thread reserves 8 MiB, of which it uses some pages. */
+static void memory_shrink_stacks(void)
+{
+    pthread_attr_t attributes;
+    struct rlimit stack;
+
+    if (getrlimit(RLIMIT_STACK, &stack) == 0 && stack.rlim_cur > POOL_STACK_BYTES) {
+        stack.rlim_cur = POOL_STACK_BYTES;
+        (void)setrlimit(RLIMIT_STACK, &stack);
+    }
+    if (pthread_attr_init(&attributes) != 0)
+        return;
+    if (pthread_attr_setstacksize(&attributes, OWN_STACK_BYTES) == 0)
+        (void)pthread_setattr_default_np(&attributes);
+    (void)pthread_attr_destroy(&attributes);
+}
+
+/* A batch of large values takes some MiB for a few milliseconds. By default glibc would return them to the
+ * kernel after each batch, and the next one would pay for new pages. Under a low limit that price is right,
+ * because a hole in the heap counts as used. Each further arena reserves 64 MiB of addresses. */
+static void memory_tune_malloc(const struct memory_limit *limit)
+{
+#ifdef M_TRIM_THRESHOLD
+    uint64_t mapped_from = limit->bytes / 512 < 8 * MIB ? limit->bytes / 512 : 8 * MIB;
+
+    (void)mallopt(M_MMAP_THRESHOLD, (int)mapped_from);
+    (void)mallopt(M_TRIM_THRESHOLD, (int)(4 * mapped_from));
+    if (limit->bytes < LOW_LIMIT_BYTES || limit->address_bytes != UINT64_MAX)
+        (void)mallopt(M_ARENA_MAX, 1);
+#else
+    (void)limit;
+#endif
+}
+
+void member_memory_prepare_process(const struct memory_limit *limit)
+{
+    assert(limit->bytes > 0);
+    memory_tune_malloc(limit);
+    if (memory_counts_stacks(limit))
+        memory_shrink_stacks();
+}
+
+/* ---- the member ---- */
+
+int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
+                       size_t request_bytes_max, const char *data_dir, const struct logger *logger)
+{
+    uint64_t message_bytes = request_bytes_max + MESSAGE_OVERHEAD_BYTES;
+    const struct memory_supply supply = {
+        .limit_bytes = limit->bytes,
+        .address_bytes = limit->address_bytes,
+        .stack_bytes = memory_of_stacks(limit),
+        .message_bytes = message_bytes > MESSAGE_BYTES_MIN ? message_bytes : MESSAGE_BYTES_MIN};
+
+    *memory = (struct member_memory){
+        .limit = *limit, .budget = memory_budget_divide(supply), .logger = logger};
+    memory->stores = spill_heap_new(data_dir, memory->budget.heap, SPILL_TAKES_MEMORY);
+    memory->spools = spill_heap_new(data_dir, memory->budget.spools, SPILL_FAILS);
+    if (memory->stores != NULL && memory->spools != NULL)
+        return 0;
+    member_memory_release(memory);
+    return DECREE_NOMEM;
+}
+
+void member_memory_release(struct member_memory *memory)
+{
+    spill_heap_free(memory->stores);
+    spill_heap_free(memory->spools);
+    memory->stores = memory->spools = NULL;
+}
+
+void member_memory_log(const struct member_memory *memory)
+{
+    log_info(memory->logger, "memory_limit",
+             "bytes=%" PRIu64 " source=%s state_bytes_max=%" PRIu64 " slab_bytes_max=%" PRIu64,
+             memory->limit.bytes, memory_source_name(memory->limit.source), memory->budget.state,
+             memory->budget.slabs);
+    if (memory->limit.bytes < MEMORY_LIMIT_BYTES_MIN)
+        log_warn(memory->logger, "memory_limit_low",
+                 "bytes=%" PRIu64 " reason=\"a member needs %" PRIu64
+                 " MiB and may run out of memory\" hint=\"raise the limit\"",
+                 memory->limit.bytes, MEMORY_LIMIT_BYTES_MIN / MIB);
+    if (memory->budget.mapped != UINT64_MAX)
+        log_warn(memory->logger, "address_space_limited",
+                 "bytes=%" PRIu64 " store_bytes_max=%" PRIu64
+                 " reason=\"RLIMIT_AS also counts the values in mapped files\""
+                 " hint=\"limit the memory with ulimit -d, a cgroup or --memory-limit\"",
+                 memory->limit.address_bytes, memory->budget.mapped);
+}
+
+static void memory_log_change(const struct member_memory *memory, uint64_t mapped_bytes)
+{
+    if (!memory->is_full) {
+        log_info(memory->logger, "memory_free", "state_bytes=%" PRIu64, memory->state_bytes);
+        return;
+    }
+    log_warn(
+        memory->logger, "memory_full",
+        "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
+        " limit=%" PRIu64 " source=%s effect=\"%s\""
+        " hint=\"delete keys and compact, or restart the member with a higher limit\"",
+        memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
+        memory_source_name(memory->limit.source),
+        memory->is_in_danger
+            ? "files cannot take the rest, so the alarm NOSPACE stops the writes of all members"
+            : "this member refuses writes that add data");
+}
+
+/* Slabs above their part count as state: their files could not be written. A full member takes writes
+ * again only when some room is free, so that it does not change its mind with each command. */
+void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats)
+{
+    const struct memory_budget *budget = &memory->budget;
+    uint64_t slab_bytes_max = budget->slabs + budget->slabs / 2;
+    uint64_t mapped_bytes = stats->file_bytes + spill_heap_file_bytes(memory->stores);
+    bool was_full = memory->is_full, was_in_danger = memory->is_in_danger;
+
+    assert(stats->slab_bytes <= stats->memory_bytes);
+    memory->state_bytes = memory->other_bytes + stats->memory_bytes -
+                          (stats->slab_bytes < slab_bytes_max ? stats->slab_bytes : slab_bytes_max);
+    memory->is_in_danger = mapped_bytes > budget->mapped ||
+                           spill_heap_memory_bytes(memory->stores) + memory->other_bytes >
+                               budget->heap + budget->state / 4 + budget->slabs / 2;
+    memory->is_full = memory->is_in_danger ||
+                      memory->state_bytes > budget->state - (was_full ? budget->state / 64 : 0);
+    if (memory->is_full != was_full || (memory->is_in_danger && !was_in_danger))
+        memory_log_change(memory, mapped_bytes);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* json_pieces.h -- converts a message to JSON while its bytes arrive in pieces; pure.
+ *
+ * The JSON is that of protobuf_json_write(), with the fields in the order in which they arrive. Small fields
+ * are gathered and converted whole. Large messages within the message, and large fields of bytes, are
+ * converted as they pass. So a message of any size takes some KiB. The items of a list must follow each other.
+ */
+#ifndef DECREE_SERVER_JSON_PIECES_H
+#define DECREE_SERVER_JSON_PIECES_H
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "arena.h"
+#include "byte_buffer.h"
+
+struct json_level;
+
+struct json_pieces {
+    struct json_level *levels; /* the open messages, the outermost first */
+    size_t depth, level_capacity;
+    struct byte_buffer field; /* what has come of the next field, or of three bytes for base64 */
+    struct byte_buffer text;
+    size_t bytes_left; /* of a large field of bytes */
+    bool failed;
+};
+
+/* pieces is all zero, or its last message was complete. size is above 0. */
+void json_pieces_begin(struct json_pieces *pieces, const ProtobufCMessageDescriptor *descriptor,
+                       size_t size, struct byte_buffer *out);
+
+/* Appends the JSON for the next bytes. arena is used and reset. out fails if the message is malformed, or
+ * memory runs out. */
+void json_pieces_add(struct json_pieces *pieces, const uint8_t *data, size_t size,
+                     struct arena *arena, struct byte_buffer *out);
+
+void json_pieces_release(struct json_pieces *pieces);
+
+#endif

@@ -1,0 +1,334 @@
+# SPDX-License-Identifier: MIT
+"""test_memory.py -- members hold much more than their memory. RLIMIT_DATA enforces the limit, so a member that exceeds it ends.
+
+MEMORY_TEST_MB=200 MEMORY_TEST_VALUES=2000 runs the same with 2 GB of values in 200 MB.
+"""
+import base64
+import concurrent.futures
+import glob
+import hashlib
+import http.client
+import json
+import os
+import re
+import socket
+import subprocess
+import threading
+
+import grpc
+import pytest
+
+import rpc
+from etcd_operator import metric
+from load import Load, brought_up_to_date
+from nodes import DECREE, STEADY
+from rpc import messages
+from wait import wait_until
+from watches import Stream
+
+LIMIT = int(os.environ.get("MEMORY_TEST_MB", "70")) * 10**6
+VALUES = int(os.environ.get("MEMORY_TEST_VALUES", "80"))
+VALUE_BYTES = 10**6
+SECONDS = 600
+NOISE = hashlib.shake_128(b"values").digest(VALUE_BYTES)
+
+
+def key_of(number):
+    return b"k%05d" % number
+
+
+def value_of(number):
+    return key_of(number) + NOISE[6:]
+
+
+def limit(node, size=LIMIT, resource="data"):
+    node.prefix = ["prlimit", f"--{resource}={size}"]
+
+
+class Peaks:
+    """The highest anonymous memory of some nodes, by phase."""
+
+    def __init__(self, nodes):
+        self.nodes, self.highest, self.stopped = nodes, {}, threading.Event()
+        self.thread = threading.Thread(target=self.watch)
+        self.thread.start()
+
+    def watch(self):
+        while not self.stopped.wait(0.01):
+            for node in self.nodes:
+                try:
+                    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
+                        size = int(re.search(r"RssAnon:\s*(\d+)", file.read())[1]) * 1024
+                except (AttributeError, OSError, TypeError):  # it does not run now
+                    continue
+                self.highest[node.name] = max(size, self.highest.get(node.name, 0))
+
+    def report(self, phase):
+        highest, self.highest = self.highest, {}
+        print(f"{phase}: " + ", ".join(f"{name} {size // 10**6} MB" for name, size in sorted(highest.items())), flush=True)
+        assert all(node.process is None or node.is_running() for node in self.nodes), phase
+
+
+@pytest.fixture
+def limited(make_cluster):
+    watched = []
+
+    def make(count, size=LIMIT):
+        cluster = make_cluster(count, STEADY)
+        for node in cluster.nodes:
+            limit(node, size)
+        watched.append(Peaks(cluster.nodes))
+        return cluster, watched[-1]
+
+    yield make
+    for peaks in watched:
+        peaks.stopped.set()
+        peaks.thread.join()
+
+
+def at_once(count, work, items):
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        return list(pool.map(work, items))
+
+
+def on_own_connection(node, work):
+    client = rpc.Client(node.endpoint)
+    try:
+        return work(client)
+    finally:
+        client.close()
+
+
+def put_surely(client, number):
+    """A put may outlast the server's time limit on a slow disk, and a second one writes the same."""
+    def put():
+        try:
+            return client.put(key_of(number), value_of(number), timeout=SECONDS)
+        except rpc.Failure as failure:
+            assert "timed out" in failure.text or "unknown" in failure.text, failure
+            return None
+    wait_until(put, SECONDS, f"put {number}")
+
+
+def fill(nodes, numbers, writers=4):
+    at_once(writers, lambda writer: on_own_connection(
+        nodes[writer % len(nodes)], lambda client: [put_surely(client, number) for number in numbers[writer::writers]]), range(writers))
+
+
+def restart(cluster, node):
+    node.kill()
+    starts = node.text_of_log().count("ready name=")
+    cluster.start(node)
+    wait_until(lambda: not node.is_running() or node.text_of_log().count("ready name=") > starts, SECONDS, "a start")
+    assert node.is_running()
+
+
+def assert_pairs(pairs, numbers):
+    assert [pair.key for pair in pairs] == [key_of(number) for number in numbers]
+    assert all(pair.value == value_of(number) for pair, number in zip(pairs, numbers))
+
+
+def assert_range(node, numbers=range(VALUES), **options):
+    answer = on_own_connection(node, lambda client: client.range(b"k", b"l", timeout=SECONDS, **options))
+    assert answer.count == len(numbers)
+    assert_pairs(answer.kvs, numbers)
+
+
+def post(node, path, **request):
+    connection = http.client.HTTPConnection(node.endpoint, timeout=SECONDS)
+    connection.request("POST", path, json.dumps(request))
+    return connection.getresponse()
+
+
+def text_of(data):
+    return base64.b64encode(data).decode()
+
+
+def assert_range_in_json(node):
+    answer = json.load(post(node, "/v3/kv/range", key=text_of(b"k"), range_end=text_of(b"l")))
+    assert answer["count"] == str(VALUES) and len(answer["kvs"]) == VALUES
+    assert all(pair["value"] == text_of(value_of(number)) for number, pair in enumerate(answer["kvs"]))
+
+
+def ask_and_never_read(node, path, **request):
+    body = json.dumps(request).encode()
+    client = socket.socket()
+    client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    client.settimeout(SECONDS)
+    client.connect(("127.0.0.1", node.client_port))
+    client.sendall(b"POST %s HTTP/1.1\r\nHost: here\r\nContent-Length: %d\r\n\r\n%s" % (path, len(body), body))
+    assert client.recv(12) == b"HTTP/1.1 200"
+    return client
+
+
+def test_a_member_starts_within_the_memory_in_which_it_ran(limited, tmp_path):
+    cluster, peaks = limited(1)
+    node = cluster.started().nodes[0]
+    assert f"memory_limit bytes={LIMIT} source=rlimit_data" in node.text_of_log()
+    fill([node], range(VALUES))
+    peaks.report("burst")
+    restart(cluster, node)
+    peaks.report("start after a kill")
+    assert_range(node)
+
+    wait_until(lambda: glob.glob(node.data + "/*.checkpoint"), SECONDS, "a checkpoint")
+    restart(cluster, node)
+    peaks.report("start from a checkpoint")
+    assert_range(node)
+
+    snapshot = tmp_path / "snapshot"
+    subprocess.run([DECREE, "--endpoints", node.endpoint, "snapshot", "save", snapshot], check=True)
+    peaks.report("saving a snapshot")
+    node.kill()
+    node.data += ".restored"
+    subprocess.run([*node.prefix, DECREE, "snapshot", "restore", snapshot, "--data", node.data, "--name", node.name,
+                    "--cluster", cluster.spec], check=True)
+    restart(cluster, node)
+    peaks.report("start from a snapshot")
+    assert_range(node)
+
+
+def test_answers_larger_than_the_memory(limited):
+    cluster, peaks = limited(1)
+    node = cluster.started().nodes[0]
+    fill([node], range(VALUES))
+    peaks.report("burst")
+    everything = {"key": text_of(b"k"), "range_end": text_of(b"l")}
+    stalled = [ask_and_never_read(node, b"/v3/kv/range", **everything) for _ in range(8)]
+    stalled += [ask_and_never_read(node, b"/v3/kv/range", key=text_of(key_of(0)), range_end=text_of(key_of(8))) for _ in range(50)]
+    stalled += [ask_and_never_read(node, b"/v3/watch", create_request={**everything, "start_revision": 1}) for _ in range(50)]
+    at_once(3, lambda check: check(), [
+        lambda: assert_range(node), lambda: assert_range_in_json(node),
+        lambda: assert_range(node, range(VALUES - 1, -1, -1), sort_order="DESCEND", sort_target="VALUE")])
+    peaks.report("three whole ranges, beside 108 clients that do not read")
+    for client in stalled:
+        client.close()
+
+    gets = [messages.RequestOp(request_range=messages.RangeRequest(key=key_of(number))) for number in range(80)]
+    gets.insert(60, messages.RequestOp(request_range=messages.RangeRequest(key=key_of(7), range_end=key_of(12))))
+    answer = node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=gets), messages.TxnResponse, SECONDS)
+    assert_pairs([pair for op in answer.responses for pair in op.response_range.kvs], [*range(60), *range(7, 12), *range(60, 80)])
+    peaks.report("a txn with 81 gets")
+
+    watches = [Stream(node.endpoint) for _ in range(60)]
+    for watch in watches:
+        watch.create(b"k", b"l", start_revision=1)
+    seen = set()
+    while len(seen) < VALUES:
+        for event in watches[0].next().events:
+            assert event.kv.value == event.kv.key + NOISE[6:]
+            seen.add(event.kv.key)
+    peaks.report("60 watches that are behind")
+    for watch in watches:
+        watch.close()
+
+    watch = Stream(node.endpoint)
+    watch.create(b"k", b"l", prev_kv=True)
+    lines = post(node, "/v3/watch", create_request={"key": text_of(key_of(0)), "range_end": text_of(key_of(20)), "prev_kv": True})
+    assert json.loads(lines.readline())["result"]["created"]
+    assert_pairs(node.client.delete(b"k", b"l", prev_kv=True, timeout=SECONDS).prev_kvs, range(VALUES))
+    assert_pairs([event.prev_kv for event in watch.next().events], range(VALUES))
+    assert [event["prev_kv"]["value"] for event in json.loads(lines.readline())["result"]["events"]] == [
+        text_of(value_of(number)) for number in range(20)]
+    watch.close()
+    peaks.report("a deletion of all, with its previous values in the answer and in one event")
+
+
+def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited):
+    cluster, peaks = limited(3)
+    cluster.arguments += ["--journal-bytes", str(VALUES * VALUE_BYTES // 4)]
+    cluster.started()
+    wait_until(lambda: all("state=settled" in node.text_of_log() for node in cluster.nodes), 60, "the cluster has its identity")
+    leader = cluster.wait_for_leader()
+    behind, damaged = [node for node in cluster.nodes if node is not leader]
+    behind.kill()
+    fill([leader, damaged], range(VALUES * 3 // 4))
+    wait_until(lambda: all("journal_cut" in node.text_of_log() for node in (leader, damaged)), SECONDS, "the journals are cut")
+    peaks.report(f"burst through the leader {leader.name} and the follower {damaged.name}")
+    restart(cluster, behind)
+    fill([leader], range(VALUES * 3 // 4, VALUES))
+    wait_until(lambda: not behind.is_running() or "checkpoint_received" in behind.text_of_log(), SECONDS, "a checkpoint has come")
+    brought_up_to_date(behind)
+    peaks.report(f"{behind.name} receives a checkpoint while writes go on")
+
+    damaged.kill()
+    with open(sorted(glob.glob(damaged.data + "/*.journal"))[-3], "r+b") as file:
+        file.seek(2 * VALUE_BYTES)
+        file.write(b"damage")
+    os.remove(max(glob.glob(damaged.data + "/*.checkpoint")))
+    restart(cluster, damaged)
+    wait_until(lambda: not damaged.is_running() or metric(damaged, "decree_repairs_total"), SECONDS, "the repair")
+    peaks.report(f"{damaged.name} is repaired")
+    Load.check_hashes(cluster.nodes, min(brought_up_to_date(node) for node in cluster.nodes))
+    assert_range(behind)
+
+
+def put_small_keys(node, batch):
+    """With a lease, whose list of keys is in memory as the index is."""
+    puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"s%05d-%03d" % (batch, i) + NOISE[:1000], lease=1))
+            for i in range(128)]
+    node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts), messages.TxnResponse, SECONDS)
+
+
+def put_until_refused(node, put):
+    for number in range(5000):
+        try:
+            put(number)
+        except rpc.Failure as failure:
+            assert failure.code == grpc.StatusCode.RESOURCE_EXHAUSTED, failure
+            return number, failure.text
+    raise AssertionError(f"{node.name} has refused nothing")
+
+
+def test_an_index_that_does_not_fit(limited):
+    cluster, peaks = limited(2, 70 * 10**6)
+    small, large = cluster.nodes
+    large.prefix = ()
+    cluster.started()
+    small.client.call("/etcdserverpb.Lease/LeaseGrant", messages.LeaseGrantRequest(ID=1, TTL=3600), messages.LeaseGrantResponse, 60)
+    batches, reason = put_until_refused(small, lambda batch: put_small_keys(small, batch))
+    assert "memory limit" in reason and "delete keys and compact" in reason and "memory_full" in small.text_of_log()
+    assert metric(small, "decree_memory_full") == 1 and metric(large, "decree_memory_full") == 0
+
+    while metric(small, "decree_memory_state_bytes") < 80 * 10**6:
+        for batches in range(batches + 1, batches + 50):
+            put_small_keys(large, batches)
+    peaks.report("writes through a member with more memory")
+    restart(cluster, small)
+    peaks.report("a start with an index larger than the limit")
+    assert metric(small, "decree_memory_spilled_bytes") > 0
+    cluster.wait_for_leader()
+    Load.check_hashes(cluster.nodes, min(brought_up_to_date(node) for node in cluster.nodes))
+
+    revision = small.client.delete(b"s", b"t").header.revision
+    small.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision, physical=True),
+                      messages.CompactionResponse, SECONDS)
+    wait_until(lambda: metric(small, "decree_memory_full") == 0, 60, "the memory is free")
+    small.client.put(b"room", b"again")
+    peaks.report("deletion and compaction")
+
+
+def test_a_limit_of_the_address_space_counts_the_files(limited):
+    cluster, peaks = limited(2)
+    small, large = cluster.nodes
+    large.prefix = ()
+    limit(small, 200 * 10**6, "as")
+    cluster.started()
+    _, reason = put_until_refused(large, lambda number: large.client.put(key_of(number), value_of(number)))
+    assert "database space exceeded" in reason and "NOSPACE" in small.text_of_log()
+    restart(cluster, small)
+    peaks.report("a start at the limit")
+
+
+@pytest.mark.parametrize("text, size", [("200M", 200 << 20), ("200MB", 200 * 10**6), ("1.5Gi", 3 << 29), ("100000000", 10**8)])
+def test_units_of_the_limit(make_cluster, text, size):
+    node = make_cluster(1, ["--memory-limit", text]).started().nodes[0]
+    assert metric(node, 'decree_memory_limit_bytes{source="option"}') == size
+
+
+@pytest.mark.parametrize("text, complaint", [("200", "at least 64MiB"), ("much", "a size such as"), ("-1G", "a size such as"),
+                                             ("2GiBs", "a size such as"), ("nan", "a size such as")])
+def test_wrong_limits(tmp_path, text, complaint):
+    result = subprocess.run([DECREE, "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"], capture_output=True, text=True,
+                            env=dict(os.environ, DECREE_MEMORY_LIMIT=text), timeout=60, check=False)
+    assert result.returncode == 64 and "DECREE_MEMORY_LIMIT must be " + complaint in result.stderr
