@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "commands.h"
 #include "disk_journal.h"
@@ -21,6 +22,7 @@
 #include "exit_status.h"
 #include "founders_file.h"
 #include "fs_util.h"
+#include "kv_stores.h"
 #include "output_finish.h"
 #include "restore_arguments.h"
 #include "serve_settings.h"
@@ -236,19 +238,36 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
 
 static void out_of_memory(void *context, size_t size)
 {
-    fprintf(stderr, "decree snapshot restore: out of memory, of %zu bytes more, for '%s'\n", size,
-            (const char *)context);
+    (void)context;
+    fprintf(stderr,
+            "decree snapshot restore: out of memory, of %zu bytes more; raise the limit of memory, "
+            "or free space on the disk\n",
+            size);
     _Exit(exit_status(DECREE_NOMEM));
 }
 
-static int restore(struct restoring *restoring, int64_t *ret_revision)
+/* The data directory is made only for a snapshot that is whole, so the store's files are beside it. */
+static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
 {
-    struct kv_options options = {.context = (void *)(uintptr_t)restoring->file,
-                                 .out_of_memory = out_of_memory};
+    char *slash;
+
+    (void)snprintf(ret_folder, FS_PATH_MAX, "%s%s", path[0] == '/' ? "/" : "./", path);
+    while (access(ret_folder, F_OK) != 0 && (slash = strrchr(ret_folder, '/')) != NULL)
+        *slash = '\0';
+}
+
+static int restore_with(struct restoring *restoring, const struct kv_stores *stores,
+                        int64_t *ret_revision)
+{
+    struct kv_slab_file_port files;
+    struct kv_options options;
     struct snapshot_summary summary;
     struct kv *kv;
-    int error = snapshot_file_load(restoring->file, &options, &kv, &summary, restoring->sentence);
+    int error;
 
+    kv_stores_options(stores, stores->files, &files, &options);
+    options.out_of_memory = out_of_memory;
+    error = snapshot_file_load(restoring->file, &options, &kv, &summary, restoring->sentence);
     if (error != 0)
         return error;
     if (kv_revision(kv) > REVISION_MAX - restoring->bump)
@@ -260,6 +279,27 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     }
     *ret_revision = kv_revision(kv);
     kv_free(kv);
+    return error;
+}
+
+/* The snapshot is loaded as a member would load it, within the same budget of memory. */
+static int restore(struct restoring *restoring, int64_t *ret_revision)
+{
+    const struct memory_limit *limit = &restoring->settings.options.memory_limit;
+    struct member_memory memory;
+    struct kv_stores stores = {0};
+    char folder[FS_PATH_MAX];
+    int error;
+
+    find_existing_folder(data_dir(restoring), folder);
+    member_memory_prepare_process(limit);
+    error = member_memory_init(&memory, limit, 0, folder, NULL);
+    if (error == 0)
+        error = kv_stores_init(&stores, folder, &memory);
+    if (error == 0)
+        error = restore_with(restoring, &stores, ret_revision);
+    kv_stores_release(&stores);
+    member_memory_release(&memory);
     return error;
 }
 

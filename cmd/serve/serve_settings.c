@@ -582,10 +582,10 @@ int serve_settings_read(struct serve_settings *ret_settings,
     options->journal_bytes = arguments->journal_bytes;
     options->cached_writes = arguments->cached_writes;
     options->spin_us = serve_settings_spin_us(arguments);
-    if (arguments->is_offline)
-        return 0;
     if (serve_limits_read_memory(options, arguments->memory_limit, sentence) != 0)
         return DECREE_INVALID;
+    if (arguments->is_offline)
+        return 0;
     return serve_security_read(&ret_settings->security, options, &arguments->security,
                                &arguments->etcd, sentence);
 }

@@ -145,9 +145,13 @@ def text_of(data):
 
 
 def assert_range_in_json(node):
-    answer = json.load(post(node, "/v3/kv/range", key=text_of(b"k"), range_end=text_of(b"l")))
-    assert answer["count"] == str(VALUES) and len(answer["kvs"]) == VALUES
-    assert all(pair["value"] == text_of(value_of(number)) for number, pair in enumerate(answer["kvs"]))
+    answer, text, number = post(node, "/v3/kv/range", key=text_of(b"k"), range_end=text_of(b"l")), b"", 0
+    while piece := answer.read(VALUE_BYTES):
+        *pairs, text = (text + piece).split(b"},{")
+        for pair in pairs:
+            assert pair.endswith(b'"value":"%s"' % base64.b64encode(value_of(number)))
+            number += 1
+    assert number == VALUES - 1 and text.endswith(b'%s"}],"count":"%d"}' % (base64.b64encode(value_of(number)), VALUES))
 
 
 def ask_and_never_read(node, path, **request):
@@ -197,10 +201,10 @@ def test_answers_larger_than_the_memory(limited):
     stalled = [ask_and_never_read(node, b"/v3/kv/range", **everything) for _ in range(8)]
     stalled += [ask_and_never_read(node, b"/v3/kv/range", key=text_of(key_of(0)), range_end=text_of(key_of(8))) for _ in range(50)]
     stalled += [ask_and_never_read(node, b"/v3/watch", create_request={**everything, "start_revision": 1}) for _ in range(50)]
-    at_once(3, lambda check: check(), [
-        lambda: assert_range(node), lambda: assert_range_in_json(node),
-        lambda: assert_range(node, range(VALUES - 1, -1, -1), sort_order="DESCEND", sort_target="VALUE")])
-    peaks.report("three whole ranges, beside 108 clients that do not read")
+    at_once(2, lambda check: check(), [  # in two threads, because this process holds each answer several times
+        lambda: [assert_range(node), assert_range(node, range(VALUES - 1, -1, -1), sort_order="DESCEND", sort_target="VALUE")],
+        lambda: assert_range_in_json(node)])
+    peaks.report("whole ranges, two at a time, beside 108 clients that do not read")
     for client in stalled:
         client.close()
 
@@ -210,7 +214,7 @@ def test_answers_larger_than_the_memory(limited):
     assert_pairs([pair for op in answer.responses for pair in op.response_range.kvs], [*range(60), *range(7, 12), *range(60, 80)])
     peaks.report("a txn with 81 gets")
 
-    watches = [Stream(node.endpoint) for _ in range(60)]
+    watches = [Stream(node.endpoint, seconds=SECONDS) for _ in range(60)]
     for watch in watches:
         watch.create(b"k", b"l", start_revision=1)
     seen = set()
@@ -222,7 +226,7 @@ def test_answers_larger_than_the_memory(limited):
     for watch in watches:
         watch.close()
 
-    watch = Stream(node.endpoint)
+    watch = Stream(node.endpoint, seconds=SECONDS)
     watch.create(b"k", b"l", prev_kv=True)
     lines = post(node, "/v3/watch", create_request={"key": text_of(key_of(0)), "range_end": text_of(key_of(20)), "prev_kv": True})
     assert json.loads(lines.readline())["result"]["created"]

@@ -10,14 +10,14 @@ SECONDS = 60
 
 
 class Stream:
-    def __init__(self, endpoint, metadata=()):
+    def __init__(self, endpoint, metadata=(), seconds=SECONDS):
         self.channel = grpc.insecure_channel(endpoint, options=[
             ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)])
         self.requests = queue.Queue()
         self.call = self.channel.stream_stream(
             "/etcdserverpb.Watch/Watch", request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=messages.WatchResponse.FromString)(
-                iter(self.requests.get, None), timeout=SECONDS, metadata=metadata)
+                iter(self.requests.get, None), timeout=seconds, metadata=metadata)
 
     def close(self):
         self.requests.put(None)
