@@ -39,6 +39,7 @@ struct engine {
     decree_lsn sync_wanted;               /* core's lsn: the engine itself waits for it */
     decree_lsn awaited;                   /* journal's lsn: the last that a sync was asked for */
     decree_slot applied;
+    uint64_t vote_bytes_max;
     bool started, busy; /* busy: effects are borrowed, the core must not be stepped */
     bool stepped;       /* since the last take */
     bool full_reported; /* a request was refused, and none was accepted since */

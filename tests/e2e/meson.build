@@ -26,6 +26,9 @@ failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.
 test('e2e-failing_disk', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, failing_disk],
   env: e2e_environment + {'FAILING_DISK': failing_disk.full_path()}, args: [pytest, files('test_failing_disk.py')])
 
+test('e2e-memory', e2e_python, suite: ['e2e', 'processes'], timeout: 900, depends: decree_exe, priority: 1,
+  env: e2e_environment, args: [pytest, files('test_memory.py')])
+
 test('e2e-manual', e2e_python, suite: 'e2e', timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])
 
