@@ -26,5 +26,8 @@ enum grpc_status client_register_history(struct client *client,
 enum grpc_status client_register_compact(struct client *client,
                                          const Decree__V1__RegisterCompactRequest *request,
                                          Decree__V1__RegisterCompactResponse **ret_response);
+enum grpc_status client_register_delete(struct client *client,
+                                        const Decree__V1__RegisterDeleteRequest *request,
+                                        Decree__V1__RegisterDeleteResponse **ret_response);
 
 #endif

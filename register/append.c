@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* append.c -- set and compare-and-set without a version: the next version of a key.
+/* append.c -- set without a version, compare-and-set and delete: the next version of a key.
  *
  *     hold the key   A prepare quorum promises ballot b for every version, and reports its latest
  *                    votes. The highest version among them, h, is completed in b unless it is
@@ -7,7 +7,10 @@
  *     propose        The operation's value is proposed at h + 1, in b: one round trip. The next
  *                    operations continue from there, until a refusal shows that another proposer
  *                    competes. Sets that wait meanwhile are proposed together, at h + 1, h + 2, ...:
- *                    a run (run.h). A compare-and-set goes alone.
+ *                    a run (run.h). A compare-and-set and a delete go alone.
+ *
+ * A promise stays for ever. So a request that fails on an absent key begins with a query, unless this node
+ * has a vote for the key. If the query finds nothing, the request ends like a get, and leaves no trace.
  *
  * NO HOLE. Version h + 1 is proposed only when h is known to be chosen, or when the key has no
  * version yet. The later versions of a run are chosen only after the version below, by (R) in run.h.
@@ -31,22 +34,32 @@
  *                 rest of the run. Therefore a set that is given up stays in its run while a later
  *                 one waits.
  *     h = tried   The vote found there is completed. It is this value, or this value has lost.
- *     h > tried   Some value is chosen at tried, as at every version below h. A query for that
+ *     h > tried   Some value is chosen at tried, unless it is a hole. A query for that
  *                 version shows which. If it is compacted, nobody knows: the answer is LOST.
  *                 The held ballot is not used for this question: on a busy key a newer ballot would
  *                 refuse it every time, and the operation would never end. The sets of a run mostly
  *                 need no query, because this node's acceptor has heard the decisions.
  * The value is tried at another version only when it is known to have lost.
  *
- * HOLES. A set of a given version can make h > tried while tried is empty. The sets of a run then end with
- * LOST. A single append goes on at h + 1, because otherwise the first append after such a set would mostly
- * fail. If a minority has its vote, a later request for that very version can choose the value there too.
+ * HOLES. A set of a given version can make h > tried while tried is empty. A minority may have the vote, or
+ * get it later, and a request for that very version could then choose it. So the append prepares that version.
+ * If it is still empty, a quorum votes for a seal, a blank (mark.h) after which the value has lost there for
+ * ever. Questions for the latest version do not see the seal, but they find h. While a member may not know
+ * blanks, the answer is LOST instead.
+ *
+ * OVERTAKEN. A held ballot may be older than a named version above it, which was set before the request. That
+ * ballot cannot choose the value then, but a later one could complete it, below the latest version. A set that jumps
+ * mostly prevents this (set_version.c), but an outsider does not. So an append whose value is chosen in another ballot than
+ * the held one waits for the next promise, which reports the highest named version. If that is above its own, the
+ * answer is LOST. So it is if an outsider has chosen the same bytes there, because an outsider drops the mark of a
+ * vote that it completes.
  *
  * The appends that were tried are at the head of the key's list, in the order of their versions. The
  * first one runs the rounds for all of them.
  */
 #include <assert.h>
 
+#include "ballot.h"
 #include "operation.h"
 #include "run.h"
 
@@ -100,6 +113,7 @@ static struct round_vote append_try(struct operation *operation, uint32_t place)
                                   .value = operation->value};
 
     operation->tried = proposal.version;
+    operation->held = operation->fresh ? (struct decree_ballot){0} : cell->hold;
     return proposal;
 }
 
@@ -139,25 +153,53 @@ static void append_propose(struct decree_registers *registers, struct operation 
     round_propose(registers, cell, &operation->round, &proposal, cell->hold_chosen);
 }
 
+/* The latest version, in seen, is not what the append needs. */
 static void append_conflict(struct decree_registers *registers, struct operation *operation)
 {
-    const struct round_vote *latest = operation->seen.value == NULL ? NULL : &operation->seen;
+    const struct round_vote *latest = &operation->seen;
+    int error = operation_error_of(latest);
 
-    operation_finish(registers, operation, DECREE_CONFLICT, latest);
+    if (operation->kind == DECREE_REGISTER_DELETE)
+        operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
+    else if (error == DECREE_CORRUPT)
+        operation_finish(registers, operation, error, NULL);
+    else
+        operation_finish(registers, operation, DECREE_CONFLICT,
+                         latest->value == NULL || error != 0 ? NULL : latest);
+}
+
+/* Returns true if the append may follow this version; 0: the key is absent or deleted. */
+static bool append_may_follow(const struct operation *operation, uint64_t latest)
+{
+    if (operation->kind == DECREE_REGISTER_DELETE)
+        return latest != 0;
+    return operation->kind == DECREE_REGISTER_SET || latest == operation->expected;
+}
+
+/* Returns true if this node's acceptor has seen a rival jump over the next version of the held key. */
+static bool append_is_overtaken(const struct cell *cell)
+{
+    return cell->latest > cell->hold_latest && ballot_compare(cell->promised, cell->hold) > 0 &&
+           !cell_version_is_filled(cell_find(cell, cell->hold_latest + 1));
 }
 
 void append_begin(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;
 
+    if (cell->holds && !operation->fresh && append_is_overtaken(cell))
+        cell->holds = false;
     if (operation->tried != 0 && operation->tried <= cell->hold_latest) {
         operation->step = STEP_LOOK;
         round_query(registers, cell, &operation->round, operation->tried);
-    } else if (cell->holds && (operation->kind == DECREE_REGISTER_SET ||
-                               cell->hold_latest == operation->expected)) {
+    } else if (cell->holds && append_may_follow(operation, cell->hold_deleted ? 0 : cell->hold_latest)) {
         append_propose(registers, operation);
     } else if (cell->holds && operation->fresh) {
         append_conflict(registers, operation);
+    } else if (cell->latest == 0 && operation->tried == 0 && !operation->peeked &&
+               !append_may_follow(operation, 0)) {
+        operation->step = STEP_PEEK;
+        round_query(registers, cell, &operation->round, 0);
     } else {
         append_hold_key(registers, operation); /* another node may have set the expected version */
     }
@@ -173,7 +215,7 @@ static struct round_vote append_find_chosen(const struct operation *operation,
     const struct run_version *in_round = run_find(run, operation->tried);
     const struct cell_version *known;
 
-    if (best->value != NULL && best->version == operation->tried)
+    if (round_vote_is_filled(best) && best->version == operation->tried)
         return *best;
     if (in_round != NULL && in_round->vote.decided)
         return in_round->vote;
@@ -181,7 +223,7 @@ static struct round_vote append_find_chosen(const struct operation *operation,
     if (known == NULL || !known->decided)
         return (struct round_vote){.value = NULL};
     return (struct round_vote){
-        .version = known->version, .mark = known->mark, .value = known->value};
+        .version = known->version, .ballot = known->voted, .mark = known->mark, .value = known->value};
 }
 
 /* The value has lost where it was tried. It waits before the appends that were not tried. */
@@ -200,11 +242,23 @@ static void append_try_elsewhere(struct decree_registers *registers, struct oper
         operation_move_before(operation, untried);
 }
 
+/* Returns true if nobody can tell whether the append has taken effect; see OVERTAKEN above. */
+static bool append_is_in_doubt(const struct operation *operation, const struct round_vote *chosen)
+{
+    if (append_is_own(operation, chosen))
+        return !ballot_is_bottom(operation->held) && !ballot_equal(chosen->ballot, operation->held) &&
+               operation->cell->hold_named > operation->tried;
+    return mark_is(chosen->mark, MARK_LOSS) ||
+           (chosen->mark.node == 0 && operation_has_bytes(operation, chosen->value));
+}
+
 /* Ends or releases an append that was tried, if its outcome is known. */
 static void append_judge(struct decree_registers *registers, struct operation *operation,
                          const struct round_vote *chosen, struct operation *untried)
 {
-    if (chosen->value != NULL && append_is_own(operation, chosen))
+    if (chosen->value != NULL && append_is_in_doubt(operation, chosen))
+        operation_finish_in_run(registers, operation, DECREE_LOST, NULL);
+    else if (chosen->value != NULL && append_is_own(operation, chosen))
         operation_finish_in_run(registers, operation, 0, chosen);
     else if (chosen->value != NULL)
         append_try_elsewhere(registers, operation, untried);
@@ -247,44 +301,92 @@ static void append_on_held(struct decree_registers *registers, struct operation 
     cell->hold = operation->round.ballot;
     cell->hold_latest = operation->seen.version;
     cell->hold_chosen = operation->seen.ballot;
+    cell->hold_deleted = mark_is(operation->seen.mark, MARK_DELETION);
+    cell->hold_named = operation->round.named;
     cell->holds = true;
     append_go_on(registers, operation);
 }
 
+static void append_on_peeked(struct decree_registers *registers, struct operation *operation)
+{
+    operation->peeked = true;
+    if (operation->round.best.value == NULL)
+        append_conflict(registers, operation);
+    else
+        append_hold_key(registers, operation);
+}
+
+static void append_prepare_tried(struct decree_registers *registers, struct operation *operation)
+{
+    operation->step = STEP_SEAL;
+    round_prepare(registers, operation->cell, &operation->round, operation->tried);
+}
+
+/* A query or a prepare of the tried version has ended; see HOLES above. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
-    if (operation->round.best.value == NULL && operation->in_run) {
+    if (round_vote_is_filled(&operation->round.best))
+        append_go_on(registers, operation);
+    else if (!registers->upgraded)
         operation_finish(registers, operation, DECREE_LOST, NULL);
-        return;
-    }
-    if (operation->round.best.value == NULL)
-        operation->tried = 0;
-    append_go_on(registers, operation);
+    else if (operation->step == STEP_LOOK)
+        append_prepare_tried(registers, operation);
+    else
+        round_propose_mark(registers, operation->cell, &operation->round, operation->tried,
+                           mark_of_kind((struct decree_register_mark){0}, MARK_SEAL));
+}
+
+static void append_on_sealed(struct decree_registers *registers, struct operation *operation)
+{
+    struct cell *cell = operation->cell;
+    struct operation *untried = operation;
+
+    while (append_was_tried(untried))
+        untried = untried->next;
+    append_try_elsewhere(registers, operation, untried);
+    if (cell->appends.head != NULL)
+        operation_begin_in_turn(registers, cell->appends.head);
 }
 
 /* The last proposed version is chosen, with the value of another proposer if that one has competed. */
 static void append_on_proposed(struct decree_registers *registers, struct operation *operation)
 {
+    const struct round_vote *best = &operation->round.best;
+    bool may_be_overtaken = operation->in_run || (!operation->fresh && append_is_own(operation, best));
+
+    if (may_be_overtaken && !ballot_equal(best->ballot, operation->round.ballot)) {
+        operation->cell->holds = false;
+        round_pause(registers, &operation->round);
+        return;
+    }
     operation->cell->hold_latest = operation->round.best.version;
     operation->cell->hold_chosen = operation->round.best.ballot;
+    operation->cell->hold_deleted = mark_is(operation->round.best.mark, MARK_DELETION);
     append_go_on(registers, operation);
 }
 
 void append_on_outcome(struct decree_registers *registers, struct operation *operation,
                        enum round_outcome outcome)
 {
+    bool looks = operation->step == STEP_LOOK || operation->step == STEP_SEAL;
+
     switch (outcome) {
     case ROUND_NOTHING:
     case ROUND_CHOSEN:
         if (operation->step == STEP_FIRST)
             append_on_held(registers, operation);
-        else if (operation->step == STEP_LOOK)
+        else if (operation->step == STEP_PEEK)
+            append_on_peeked(registers, operation);
+        else if (looks)
             append_on_looked(registers, operation);
         else
             append_on_proposed(registers, operation);
         return;
+    case ROUND_BLANK:
+        append_on_sealed(registers, operation);
+        return;
     case ROUND_COMPACTED:
-        if (operation->step == STEP_LOOK) {
+        if (looks) {
             operation_finish(registers, operation, DECREE_LOST, NULL);
             return;
         }
@@ -295,8 +397,10 @@ void append_on_outcome(struct decree_registers *registers, struct operation *ope
         round_pause(registers, &operation->round);
         return;
     case ROUND_RESUMED:
-        if (operation->step == STEP_LOOK)
-            round_prepare(registers, operation->cell, &operation->round, operation->tried);
+        if (looks)
+            append_prepare_tried(registers, operation);
+        else if (operation->round.trips == 0)
+            append_begin(registers, operation); /* it has waited for the start of this node */
         else
             append_hold_key(registers, operation);
         return;

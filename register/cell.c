@@ -8,11 +8,15 @@
 
 #include "ballot.h"
 
-#define VOTE_RECORD_BYTES 80u /* in the journal, beside its key and value; about */
+/* About the memory beside keys and values. The numbers are the same on all platforms, because they decide
+ * when a simulated node takes a checkpoint. */
+#define CELL_BYTES 384u
+#define ENTRY_BYTES 96u
+#define VOTE_BYTES 48u /* a vote also counts its key, which its record repeats */
 
 static uint64_t cell_vote_bytes(const struct cell *cell, const struct decree_value *value)
 {
-    return value == NULL ? 0 : (uint64_t)VOTE_RECORD_BYTES + cell->name->size + value->size;
+    return value == NULL ? 0 : (uint64_t)VOTE_BYTES + cell->name->size + value->size;
 }
 
 static void cell_drop_value(struct cell *cell, struct decree_value *value)
@@ -36,6 +40,7 @@ struct cell *cell_new(struct decree_register_key key, uint64_t hash, uint64_t *k
     cell->entry.hash = hash;
     cell->kept_bytes = kept_bytes;
     cell->first = 1;
+    *kept_bytes += CELL_BYTES + key.size;
     return cell;
 }
 
@@ -45,6 +50,7 @@ void cell_free(struct cell *cell)
         return;
     for (uint32_t i = 0; i < cell->count; i++)
         cell_drop_value(cell, cell->versions[cell->start + i].value);
+    *cell->kept_bytes -= CELL_BYTES + cell->name->size + (uint64_t)cell->count * ENTRY_BYTES;
     decree_value_unref(cell->name);
     free(cell->versions);
     free(cell);
@@ -122,7 +128,7 @@ const struct cell_version *cell_below(const struct cell *cell, uint64_t version)
 static bool cell_make_room(struct cell *cell)
 {
     struct cell_version *versions;
-    uint32_t room = cell->room == 0 ? 4 : 2 * cell->room;
+    uint32_t room = cell->room == 0 ? 1 : 2 * cell->room;
 
     if (cell->start + cell->count < cell->room)
         return true;
@@ -154,13 +160,14 @@ struct cell_version *cell_make(struct cell *cell, uint64_t version)
     memmove(made + 1, made, (cell->count - rank) * sizeof(*made));
     *made = (struct cell_version){.version = version};
     cell->count++;
+    *cell->kept_bytes += ENTRY_BYTES;
     return made;
 }
 
 uint64_t cell_next(const struct cell *cell, uint64_t version)
 {
     for (uint32_t i = cell_rank(cell, version + 1); i < cell->count; i++)
-        if (cell->versions[cell->start + i].value != NULL)
+        if (cell_version_is_filled(&cell->versions[cell->start + i]))
             return cell->versions[cell->start + i].version;
     return 0;
 }
@@ -184,6 +191,13 @@ void cell_promise(struct cell *cell, struct cell_version *version, bool wide,
         *promised = ballot;
 }
 
+static uint64_t cell_filled_below(const struct cell *cell, const struct cell_version *version)
+{
+    while (version != NULL && !cell_version_is_filled(version))
+        version = cell_before(cell, version);
+    return version == NULL ? 0 : version->version;
+}
+
 void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ballot ballot,
                struct decree_register_mark mark, struct decree_value *value)
 {
@@ -195,8 +209,12 @@ void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ba
     version->value = value;
     version->voted = ballot;
     version->mark = mark;
-    if (version->version > cell->latest)
+    if (mark_is_named(mark) && version->version > cell->named)
+        cell->named = version->version;
+    if (!mark_is_blank(mark) && version->version > cell->latest)
         cell->latest = version->version;
+    else if (mark_is_blank(mark) && version->version == cell->latest)
+        cell->latest = cell_filled_below(cell, version);
 }
 
 void cell_decide(struct cell *cell, struct cell_version *version)
@@ -207,6 +225,22 @@ void cell_decide(struct cell *cell, struct cell_version *version)
         cell->chosen = version->version;
 }
 
+/* Gives memory back when three quarters of the room are unused. */
+static void cell_shrink(struct cell *cell)
+{
+    struct cell_version *versions;
+
+    if (cell->count == 0 || cell->count > cell->room / 4)
+        return;
+    memmove(cell->versions, cell->versions + cell->start, cell->count * sizeof(*versions));
+    cell->start = 0;
+    versions = realloc(cell->versions, cell->count * sizeof(*versions));
+    if (versions == NULL)
+        return;
+    cell->versions = versions;
+    cell->room = cell->count;
+}
+
 void cell_compact(struct cell *cell, uint64_t first)
 {
     assert(first <= cell->chosen);
@@ -214,7 +248,9 @@ void cell_compact(struct cell *cell, uint64_t first)
         cell_drop_value(cell, cell->versions[cell->start].value);
         cell->start++;
         cell->count--;
+        *cell->kept_bytes -= ENTRY_BYTES;
     }
+    cell_shrink(cell);
     if (first > cell->first)
         cell->first = first;
 }

@@ -17,6 +17,7 @@
 #include <decree/register.h>
 
 #include "hash_table.h"
+#include "mark.h"
 #include "timer_heap.h"
 
 struct cell_version {
@@ -28,6 +29,7 @@ struct cell_version {
     bool decided;         /* value is chosen */
     bool reported;        /* a source of a copy has a vote here; see copy.c */
     bool reported_in_run; /* ... which follows the version below (run.h) */
+    bool was_chosen;      /* a damaged journal has the decision without the value; see copy.c */
 };
 
 struct operation;
@@ -40,13 +42,14 @@ struct cell {
     struct hash_entry entry;      /* first */
     struct cell *next, *previous; /* in the list of all cells, the newest first */
     struct decree_value *name;
-    uint64_t *kept_bytes; /* of all cells: about the size of a record for each vote */
+    uint64_t *kept_bytes; /* of all cells: about their memory, and no less than their records */
 
     struct decree_ballot promised; /* for every version */
     uint64_t first;                /* versions below it are compacted; at least 1 */
     uint64_t forgotten;            /* versions below it stay compacted after a restart */
     uint64_t first_wanted; /* a compaction that waits until chosen has reached it; 0: none */
-    uint64_t latest;       /* the highest version with a vote; 0: none */
+    uint64_t latest;       /* the highest version with a vote that is no blank; 0: none */
+    uint64_t named;        /* no higher version has had a vote with a named mark (mark.h) */
     uint64_t chosen;       /* the highest version known to be chosen; 0: none */
     struct cell_version *versions; /* room, of which [start, start + count) are in use */
     uint32_t start, count, room;
@@ -59,6 +62,8 @@ struct cell {
     struct decree_ballot hold;             /* a prepare quorum promised it for every version */
     uint64_t hold_latest;                  /* the latest version then, which was chosen ... */
     struct decree_ballot hold_chosen;      /* ... in this ballot */
+    uint64_t hold_named;                   /* the quorum's highest named version then */
+    bool hold_deleted;                     /* the latest version is a deletion */
     bool holds;                            /* no proposer has been seen to compete since */
     struct operation_list appends, others; /* the first append is under way, with its run */
     struct operation *getting, *get_next;  /* gets of the latest: under way; to begin after it */
@@ -67,6 +72,12 @@ struct cell {
     struct decree_ballot unannounced_ballot; /* that it was chosen in */
     struct timer_node announce_timer;        /* for a message of its own, if no accept reports it */
 };
+
+/* Returns true if the entry, which may be NULL, has a vote that is no blank (mark.h). */
+static inline bool cell_version_is_filled(const struct cell_version *version)
+{
+    return version != NULL && version->value != NULL && !mark_is_blank(version->mark);
+}
 
 /* Returns NULL if memory runs out. kept_bytes is borrowed until the cell is freed. */
 struct cell *cell_new(struct decree_register_key key, uint64_t hash, uint64_t *kept_bytes);
@@ -97,7 +108,7 @@ static inline const struct cell_version *cell_before(const struct cell *cell,
     return version == cell->versions + cell->start ? NULL : version - 1;
 }
 
-/* Returns the lowest version above this one that has a vote, or 0. */
+/* Returns the lowest version above this one that is filled, or 0. */
 uint64_t cell_next(const struct cell *cell, uint64_t version);
 
 /* Returns the promise that holds for a version; for 0, the promise for every version. */

@@ -38,6 +38,14 @@
  * orphan stays, but has no support, so it counts in no quorum of any later configuration. The
  * same prepare shows this for the empty versions and orphans directly below, so the search skips them.
  *
+ * BLANKS (mark.h) are undecided votes, so they are resolved too. The resolution proposes the blank again in
+ * its own ballot, so that the quorums of the new voters have it.
+ *
+ * LOSS. A damaged journal may have the decision of a version without its value. That fact is copied like
+ * a vote. If the resolution then finds no vote, all copies of the value are lost. It proposes a mark of the
+ * kind MARK_LOSS instead, before the node counts again. So the version never gets a second value, and its
+ * readers get CORRUPT. A loss of which no member has any record left cannot be noticed.
+ *
  * ORDER. A prepare above the latest chosen version counts for the whole key (cell.h), and defeats the
  * other resolutions of that key. So a first pass resolves the last version of each key, and a second
  * one all others, downwards. Neither follows new keys or versions, so both end while clients write.
@@ -82,6 +90,12 @@ void copy_skip_empty(const struct operation *resolution)
         return;
     lowest = run_empty_from(run);
     assert(copy->below <= resolution->version);
+    for (uint64_t version = lowest; version < resolution->version; version++) {
+        const struct cell_version *known = cell_find(copy->cell, version);
+
+        if (known != NULL && known->was_chosen)
+            lowest = version + 1; /* it needs a resolution of its own; see LOSS above */
+    }
     if (lowest < copy->below)
         copy->below = lowest;
 }

@@ -35,6 +35,8 @@ static bool source_put_version(struct copy_source *source, const struct cell_ver
                                                        version->version, version->voted);
 
     record.mark = mark_at_place(record.mark, mark_place(version->mark));
+    if (version->was_chosen)
+        record.mark = mark_of_kind(record.mark, MARK_LOSS);
     if (version->decided) {
         record.kind = REGISTER_LEARNED;
         record.mark = version->mark;
@@ -43,7 +45,10 @@ static bool source_put_version(struct copy_source *source, const struct cell_ver
     } else if (!source_put_promise(source, version->version, version->promised)) {
         return false;
     }
-    return version->value == NULL || copy_stream_put_record(&source->stream, &record);
+    if (version->was_chosen && !version->decided && version->value == NULL)
+        record.ballot = (struct decree_ballot){.round = 1, .node = 1}; /* any but bottom */
+    return (version->value == NULL && !version->was_chosen) ||
+           copy_stream_put_record(&source->stream, &record);
 }
 
 /* The state of the key as a whole, and the latest chosen version, which a compaction needs. */

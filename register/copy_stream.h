@@ -7,7 +7,8 @@
  *     promise     for every version, or for one that is undecided
  *     learned     a chosen value
  *     late vote   without a value: the source has an undecided vote. The mark is zero but for the place
- *                 in a run (run.h), which only guides the order of resolutions
+ *                 in a run (run.h), which only guides the order of resolutions. The kind MARK_LOSS
+ *                 states that the source has lost the chosen value (LOSS in copy.c)
  *     compact     follows a learned version that is no lower, unless the source has lost that one
  *
  * The asker pulls one page after the other, under one number. Page 0 is empty: the source reads its

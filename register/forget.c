@@ -21,6 +21,10 @@ void forget_on_outcome(struct decree_registers *registers, struct operation *ope
         operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
         return;
     case ROUND_CHOSEN:
+        if (mark_is(operation->round.best.mark, MARK_DELETION)) {
+            operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
+            return;
+        }
         operation->step = STEP_LAST;
         round_vote_set(&operation->seen, &operation->round.best);
         round_compact(registers, operation->cell, &operation->round,
@@ -36,6 +40,7 @@ void forget_on_outcome(struct decree_registers *registers, struct operation *ope
     case ROUND_RESUMED:
         round_read(registers, operation->cell, &operation->round, 0);
         return;
+    case ROUND_BLANK:
     case ROUND_GOES_ON:
         break;
     }

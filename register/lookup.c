@@ -10,7 +10,8 @@
  *
  * HISTORY finds the latest version and walks up to it. Versions that this node's acceptor knows to
  * be decided need no question; each of the others takes a get. Versions without a value are left
- * out.
+ * out. A history begins behind the last deletion. It ends before a lost version, and fails if that is
+ * its first one.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -24,6 +25,16 @@ void get_begin(struct decree_registers *registers, struct operation *operation)
     round_read(registers, operation->cell, &operation->round, operation->version);
 }
 
+static void get_on_chosen(struct decree_registers *registers, struct operation *operation)
+{
+    const struct round_vote *best = &operation->round.best;
+    int error = operation_error_of(best);
+
+    if (error == DECREE_COMPACTED && operation->version == 0)
+        error = DECREE_NOT_FOUND;
+    operation_finish(registers, operation, error, error == 0 ? best : NULL);
+}
+
 void get_on_outcome(struct decree_registers *registers, struct operation *operation,
                     enum round_outcome outcome)
 {
@@ -32,7 +43,7 @@ void get_on_outcome(struct decree_registers *registers, struct operation *operat
         operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
         return;
     case ROUND_CHOSEN:
-        operation_finish(registers, operation, 0, &operation->round.best);
+        get_on_chosen(registers, operation);
         return;
     case ROUND_COMPACTED:
         if (operation->version != 0) {
@@ -47,6 +58,7 @@ void get_on_outcome(struct decree_registers *registers, struct operation *operat
     case ROUND_RESUMED:
         round_read(registers, operation->cell, &operation->round, operation->version);
         return;
+    case ROUND_BLANK:
     case ROUND_DONE:
     case ROUND_GOES_ON:
         break;
@@ -103,8 +115,8 @@ static struct decree_value *history_known_value(const struct operation *operatio
     const struct cell_version *known = cell_find(operation->cell, version);
 
     if (version == operation->seen.version)
-        return operation->seen.value;
-    return known != NULL && known->decided ? known->value : NULL;
+        return mark_has_value(operation->seen.mark) ? operation->seen.value : NULL;
+    return known != NULL && known->decided && mark_has_value(known->mark) ? known->value : NULL;
 }
 
 /* Adds versions from operation->at on, up to one that must be asked for. */
@@ -132,13 +144,31 @@ void history_begin(struct decree_registers *registers, struct operation *operati
     round_read(registers, operation->cell, &operation->round, 0);
 }
 
+static void history_begin_behind(struct operation *operation, uint64_t deletion)
+{
+    while (operation->found_count > 0)
+        decree_value_unref(operation->found[--operation->found_count].value);
+    operation->found_bytes = 0;
+    operation->at = deletion + 1;
+}
+
 static void history_on_chosen(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *best = &operation->round.best;
 
+    if (operation->step == STEP_FIRST && mark_is(best->mark, MARK_DELETION)) {
+        operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
+        return;
+    }
+    if (operation->step != STEP_FIRST && mark_is(best->mark, MARK_LOSS)) {
+        operation_finish(registers, operation, operation->found_count > 0 ? 0 : DECREE_CORRUPT, NULL);
+        return;
+    }
     if (operation->step == STEP_FIRST) {
         round_vote_set(&operation->seen, best);
         history_skip_to(operation, operation->round.first);
+    } else if (mark_is(best->mark, MARK_DELETION)) {
+        history_begin_behind(operation, best->version);
     } else if (!history_add(operation, best->version, best->value)) {
         operation->at = UINT64_MAX; /* the history is full */
     }
@@ -188,6 +218,7 @@ void history_on_outcome(struct decree_registers *registers, struct operation *op
     case ROUND_RESUMED:
         round_read(registers, operation->cell, &operation->round, first ? 0 : operation->at);
         return;
+    case ROUND_BLANK:
     case ROUND_DONE:
     case ROUND_GOES_ON:
         break;

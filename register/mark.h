@@ -1,5 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* mark.h -- the mark of a vote: the proposal that it belongs to, and its place in a run (run.h). */
+/* mark.h -- the mark of a vote: the proposal that it belongs to, its place in a run (run.h), and its kind.
+ *
+ * BYTES. The kind is bits 61 to 63 of the sequence, so it reaches every message, record and copy that has
+ * the mark. Votes of the kinds after MARK_NAMED have an empty value. Release 0.2.0 would take them for
+ * values, so they need registers_set_upgraded(). Commit FIRSTCOMMIT is the first that writes kinds.
+ *
+ * BLANKS. A seal and a skip are blanks: votes for no value. A proposer may send one where it could send any
+ * value, that is, when its prepare has shown that no lower ballot can choose at the version. A blank passes
+ * this fact on. So a proposer whose best vote is a blank treats the version as empty, which is safe by the
+ * rule of Paxos. A blank is never decided, and a set of that version replaces it. When a vote quorum has a
+ * blank, every later prepare of that version finds it or a higher vote. So no value from a lower ballot is
+ * proposed there again. A question for the latest version passes over blanks.
+ */
 #ifndef DECREE_REGISTER_MARK_H
 #define DECREE_REGISTER_MARK_H
 
@@ -7,6 +19,46 @@
 
 #define INCARNATION_BITS 24u
 #define RUN_VERSIONS_MAX 256u /* a place has 8 bits */
+
+#define MARK_KIND_SHIFT 61u
+
+enum mark_kind {
+    MARK_VALUE = 0,
+    MARK_NAMED,    /* a value whose version was given by a client */
+    MARK_DELETION, /* the key is deleted, with all lower versions; see DELETION in round.h */
+    MARK_LOSS,     /* the chosen value is damaged at all members; see LOSS in copy.c */
+    MARK_SEAL,     /* a blank where an append was tried in vain; see HOLES in append.c */
+    MARK_SKIP      /* a blank at the first version that a set jumps over; see set_version.c */
+};
+
+static inline bool mark_is(struct decree_register_mark mark, enum mark_kind kind)
+{
+    return mark.sequence >> MARK_KIND_SHIFT == (uint64_t)kind;
+}
+
+static inline bool mark_is_blank(struct decree_register_mark mark)
+{
+    return mark_is(mark, MARK_SEAL) || mark_is(mark, MARK_SKIP);
+}
+
+static inline bool mark_has_value(struct decree_register_mark mark)
+{
+    return mark_is(mark, MARK_VALUE) || mark_is(mark, MARK_NAMED);
+}
+
+/* Returns true for a value that may have jumped over versions. Outsiders always name their version. */
+static inline bool mark_is_named(struct decree_register_mark mark)
+{
+    return mark_is(mark, MARK_NAMED) || (mark_is(mark, MARK_VALUE) && mark.node == 0);
+}
+
+static inline struct decree_register_mark mark_of_kind(struct decree_register_mark mark,
+                                                       enum mark_kind kind)
+{
+    mark.sequence %= UINT64_C(1) << MARK_KIND_SHIFT;
+    mark.sequence |= (uint64_t)kind << MARK_KIND_SHIFT;
+    return mark;
+}
 
 static inline uint32_t mark_place(struct decree_register_mark mark)
 {

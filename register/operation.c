@@ -4,12 +4,13 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define FREE_REFUSALS_MAX 2u /* after more, an operation goes on only as the contender */
 
 static bool operation_is_append(const struct operation *operation)
 {
-    return operation->kind == DECREE_REGISTER_CAS ||
+    return operation->kind == DECREE_REGISTER_CAS || operation->kind == DECREE_REGISTER_DELETE ||
            (operation->kind == DECREE_REGISTER_SET && operation->version == 0);
 }
 
@@ -149,6 +150,7 @@ static void operation_begin(struct decree_registers *registers, struct operation
             append_begin(registers, operation);
         return;
     case DECREE_REGISTER_CAS:
+    case DECREE_REGISTER_DELETE:
         append_begin(registers, operation);
         return;
     case DECREE_REGISTER_GET:
@@ -204,6 +206,12 @@ static struct operation *operation_new(struct decree_registers *registers, struc
     operation->mark = (struct decree_register_mark){.node = registers->outbox.self,
                                                     .incarnation = registers->incarnation,
                                                     .sequence = ++registers->sequence};
+    if (operation->kind == DECREE_REGISTER_DELETE) {
+        operation->value = decree_value_ref(registers->no_value);
+        operation->mark = mark_of_kind(operation->mark, MARK_DELETION);
+    }
+    if (operation->kind == DECREE_REGISTER_SET && operation->version != 0)
+        operation->mark = mark_of_kind(operation->mark, MARK_NAMED);
     operation_list_add(operation_is_append(operation) ? &cell->appends : &cell->others, operation);
     return operation;
 }
@@ -267,7 +275,8 @@ struct operation *operation_add_resolution(struct decree_registers *registers, s
         return NULL;
     cell->announce_timer.kind = REGISTER_TIMER_ANNOUNCE;
     operation->copy = copy;
-    operation->round.repairs = copy->repairs;
+    operation->fetches = copy == NULL;
+    operation->round.repairs = copy != NULL && copy->repairs;
     registers->open++;
     return operation;
 }
@@ -287,11 +296,14 @@ void operation_on_outcome(struct decree_registers *registers, struct operation *
             append_on_outcome(registers, operation, outcome);
         return;
     case DECREE_REGISTER_CAS:
+    case DECREE_REGISTER_DELETE:
         append_on_outcome(registers, operation, outcome);
         return;
     case DECREE_REGISTER_GET:
         if (operation->copy != NULL)
             resolve_on_outcome(registers, operation, outcome);
+        else if (operation->fetches)
+            catch_up_on_outcome(registers, operation, outcome);
         else
             get_on_outcome(registers, operation, outcome);
         return;
@@ -305,6 +317,19 @@ void operation_on_outcome(struct decree_registers *registers, struct operation *
 }
 
 /* --- answers --- */
+
+bool operation_has_bytes(const struct operation *operation, const struct decree_value *value)
+{
+    return value->size == operation->value->size &&
+           (value->size == 0 || memcmp(value->data, operation->value->data, value->size) == 0);
+}
+
+int operation_error_of(const struct round_vote *chosen)
+{
+    if (mark_is(chosen->mark, MARK_DELETION))
+        return DECREE_COMPACTED;
+    return mark_is(chosen->mark, MARK_LOSS) ? DECREE_CORRUPT : 0;
+}
 
 static uint64_t operation_latest_known(const struct operation *operation,
                                        const struct round_vote *vote)

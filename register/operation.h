@@ -4,8 +4,8 @@
  *
  * For one key, and asked at this node:
  *
- *     set without version, compare-and-set   in the order of arrival: each starts from the state
- *                                            that the one before has left, but sets that wait
+ *     set without version, compare-and-set,  in the order of arrival: each starts from the state
+ *     delete                                 that the one before has left, but sets that wait
  *                                            side by side are proposed together, as a run
  *     get without version                    all that wait share the next round, since it begins
  *                                            after each of them was asked
@@ -36,8 +36,11 @@ struct asker { /* a request that waits for the operation's answer */
 
 enum operation_step {
     STEP_FIRST = 1, /* the first question; of an append: a promise for every version */
-    STEP_LOOK,      /* append: was the tried value chosen? history: one version after the other */
-    STEP_PROPOSE,   /* append: its own value */
+    STEP_PEEK,      /* append: does the key exist? */
+    STEP_LOOK,      /* append: was the tried value chosen? history: one version after the other;
+                     * set of a version: which is the latest? */
+    STEP_SEAL,      /* append: a prepare and a blank for the tried version; set of a version: a blank */
+    STEP_PROPOSE,   /* its own value */
     STEP_LAST       /* forget: acceptors drop the old versions; resolution: the latest one */
 };
 
@@ -55,7 +58,10 @@ struct operation {
     struct decree_value *value;
     struct decree_register_mark mark;
     uint64_t tried;         /* append: the version where value was proposed; 0: none */
+    struct decree_ballot held; /* append: it was tried in this ballot, which is older than the request; or bottom */
     bool in_run;            /* append: it was tried with others; resolution: a vote follows */
+    bool fetches;           /* a get without askers, for catch_up.h */
+    bool peeked;            /* append: the key was found to exist */
     bool waits;             /* its pause is over, but another operation is the contender */
     bool fresh;             /* append: the key's promise is from this operation's own round */
     struct round_vote seen; /* the latest version that was found */
@@ -69,9 +75,15 @@ struct operation {
 int operation_add(struct decree_registers *registers, struct cell *cell,
                   const struct decree_register_request *request);
 
-/* Adds a resolution for a copy; it counts as open, and has not begun. NULL if memory runs out. */
+/* Adds a get without askers: a resolution for a copy or, without a copy, a fetch. It counts as open, and has not begun. NULL if memory runs out. */
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
                                            uint64_t version, struct copy *copy);
+
+/* Returns true if a value has the same bytes as the operation's. */
+bool operation_has_bytes(const struct operation *operation, const struct decree_value *value);
+
+/* Returns 0 for a vote with a value, COMPACTED for a deletion, and CORRUPT for a loss. */
+int operation_error_of(const struct round_vote *chosen);
 
 /* The operation's round has this outcome. */
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
@@ -127,6 +139,11 @@ void set_on_outcome(struct decree_registers *registers, struct operation *operat
 void resolve_begin(struct decree_registers *registers, struct operation *operation);
 void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
                         enum round_outcome outcome);
+/* Passes the chosen value to this node's acceptor. If memory runs out, the version stays undecided. */
+void resolve_learn(struct decree_registers *registers, struct operation *operation);
+/* catch_up_fetch.c: */
+void catch_up_on_outcome(struct decree_registers *registers, struct operation *operation,
+                         enum round_outcome outcome);
 /* forget.c: */
 void forget_begin(struct decree_registers *registers, struct operation *operation);
 void forget_on_outcome(struct decree_registers *registers, struct operation *operation,

@@ -22,10 +22,12 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                              .number = asked->number,
                                              .version = shown,
                                              .first = cell->first,
-                                             .next = version != 0 ? cell_next(cell, version) : 0,
+                                             .next = version != 0 ? cell_next(cell, version) : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
-    if (found != NULL && found->value != NULL) {
+    /* An outsider knows no blanks. It may ignore a skip, but must not complete a vote below a seal. */
+    if (found != NULL && found->value != NULL &&
+        (asked->from != 0 || !mark_is(found->mark, MARK_SKIP))) {
         answer.voted = found->voted;
         answer.mark = found->mark;
         answer.value = found->value;
@@ -149,6 +151,8 @@ static int register_vote(const struct register_acceptor *acceptor, struct cell *
     cell_promise(cell, version, wide, message->ballot);
     cell_vote(cell, version, message->ballot, message->mark, message->value);
     cell->record = number;
+    if (!mark_is_blank(message->mark))
+        changes_add(acceptor->changes, cell, version->version);
     return 0;
 }
 
@@ -222,6 +226,7 @@ static int register_learn_value(const struct register_acceptor *acceptor, struct
         return DECREE_NOMEM;
     cell_vote(cell, version, message->ballot, message->mark, message->value);
     cell_decide(cell, version);
+    changes_add(acceptor->changes, cell, version->version);
     return 0;
 }
 
@@ -235,6 +240,8 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
 
     if (message->version < cell->first || (version != NULL && version->decided))
         return 0; /* nothing new */
+    if (mark_is_blank(message->mark))
+        return 0; /* no member sends this */
     if (message->value == NULL &&
         (version == NULL || !ballot_equal(version->voted, message->ballot)))
         return 0; /* the message names a ballot only, and this node has no vote in it */
@@ -361,6 +368,7 @@ static int register_forget(const struct register_acceptor *acceptor, struct cell
     cell_compact(cell, first);
     cell->forgotten = first;
     cell->record = number;
+    changes_add(acceptor->changes, cell, cell->chosen);
     return 0;
 }
 
@@ -453,6 +461,7 @@ static int register_note_vote(struct cell *cell, const struct register_record *r
         return DECREE_NOMEM;
     noted->reported = true;
     noted->reported_in_run |= mark_follows(record->mark);
+    noted->was_chosen |= record->kind == REGISTER_DECIDED || mark_is(record->mark, MARK_LOSS);
     return 0;
 }
 
@@ -537,6 +546,13 @@ static bool register_contradicts(const struct cell *cell, const struct register_
     return record->kind != REGISTER_PROMISE && record->version == 0;
 }
 
+/* Returns true for a decision whose vote is missing; see LOSS in copy.c. */
+static bool register_lacks_value(const struct cell *cell, const struct register_record *record)
+{
+    return record->kind == REGISTER_DECIDED && record->version != 0 &&
+           register_contradicts(cell, record);
+}
+
 int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
                               const struct register_record *record)
 {
@@ -550,6 +566,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     }
     if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)
         register_want_first(cell, record->version); /* the decision before it may be lost */
+    if (acceptor->in_doubt && register_lacks_value(cell, record))
+        return register_note_vote(cell, record);
     if (register_contradicts(cell, record))
         return acceptor->was_cut ? 0 : DECREE_CORRUPT;
     switch (record->kind) {
@@ -566,6 +584,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     case REGISTER_COMPACT:
         cell_compact(cell, record->version);
         cell->forgotten = record->version;
+        if (record->version > cell->named + 1) /* the marks of the dropped versions may be gone */
+            cell->named = record->version - 1;
         break;
     case REGISTER_BOOT:
     case REGISTER_FENCE:

@@ -30,11 +30,13 @@
 #define DECREE_REGISTER_ACCEPTOR_H
 
 #include "cell.h"
+#include "changes.h"
 #include "register_outbox.h"
 #include "register_record.h"
 
 struct register_acceptor {
     struct register_outbox *outbox;
+    struct changes *changes;
     uint64_t keep_versions; /* of each key; 0: all */
     /* The journal was cut, so its first records may refer to deleted ones. They have no effect: what they
      * changed comes again in a later record. */

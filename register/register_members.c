@@ -7,7 +7,7 @@
 
 #include "round.h"
 
-static void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
+void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
 {
     register_outbox_begin(&registers->outbox);
     if (now_ns > registers->now_ns)
@@ -91,6 +91,11 @@ void registers_set_members(struct decree_registers *registers,
 void registers_allow_runs(struct decree_registers *registers, bool allowed)
 {
     registers->runs_allowed = allowed;
+}
+
+void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
+{
+    registers->upgraded = upgraded;
 }
 
 /* A copy appends no records for state that the node has, so salvaged state must be durable too. */

@@ -31,7 +31,11 @@ void registers_set_members(struct decree_registers *registers,
  * may not. It votes for runs and completes them either way. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
-/* Returns about the size of the records that a REWRITE would append now. */
+/* At any time: whether all members know the kinds of marks (mark.h), so that this node may propose blanks
+ * and mark losses. At first it may not. */
+void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
+
+/* Returns about the memory of all keys and versions. The records of a REWRITE would be no larger. */
 uint64_t registers_kept_bytes(const struct decree_registers *registers);
 
 /* Returns true if the registers move, and this voter's copy is complete and durable. */

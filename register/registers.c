@@ -27,7 +27,7 @@
 
 /* --- cells --- */
 
-static struct cell *registers_find_cell(const struct decree_registers *registers,
+static struct cell *registers_find_hashed(const struct decree_registers *registers,
                                         struct decree_register_key key, uint64_t hash)
 {
     size_t place = hash_table_begin(&registers->cells, hash);
@@ -39,10 +39,15 @@ static struct cell *registers_find_cell(const struct decree_registers *registers
     return cell;
 }
 
+struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key)
+{
+    return registers_find_hashed(registers, key, checksum(key.data, key.size, registers->hash_seed));
+}
+
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key)
 {
     uint64_t hash = checksum(key.data, key.size, registers->hash_seed);
-    struct cell *cell = registers_find_cell(registers, key, hash);
+    struct cell *cell = registers_find_hashed(registers, key, hash);
 
     if (cell != NULL)
         return cell;
@@ -246,14 +251,15 @@ static int registers_check_request(const struct decree_registers *registers,
 {
     bool writes = request->operation == DECREE_REGISTER_SET ||
                   request->operation == DECREE_REGISTER_CAS;
-    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count;
+    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count + registers->catch_up.fetch_count;
 
-    if (request->operation < DECREE_REGISTER_SET || request->operation > DECREE_REGISTER_FORGET ||
+    if (request->operation < DECREE_REGISTER_SET || request->operation > DECREE_REGISTER_DELETE ||
         writes != (request->value != NULL))
         return DECREE_MISUSE;
     if (request->key.size == 0 || request->key.size > DECREE_REGISTER_KEY_BYTES_MAX ||
         request->version > DECREE_REGISTER_VERSION_MAX ||
         (request->operation == DECREE_REGISTER_CAS && request->version != 0) ||
+        (request->operation == DECREE_REGISTER_DELETE && request->version != 0) ||
         (request->operation == DECREE_REGISTER_FORGET && request->version == 0))
         return DECREE_INVALID;
     if (writes && request->value->size > registers->value_bytes_max)
@@ -450,6 +456,8 @@ void registers_end_step(struct decree_registers *registers)
         registers_settle(registers);
     if (copy_work(registers, &registers->move))
         registers_settle(registers);
+    if (catch_up_fetch(registers))
+        registers_settle(registers);
 }
 
 static uint64_t registers_wake_at(const struct decree_registers *registers)
@@ -459,6 +467,8 @@ static uint64_t registers_wake_at(const struct decree_registers *registers)
     uint64_t repair_ns = copy_wake_at(registers, &registers->repair);
     uint64_t copy_ns = move_ns < repair_ns ? move_ns : repair_ns;
 
+    if (catch_up_fetch_at(registers) < copy_ns)
+        copy_ns = catch_up_fetch_at(registers);
     return first != NULL && first->at_ns < copy_ns ? first->at_ns : copy_ns;
 }
 
@@ -532,11 +542,16 @@ int decree_registers_open(struct decree_registers **ret_registers,
     registers = calloc(1, sizeof(*registers));
     if (registers == NULL)
         return DECREE_NOMEM;
+    registers->no_value = decree_value_copy("", 0);
+    if (registers->no_value == NULL) {
+        free(registers);
+        return DECREE_NOMEM;
+    }
     registers->outbox.members = members;
     registers->outbox.self = config->self;
     copy_init(&registers->move, false);
     copy_init(&registers->repair, true);
-    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox,
+    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox, .changes = &registers->changes,
                                                      .keep_versions = config->keep_versions};
     registers->retry_after_ns = config->retry_after_ns == 0 ? RETRY_AFTER_NS
                                                             : config->retry_after_ns;
@@ -573,6 +588,9 @@ void decree_registers_close(struct decree_registers *registers)
     hash_table_release(&registers->cells);
     hash_table_release(&registers->rounds);
     timer_heap_release(&registers->timers);
+    changes_release(&registers->changes);
+    catch_up_release(&registers->catch_up);
+    decree_value_unref(registers->no_value);
     free(registers);
 }
 

@@ -4,7 +4,7 @@
  *     registers.c           the border: step, take, and the way of each message
  *     register_acceptor.c   the acceptor: promises, votes, decisions, compaction
  *     operation.c           the proposer's operations: order, deadlines, answers
- *       append.c            set and compare-and-set of the next version
+ *       append.c            set, compare-and-set and delete: the next version
  *       set_version.c       set of a given version
  *       lookup.c            get and history
  *       forget.c            compaction
@@ -20,10 +20,15 @@
  *       copy_pull.c         asks for pages and adopts them
  *       copy_source.c       serves pages
  *       copy_stream.c       the bytes of pages
+ *     catch_up.h            members fetch the versions that they have missed
+ *       changes.c           the recent votes of this node
+ *       catch_up_list.c     lists versions for a peer
+ *       catch_up_fetch.c    gets the listed versions that this node lacks
  */
 #ifndef DECREE_REGISTER_REGISTERS_CORE_H
 #define DECREE_REGISTER_REGISTERS_CORE_H
 
+#include "catch_up.h"
 #include "cell.h"
 #include "copy.h"
 #include "copy_source.h"
@@ -74,6 +79,10 @@ struct decree_registers {
     uint32_t open;              /* requests without an answer, and resolutions */
     uint32_t announce_timers;   /* that are set */
     bool runs_allowed;          /* all members know runs */
+    bool upgraded;              /* all members know the kinds of marks */
+    struct decree_value *no_value; /* empty, for votes of such kinds */
+    struct changes changes;
+    struct catch_up catch_up;
 
     uint64_t era;
     struct membership
@@ -97,7 +106,9 @@ static inline uint64_t registers_new_number(struct decree_registers *registers)
     return registers->incarnation << NUMBER_SERIAL_BITS | ++registers->round_serial;
 }
 
-/* Returns the cell of a key, and adds a missing one; NULL if memory runs out. */
+/* Returns the cell of a key, or NULL. */
+struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key);
+/* The same, but adds a missing one; NULL if memory runs out. */
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key);
 /* Frees the cell if it is empty. */
 void registers_tidy_cell(struct decree_registers *registers, struct cell *cell);
@@ -120,6 +131,8 @@ bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 
+/* The beginning of a step that is no event. */
+void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
 /* The end of a step: delivers this node's messages to itself, and goes on with copies. */
 void registers_end_step(struct decree_registers *registers);
 /* At a take: asks for a sync of the salvaged records that were appended. */

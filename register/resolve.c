@@ -3,6 +3,7 @@
  *
  *     prepare --> chosen      this node's acceptor learns the value, with a record
  *             --> nothing     no lower ballot can choose a value; a query would not ensure that
+ *                             a blank is proposed again, and a loss is marked (copy.c)
  *             --> compacted   the acceptor learns the latest version, and drops this one too
  */
 #include <assert.h>
@@ -18,8 +19,7 @@ void resolve_begin(struct decree_registers *registers, struct operation *operati
         round_read(registers, operation->cell, &operation->round, 0);
 }
 
-/* If memory runs out, the version stays undecided, and the resolution goes on. */
-static void resolve_learn(struct decree_registers *registers, struct operation *operation)
+void resolve_learn(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *best = &operation->round.best;
     struct register_record record = register_record_of(operation->cell, REGISTER_LEARNED,
@@ -45,18 +45,34 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
+/* The version is empty. Returns true if the resolution goes on with a proposal. */
+static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
+{
+    const struct cell_version *known = cell_find(operation->cell, operation->version);
+    struct decree_register_mark mark = operation->round.best.mark;
+
+    if (known != NULL && known->was_chosen && registers->upgraded)
+        mark = mark_of_kind(operation->mark, MARK_LOSS);
+    else if (!mark_is_blank(mark))
+        return false;
+    round_propose_mark(registers, operation->cell, &operation->round, operation->version, mark);
+    return true;
+}
+
 void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
                         enum round_outcome outcome)
 {
     bool is_empty = outcome == ROUND_NOTHING && operation->step == STEP_FIRST;
 
+    if (is_empty && resolve_mark(registers, operation))
+        return;
     if (outcome == ROUND_CHOSEN)
         resolve_learn(registers, operation);
     if (is_empty)
         copy_skip_empty(operation);
     if (outcome == ROUND_COMPACTED)
         operation->step = STEP_LAST;
-    if (resolve_conclude(registers, operation) || is_empty)
+    if (resolve_conclude(registers, operation) || is_empty || outcome == ROUND_BLANK)
         copy_end_resolution(registers, operation);
     else if (outcome == ROUND_RESUMED)
         resolve_begin(registers, operation);

@@ -247,7 +247,7 @@ static void round_forget_answers(struct round *round)
     round_set_run(round, NULL);
     round_vote_clear(&round->best);
     round->agreed = 0;
-    round->first = round->next = 0;
+    round->first = round->next = round->named = 0;
     round->below = (struct decree_ballot){0};
 }
 
@@ -329,6 +329,16 @@ void round_propose(struct decree_registers *registers, struct cell *cell, struct
     round_begin_accept(registers, cell, round, proposal, below);
 }
 
+void round_propose_mark(struct decree_registers *registers, struct cell *cell, struct round *round,
+                        uint64_t version, struct decree_register_mark mark)
+{
+    struct round_vote proposal = {
+        .version = version, .ballot = round->ballot, .mark = mark, .value = registers->no_value};
+
+    assert(!mark_has_value(mark));
+    round_propose(registers, cell, round, &proposal, (struct decree_ballot){0});
+}
+
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,
                        struct run *run, struct decree_ballot below)
 {
@@ -343,6 +353,7 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     assert(version <= round->best.version);
     round_set_run(round, NULL);
     round->agreed = 0;
+    round->deletes = mark_is(round->best.mark, MARK_DELETION);
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
@@ -509,7 +520,10 @@ static enum round_outcome round_choose(struct decree_registers *registers, struc
         round_send(registers, cell, self, &message);
     if (voted_now && round->run == NULL)
         round_announce_later(registers, cell, round);
-    return ROUND_CHOSEN;
+    if (!mark_is(round->best.mark, MARK_DELETION))
+        return ROUND_CHOSEN;
+    round_compact(registers, cell, round, round->best.version);
+    return ROUND_GOES_ON;
 }
 
 /* --- answers --- */
@@ -555,12 +569,14 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
     const struct run_version *versions = run->versions;
 
     run_drop_orphans(run);
-    while (round->version == 0 && last > 0 && versions[last].vote.value == NULL &&
+    while (round->version == 0 && last > 0 && !round_vote_is_filled(&versions[last].vote) &&
            !versions[last].compacted)
         last--;
     if (versions[last].compacted)
         return round_end(registers, round, ROUND_COMPACTED);
-    if (versions[last].vote.value == NULL) /* a base is chosen, so it never counts as empty */
+    if (round->version != 0 && mark_is_blank(versions[last].vote.mark))
+        round_vote_set(&round->best, &versions[last].vote);
+    if (!round_vote_is_filled(&versions[last].vote)) /* a base is chosen, so it never counts as empty */
         return round_end(registers, round,
                          round->version != 0 || run->first == 1 ? ROUND_NOTHING : ROUND_REFUSED);
     if (versions[last].vote.decided) {
@@ -602,7 +618,7 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
 {
     struct round_vote *best = &round->best;
 
-    if (best->value == NULL)
+    if (!round_vote_is_filled(best))
         return round_end(registers, round, ROUND_NOTHING);
     if (!best->decided && mark_follows(best->mark)) {
         round->agreed = 0; /* reports do not show support */
@@ -632,6 +648,8 @@ static enum round_outcome round_gather(struct decree_registers *registers, struc
     round->answered |= bit;
     if (message->first > round->first)
         round->first = message->first;
+    if (round->version == 0 && message->next > round->named)
+        round->named = message->next;
     if (message->next > round->version && (round->next == 0 || message->next < round->next))
         round->next = message->next;
     if (round->version != 0 && round->first > round->version)
@@ -654,6 +672,8 @@ static enum round_outcome round_count_vote(struct decree_registers *registers, s
     if (!round_has_vote_quorum(registers, round))
         return ROUND_GOES_ON;
     round_measure(registers, round);
+    if (mark_is_blank(round->best.mark))
+        return round_end(registers, round, ROUND_BLANK);
     return round_choose(registers, cell, round);
 }
 
@@ -666,7 +686,7 @@ static enum round_outcome round_count_compacted(struct decree_registers *registe
     round->agreed |= bit;
     if (!round_has_vote_quorum(registers, round))
         return ROUND_GOES_ON;
-    return round_end(registers, round, ROUND_DONE);
+    return round_end(registers, round, round->deletes ? ROUND_CHOSEN : ROUND_DONE);
 }
 
 /* The member lacks the beginning of the run, which may be on its way. The others may be a quorum. */

@@ -16,6 +16,11 @@
  * without a ballot of its own, and does not disturb a writer that is still at work. Only if a
  * higher ballot refuses it does the reader begin a ballot itself.
  *
+ * DELETION. A deletion is a version like any other (mark.h). A round that finds it chosen goes on with a
+ * compact of all lower versions, and has its outcome only when a vote quorum has dropped them. So nobody
+ * learns of a deletion, or appends behind it, while a reader can still get a deleted version. The deletion
+ * itself stays as the latest version. It outranks all that an absent member or an old message can bring back.
+ *
  * Every round has a number, so that answers to earlier rounds are ignored. The number contains the
  * incarnation, so answers to an earlier run are ignored too. The question goes again to the members
  * that have not answered, after retry_after_ns and then at growing intervals. A refusal ends the
@@ -38,8 +43,9 @@ enum round_phase {
 
 enum round_outcome {
     ROUND_GOES_ON = 1,
-    ROUND_NOTHING,   /* no vote was found: no value was chosen before the round began, and after a
-                      * prepare none can be in a lower ballot */
+    ROUND_NOTHING,   /* no vote was found, or a blank, which is then in best: no value was chosen before
+                      * the round began, and after a prepare none can be in a lower ballot */
+    ROUND_BLANK,     /* a vote quorum has the proposed blank */
     ROUND_CHOSEN,    /* best is chosen */
     ROUND_REFUSED,   /* an acceptor has promised a higher ballot */
     ROUND_COMPACTED, /* an acceptor has dropped the version */
@@ -55,6 +61,12 @@ struct round_vote {
     bool decided;
 };
 
+/* Returns true for a vote that is no blank. */
+static inline bool round_vote_is_filled(const struct round_vote *vote)
+{
+    return vote->value != NULL && !mark_is_blank(vote->mark);
+}
+
 struct run;
 
 struct round {
@@ -69,6 +81,7 @@ struct round {
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
     uint64_t first;  /* the highest first version that was reported */
     uint64_t next;   /* the lowest next version that was reported; 0: none */
+    uint64_t named;  /* of a question for the latest version: the highest named one that was reported */
     struct decree_ballot
         below; /* accept: the ballot that the version below was chosen in, or bottom */
     uint64_t began_ns;
@@ -76,6 +89,7 @@ struct round {
     uint32_t trips;   /* round trips begun, in all rounds of the operation */
     bool stale;       /* no answer counts: the round begins again when its timer expires */
     bool unsupported; /* a member has refused the accept for lack of support */
+    bool deletes;     /* compact: best is a deletion, and the outcome will be CHOSEN */
     bool repairs;     /* it needs all voters, and those in doubt answer too */
 };
 
@@ -95,6 +109,9 @@ void round_read(struct decree_registers *registers, struct cell *cell, struct ro
  * ballot that the version below was chosen in, or bottom if it is unknown. */
 void round_propose(struct decree_registers *registers, struct cell *cell, struct round *round,
                    const struct round_vote *proposal, struct decree_ballot below);
+/* The same for a vote of a kind without a value (mark.h), in the ballot that the round has just prepared. */
+void round_propose_mark(struct decree_registers *registers, struct cell *cell, struct round *round,
+                        uint64_t version, struct decree_register_mark mark);
 /* The same for a run, whose votes have one ballot. The round takes over the run. When the outcome is
  * CHOSEN, the versions that are known to be chosen are marked as decided in round->run. */
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,

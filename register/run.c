@@ -65,7 +65,7 @@ static bool run_depends_on_below(const struct run *run, uint32_t index)
 void run_drop_orphans(struct run *run)
 {
     for (uint32_t i = 1; i < run->count; i++)
-        if (run_depends_on_below(run, i) && run->versions[i - 1].vote.value == NULL)
+        if (run_depends_on_below(run, i) && !round_vote_is_filled(&run->versions[i - 1].vote))
             round_vote_clear(&run->versions[i].vote);
 }
 

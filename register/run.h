@@ -26,7 +26,7 @@
  *
  * COMPLETION. A prepare in ballot c may find a vote that follows and is in doubt. It then asks for
  * promises for each version from the base to that vote, and keeps the best vote of each, as always.
- *   - A vote that follows a version without a vote is an orphan, and so is one that follows an orphan. No
+ *   - A vote that follows an empty version is an orphan, and so is one that follows an orphan. No
  *     lower ballot can choose the version below, so by (R) none can choose the orphan. By the rule of
  *     Paxos, no other value can be chosen there in a lower ballot either. So its version counts as empty.
  *   - Any other vote is proposed in c, together with those that it follows, as a run. That run begins

@@ -3,41 +3,92 @@
  *
  * If the version has a vote already, that value is completed, and the set ends in a conflict. It
  * succeeds if both values have the same bytes, so a client that lost the answer can ask again.
+ *
+ * JUMPS. Another node may hold the key, and not hear of this set. Its next append goes to the version behind
+ * the latest one, and a minority may vote for it. If that vote were completed, an append would land below a
+ * version that was set before it. So a set that may jump over versions prepares the whole key, completes the
+ * latest version, and has a quorum vote for a blank (mark.h) behind that one. All this happens in the
+ * ballot of its own value, which outranks every ballot that was held before.
  */
 #include <assert.h>
-#include <string.h>
 
 #include "operation.h"
 
-static bool set_has_own_value(const struct operation *operation)
-{
-    const struct decree_value *value = operation->round.best.value;
-
-    return value->size == operation->value->size &&
-           (value->size == 0 || memcmp(value->data, operation->value->data, value->size) == 0);
-}
-
 void set_begin(struct decree_registers *registers, struct operation *operation)
 {
-    round_prepare(registers, operation->cell, &operation->round, operation->version);
+    struct cell *cell = operation->cell;
+    uint64_t known = cell->chosen > operation->seen.version ? cell->chosen : operation->seen.version;
+    bool may_jump = registers->upgraded && operation->version > known + 1;
+
+    operation->step = may_jump ? STEP_LOOK : STEP_FIRST;
+    round_prepare(registers, cell, &operation->round, may_jump ? 0 : operation->version);
 }
 
-void set_on_outcome(struct decree_registers *registers, struct operation *operation,
-                    enum round_outcome outcome)
+static void set_propose(struct decree_registers *registers, struct operation *operation)
 {
     struct round_vote proposal = {.version = operation->version,
                                   .ballot = operation->round.ballot,
                                   .mark = operation->mark,
                                   .value = operation->value};
 
-    switch (outcome) {
+    operation->step = STEP_PROPOSE;
+    round_propose(registers, operation->cell, &operation->round, &proposal,
+                  (struct decree_ballot){0});
+}
+
+/* The whole key is prepared, and its latest version is chosen. */
+static void set_on_latest(struct decree_registers *registers, struct operation *operation)
+{
+    uint64_t next = operation->round.best.version + 1;
+
+    round_vote_set(&operation->seen, &operation->round.best);
+    if (operation->version < next) {
+        set_begin(registers, operation);
+    } else if (operation->version == next) {
+        set_propose(registers, operation);
+    } else {
+        operation->step = STEP_SEAL;
+        round_propose_mark(registers, operation->cell, &operation->round, next,
+                           mark_of_kind(operation->mark, MARK_SKIP));
+    }
+}
+
+static void set_on_chosen(struct decree_registers *registers, struct operation *operation)
+{
+    const struct round_vote *best = &operation->round.best;
+    int error = operation_error_of(best);
+
+    if (error != 0)
+        operation_finish(registers, operation, error, NULL);
+    else
+        operation_finish(registers, operation, operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
+}
+
+/* Until the set proposes its value, another outcome than the expected one means that a rival has gone on. */
+static enum round_outcome set_outcome_of_jump(struct operation *operation, enum round_outcome outcome)
+{
+    bool jumps = operation->step == STEP_LOOK || operation->step == STEP_SEAL;
+
+    if (!(jumps && outcome == ROUND_COMPACTED) && !(operation->step == STEP_SEAL && outcome == ROUND_CHOSEN))
+        return outcome;
+    operation->round.refusals++;
+    return ROUND_REFUSED;
+}
+
+void set_on_outcome(struct decree_registers *registers, struct operation *operation,
+                    enum round_outcome outcome)
+{
+    if (operation->step == STEP_LOOK && (outcome == ROUND_NOTHING || outcome == ROUND_CHOSEN)) {
+        set_on_latest(registers, operation);
+        return;
+    }
+    switch (set_outcome_of_jump(operation, outcome)) {
     case ROUND_NOTHING:
-        round_propose(registers, operation->cell, &operation->round, &proposal,
-                      (struct decree_ballot){0});
+    case ROUND_BLANK:
+        set_propose(registers, operation);
         return;
     case ROUND_CHOSEN:
-        operation_finish(registers, operation, set_has_own_value(operation) ? 0 : DECREE_CONFLICT,
-                         &operation->round.best);
+        set_on_chosen(registers, operation);
         return;
     case ROUND_COMPACTED:
         operation_finish(registers, operation, DECREE_COMPACTED, NULL);

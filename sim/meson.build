@@ -14,7 +14,7 @@ sim_sources = files(
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'faults/admin.c', 'faults/admin_risk.c', 'faults/fault_changes.c', 'faults/fault_disks.c', 'faults/fault_folders.c',
   'faults/fault_links.c', 'faults/fault_members.c', 'faults/fault_nodes.c', 'faults/faults.c', 'faults/folder_damage.c',
-  'registers/register_clients.c', 'registers/register_liveness.c',
+  'registers/register_clients.c', 'registers/register_convergence.c', 'registers/register_liveness.c',
   'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c', 'user/user_node_state.c',
   'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/packet_control.c',

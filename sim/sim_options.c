@@ -387,6 +387,7 @@ void sim_options_draw_bursts(struct sim_options *options)
 
     prng_init(&prng, checksum("bursts", 6, options->seed));
     options->register_burst = choose_fault(&prng, 100000, 900000);
+    options->register_mix = choose_fault(&prng, 50000, 500000);
 }
 
 void sim_options_prefer_registers(struct sim_options *options,

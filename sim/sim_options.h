@@ -32,6 +32,7 @@
     X(keys, COUNT, "number of keys in use at a time")                                             \
     X(keep_versions, COUNT, "versions that a register keeps; 0: all")                             \
     X(register_burst, CHANCE, "share of a register's sets that come with several more at once")   \
+    X(register_mix, CHANCE, "share of a register's sets that delete it or name their version")    \
     X(reads, CHANCE, "share of operations that are reads")                                        \
     X(value_bytes, BYTES, "largest padding of a command")                                         \
     X(broadcast, DURATION, "mean time between a node's bursts of broadcasts")                     \

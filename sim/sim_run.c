@@ -2,6 +2,8 @@
 /* sim_run.c -- the phases of a run. */
 #include "sim_run.h"
 
+#include "register_convergence.h"
+
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -125,6 +127,7 @@ static void run_judge(struct sim_run *run)
     faults_end(&run->faults, everyone);
     run_drain(run, everyone, run->cluster.agreement.highest);
     broadcasts_check_validity(&run->cluster.broadcasts, everyone);
+    register_convergence_await(&run->registers);
     register_liveness_sweep(&run->registers, 1);
     run_restart_all(run);
     register_liveness_sweep(&run->registers, run->cluster.node_count);

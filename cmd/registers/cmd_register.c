@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_register.c -- decree register set|get|cas|history|compact KEY ... */
+/* cmd_register.c -- decree register set|get|cas|history|compact|del KEY ... */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +43,7 @@ static int failure(const struct ask *ask, enum grpc_status code)
 {
     const struct register_arguments *arguments = ask->arguments;
 
-    if (code != GRPC_NOT_FOUND && code != GRPC_OUT_OF_RANGE && code != GRPC_ALREADY_EXISTS)
+    if (code != GRPC_NOT_FOUND && code != GRPC_OUT_OF_RANGE && code != GRPC_ALREADY_EXISTS && code != GRPC_DATA_LOSS)
         return client_failure(ask->client, code);
     fprintf(stderr, "%s: ", arguments->command);
     if (arguments->has_version)
@@ -257,6 +257,26 @@ static int compact(const struct ask *ask)
     return EXIT_OK;
 }
 
+static int register_del(const struct ask *ask)
+{
+    Decree__V1__RegisterDeleteRequest request = DECREE__V1__REGISTER_DELETE_REQUEST__INIT;
+    Decree__V1__RegisterDeleteResponse *response;
+    enum grpc_status code;
+
+    request.key = key_of(ask);
+    code = client_register_delete(ask->client, &request, &response);
+    if (code != GRPC_OK)
+        return failure(ask, code);
+    if (!wants_json(ask))
+        puts(response->deleted ? "1" : "0");
+    else if (response->deleted)
+        printf("{\"deleted\":true,\"version\":%" PRIu64 "}\n", response->version);
+    else
+        puts("{\"deleted\":false}");
+    decree__v1__register_delete_response__free_unpacked(response, NULL);
+    return EXIT_OK;
+}
+
 static int register_run(const struct ask *ask)
 {
     switch (ask->arguments->verb) {
@@ -270,6 +290,8 @@ static int register_run(const struct ask *ask)
         return history(ask);
     case REGISTER_COMPACT:
         return compact(ask);
+    case REGISTER_DEL:
+        return register_del(ask);
     }
     return EXIT_USAGE;
 }

@@ -85,12 +85,19 @@ static const struct verb {
      "\n"
      "Examples:\n"
      "  decree register compact color --ver 5"},
+    {"del", "decree register del", "KEY", REGISTER_DEL, 1, 1, NULL,
+     "Deletes the register KEY with all its versions. Prints 1, or 0 if the register does not exist.\v"
+     "The deletion takes the next version number, and later sets continue behind it. So an old number never "
+     "matches in cas. All members must run release 0.3.0 or a later one.\n"
+     "\n"
+     "Examples:\n"
+     "  decree register del color"},
 };
 
 #define VERBS (sizeof(verbs) / sizeof(verbs[0]))
 
 static const char overview[] =
-    "Usage: decree register set|get|cas|history|compact KEY ... [OPTION...]\n"
+    "Usage: decree register set|get|cas|history|compact|del KEY ... [OPTION...]\n"
     "Sets and gets registers. A register is a key with a history of versions, which\n"
     "are numbered from 0. Registers have no leader, so no request waits for an\n"
     "election when a member dies.\n"
@@ -100,6 +107,7 @@ static const char overview[] =
     "  cas KEY EXPECTED [VALUE|-]  set the next version if EXPECTED is the latest\n"
     "  history KEY                 print all stored versions\n"
     "  compact KEY --ver N         delete the versions below N\n"
+    "  del KEY                     delete the register\n"
     "\n"
     "Registers are separate from the keys of `decree put`. Clients of paxoskv can use\n"
     "the registers whose values are numbers. The output formats are simple and json.\n"
@@ -125,7 +133,7 @@ static void parse_expected(const char *text, struct register_arguments *argument
 static const struct verb *verb_of(const struct register_arguments *arguments)
 {
     assert(arguments->verb >= REGISTER_SET);
-    assert(arguments->verb <= REGISTER_COMPACT);
+    assert(arguments->verb <= REGISTER_DEL);
     return &verbs[arguments->verb - REGISTER_SET];
 }
 
@@ -217,7 +225,7 @@ void register_parse(int argc, char **argv, struct register_arguments *ret_argume
             fprintf(stderr, "decree register: the command is missing: ");
         fprintf(
             stderr,
-            "expected set, get, cas, history or compact, then the key; see `decree register --help`\n");
+            "expected set, get, cas, history, compact or del, then the key; see `decree register --help`\n");
         exit(EXIT_USAGE);
     }
     *ret_arguments = (struct register_arguments){.verb = verb->verb, .command = verb->command};

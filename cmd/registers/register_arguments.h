@@ -13,7 +13,8 @@ enum register_verb {
     REGISTER_GET,
     REGISTER_CAS,
     REGISTER_HISTORY,
-    REGISTER_COMPACT
+    REGISTER_COMPACT,
+    REGISTER_DEL
 };
 
 struct register_arguments {

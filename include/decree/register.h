@@ -49,7 +49,8 @@ struct decree_register_key {
 };
 
 /* The proposal of a value; it distinguishes equal values. All zero if the proposer is not a node,
- * such as a client of paxoskv's calls. Bits 24 to 31 of incarnation are the place in a run. */
+ * such as a client of paxoskv's calls. Bits 24 to 31 of incarnation are the place in a run. If
+ * bits 61 to 63 of sequence are above 1, the vote is for no value, but for example for a deletion. */
 struct decree_register_mark {
     decree_node_id node;
     uint64_t incarnation, sequence;
@@ -66,7 +67,8 @@ struct decree_register_mark {
     X(STATE, "state",                                                                             \
       "version: the one asked for, or the latest with a vote, 0: none; ballot: promised; voted, " \
       "value, mark: of the vote, if any; decided: its value is chosen; first: oldest version "    \
-      "kept; next: the lowest version above with a vote, 0: none")                                \
+      "kept; next: the lowest version above with a vote, 0: none; or, for the latest, the "       \
+      "highest that a client has named")                                                          \
     X(PREPARE, "prepare", "version, or 0: every version; ballot asks for a promise")              \
     X(PROMISE, "promise", "as state; ballot: the one promised")                                   \
     X(ACCEPT, "accept",                                                                           \
@@ -109,7 +111,11 @@ enum decree_register_operation {
     DECREE_REGISTER_GET,     /* version 0: the latest */
     DECREE_REGISTER_CAS,     /* appends a version if expected is the latest; 0: if there is none */
     DECREE_REGISTER_HISTORY, /* up to limit existing versions, from version on */
-    DECREE_REGISTER_FORGET   /* discards versions below version, but never the latest */
+    DECREE_REGISTER_FORGET,  /* discards versions below version, but never the latest */
+    /* Discards all versions; the key then counts as absent. The deletion takes the next version number,
+     * and later sets continue behind it. All members must run release 0.3.0 or a later one: decree_node
+     * checks that, but the owner of a core must see to it. */
+    DECREE_REGISTER_DELETE
 };
 
 struct decree_register_request {
@@ -133,11 +139,13 @@ struct decree_register_answer {
     /* 0 or one of these:
      *   CONFLICT   a SET of a version that has another value, or a CAS whose expected version is
      *              not the latest; versions has the existing value
-     *   NOT_FOUND, COMPACTED
+     *   NOT_FOUND  the version or the key does not exist; a deleted key does not
+     *   COMPACTED  the version is discarded, by FORGET or DELETE
+     *   CORRUPT    the value of the version was damaged at all members, and is lost
      *   LOST       the deadline has passed, or the versions that would show the outcome are
-     *              compacted; the outcome of a SET or CAS is unknown */
+     *              compacted; the outcome of a SET, CAS or DELETE is unknown */
     int error;
-    /* SET, CAS: the new version; GET: the version found; HISTORY: oldest first, possibly none. */
+    /* SET, CAS, DELETE: the new version; GET: the version found; HISTORY: oldest first, possibly none. */
     const struct decree_register_version *versions;
     uint32_t version_count;
     uint64_t latest; /* the highest version known to be chosen; 0 if there is none */

@@ -249,6 +249,8 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
 
     if (members_is_silent(members) || peer_message_to(message) != engine->self)
         return false;
+    if (peer_message_is_greeting(message) && engine_catch_up_receive(engine, message->u.paxos))
+        return false;
     if (peer_message_is_greeting(message)) {
         greet_on_message(engine, message->u.paxos);
         if (members->new_roster)
@@ -313,6 +315,7 @@ void members_turn(struct engine *engine)
     if (members->repair != NULL)
         repair_turn(engine);
     greet_turn(engine);
+    engine_catch_up_turn(engine);
     follow_turn(engine);
     change_turn(engine);
     members_save(engine);

@@ -101,6 +101,8 @@ struct engine_progress { /* of a member, as this node sees it */
     bool in_doubt; /* it has lost records, and is a learner until it is repaired */
     bool emptied;  /* it has come with another folder, and must be replaced */
     decree_slot applied;
+    uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
+    bool registers_are_late;   /* these are more than the writes of the last moments */
 };
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);

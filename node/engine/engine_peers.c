@@ -167,7 +167,7 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
 }
 
 /* A member has caught up if it has what this node had up to an election timeout ago. */
-struct engine_progress engine_progress(const struct engine *engine, decree_node_id member)
+static struct engine_progress peers_progress(const struct engine *engine, decree_node_id member)
 {
     struct engine_members *members = engine->members;
     const struct engine_peer *peer = peers_find(members, member);
@@ -190,6 +190,11 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
                          peer->greeting.applied_epoch >= roster_added_in(member) &&
                          peer->applied >= members->recent[1];
     return progress;
+}
+
+struct engine_progress engine_progress(const struct engine *engine, decree_node_id member)
+{
+    return engine_catch_up_progress(engine, member, peers_progress(engine, member));
 }
 
 struct roster_health peers_health(const struct engine *engine)

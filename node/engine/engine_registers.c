@@ -14,6 +14,7 @@
 #include "engine_cores.h"
 #include "engine_inside.h"
 #include "register_members.h"
+#include "registers_core.h"
 
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
@@ -47,6 +48,16 @@ struct engine_registers {
     uint32_t calls_open;
 };
 
+static bool engine_registers_are_upgraded(const struct engine *engine)
+{
+    return engine->members == NULL || engine_all_have_release_3(engine);
+}
+
+void engine_registers_note_step(struct engine *engine)
+{
+    engine->registers->stepped = true;
+}
+
 static int engine_registers_step(struct engine *engine, struct decree_register_event *event)
 {
     struct engine_registers *registers = engine->registers;
@@ -55,6 +66,7 @@ static int engine_registers_step(struct engine *engine, struct decree_register_e
     assert(!engine->busy);
     event->now_ns = engine->now_ns;
     registers_allow_runs(registers->core, engine->members == NULL || engine_all_know_runs(engine));
+    registers_set_upgraded(registers->core, engine_registers_are_upgraded(engine));
     error = decree_registers_step(registers->core, event);
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
         registers->stepped = true; /* also once on FULL: a take makes room in the core */
@@ -127,6 +139,8 @@ void engine_registers_take(struct engine *engine, struct decree_register_effects
     registers->stepped = false;
     decree_registers_take(registers->core, ret_effects);
     registers->wake_at_ns = ret_effects->wake_at_ns;
+    if (registers->core->catch_up.has_notes)
+        engine->members->due = true;
     if (decree_registers_is_rewriting(registers->core) &&
         registers->wake_at_ns > engine->now_ns + REWRITE_PAUSE_NS)
         registers->wake_at_ns = engine->now_ns + REWRITE_PAUSE_NS;
@@ -246,6 +260,8 @@ int engine_register(struct engine *engine, const struct decree_register_request 
     assert(done != NULL);
     if (registers == NULL)
         return DECREE_MISUSE;
+    if (request->operation == DECREE_REGISTER_DELETE && !engine_registers_are_upgraded(engine))
+        return DECREE_VERSION;
     if (registers->waiters_free == NO_PLACE)
         return DECREE_FULL;
     event.u.request.name = registers->waiters_free;

@@ -9,6 +9,7 @@
 #define DECREE_NODE_ENGINE_REGISTERS_H
 
 #include "engine.h"
+#include "engine_members.h"
 #include "roster.h"
 
 struct engine_registers;
@@ -63,6 +64,16 @@ bool engine_registers_are_salvaged(const struct engine *engine);
 bool engine_registers_repair(struct engine *engine);
 void engine_registers_end_doubt(struct engine *engine);
 uint64_t engine_registers_incarnation(const struct engine *engine);
+
+/* The core was stepped directly, so a take is due. */
+void engine_registers_note_step(struct engine *engine);
+
+/* engine_catch_up.c, for an engine with members: sends the notes that are due; takes in a message that looks
+ * like a greeting, and returns false if it is no note of the registers; adds the registers to a progress. */
+void engine_catch_up_turn(struct engine *engine);
+bool engine_catch_up_receive(struct engine *engine, const struct decree_message *message);
+struct engine_progress engine_catch_up_progress(const struct engine *engine, decree_node_id member,
+                                                struct engine_progress progress);
 
 /* The number of requests and calls that are not complete. */
 uint32_t engine_registers_open_count(const struct engine *engine);

@@ -131,3 +131,14 @@ class Registers:
     def forget_async(self, key: Bytes, below: int, *, timeout: float | None = None) -> Future[None]:
         """Works as forget(), without blocking."""
         return self._session.submit(self._forget(key, below, timeout))
+
+    def _delete(self, key: Bytes, timeout: float | None) -> Request[bool]:
+        return self._request(request_struct(_abi.DECREE_REGISTER_DELETE, key, None), timeout, bool)
+
+    def delete(self, key: Bytes, *, timeout: float | None = None) -> bool:
+        """Drops all versions of key, and returns False if it has none. Later sets continue with higher numbers."""
+        return self._session.perform(self._delete(key, timeout), timeout)
+
+    def delete_async(self, key: Bytes, *, timeout: float | None = None) -> Future[bool]:
+        """Works as delete(), without blocking."""
+        return self._session.submit(self._delete(key, timeout))

@@ -82,6 +82,7 @@ static const struct rights_rule RULES[] = {
     RULE("/decree.v1.Register/CompareAndSet", KEYS, QUORUM, CODED),
     RULE("/decree.v1.Register/History", KEYS, QUORUM, CODED),
     RULE("/decree.v1.Register/Compact", KEYS, QUORUM, CODED),
+    RULE("/decree.v1.Register/Delete", KEYS, QUORUM, CODED),
 
     /* A false vote can break the agreement on a register, so no permission on keys is enough. */
     RULE("/paxoskv.PaxosKV/Prepare", ROOT, VOTE, CODED),

@@ -50,7 +50,7 @@ static const char *report_state(const struct roster_member *member, struct engin
                    : "unreachable";
     if (progress.in_doubt)
         return "repairing";
-    return progress.caught_up ? "ready" : "behind";
+    return progress.caught_up && !progress.registers_are_late ? "ready" : "behind";
 }
 
 static const char *report_stage(const struct roster *roster)
@@ -81,6 +81,8 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     message->state = (char *)(uintptr_t)report_state(member, progress);
     message->applied = progress.applied;
     message->behind = progress.heard && decided > progress.applied ? decided - progress.applied : 0;
+    message->registers_behind = progress.heard ? progress.registers_behind : 0;
+    message->behind += message->registers_behind;
     message->start_command = row->command;
     message->client_urls = row->urls;
     for (size_t i = 0; published != NULL && i < published->url_count && i < CLIENT_URLS_MAX; i++)

@@ -15,6 +15,7 @@
 #include "kept_call.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
+#include "register_service.h"
 #include "rights.h"
 #include "service_routes.h"
 
@@ -39,6 +40,7 @@ static enum auth_access register_access(const struct decree_register_request *re
     if (request->operation == DECREE_REGISTER_GET || request->operation == DECREE_REGISTER_HISTORY)
         return AUTH_READ;
     if (request->operation == DECREE_REGISTER_FORGET ||
+        request->operation == DECREE_REGISTER_DELETE ||
         (request->operation == DECREE_REGISTER_SET && request->version == 0))
         return AUTH_WRITE;
     return AUTH_READ_WRITE;
@@ -59,8 +61,8 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
 }
 
 /* Sends the request to the registers, with a copy of value, which may be NULL. */
-static int register_ask(struct grpc_call *call, struct decree_register_request *request,
-                        const ProtobufCBinaryData *value, decree_register_done *done)
+int register_ask(struct grpc_call *call, struct decree_register_request *request,
+                 const ProtobufCBinaryData *value, decree_register_done *done)
 {
     struct backend *backend = call_backend(call);
     int error = backend->ops->ask_register == NULL ? DECREE_MISUSE : 0;
@@ -307,5 +309,6 @@ const struct grpc_route register_routes[] = {
     {"/decree.v1.Register/CompareAndSet", compare_and_set},
     {"/decree.v1.Register/History", history},
     {"/decree.v1.Register/Compact", register_compact},
+    {"/decree.v1.Register/Delete", register_delete},
     {NULL, NULL},
 };

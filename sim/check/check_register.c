@@ -16,6 +16,7 @@ void register_history_init(struct register_history *history, struct verdict *ver
 void register_history_release(struct register_history *history)
 {
     free(history->versions);
+    free(history->deletions);
 }
 
 static struct register_moments *moments_of(struct register_history *history, uint64_t version)
@@ -77,7 +78,7 @@ void register_history_missed(struct register_history *history, uint64_t called, 
 
 void register_history_compacted(struct register_history *history, uint64_t now_ns, uint64_t version)
 {
-    if (version >= history->may_forget)
+    if (version >= history->may_forget && history->deletes_open == 0)
         verdict_fail(history->verdict, "register-forget", now_ns,
                      "key %" PRIu64 " version %" PRIu64 " is compacted; expected that of %" PRIu64
                      " and later ones at most",
@@ -97,6 +98,57 @@ void register_history_forgot(struct register_history *history, uint64_t returned
         return;
     history->forgotten = first;
     history->forgotten_at = returned;
+}
+
+void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest, uint64_t version)
+{
+    if (version < highest)
+        verdict_fail(history->verdict, "register-linearizability", now_ns,
+                     "key %" PRIu64 " version %" PRIu64 " counts as the latest, but version %" PRIu64
+                     " was seen before the call",
+                     history->key, version, highest);
+}
+
+void register_history_deletes(struct register_history *history, uint64_t called)
+{
+    history->deletions = realloc(history->deletions, (history->deletion_count + 1) * sizeof(*history->deletions));
+    assert(history->deletions != NULL);
+    history->deletions[history->deletion_count++] = (struct register_deletion){called, UINT64_MAX};
+    history->deletes_open++;
+}
+
+void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned, uint64_t version)
+{
+    assert(history->deletes_open > 0);
+    history->deletes_open--;
+    for (size_t i = 0; i < history->deletion_count; i++)
+        if (history->deletions[i].called == called)
+            history->deletions[i].version = version;
+    if (version == 0)
+        return;
+    (void)register_history_forgets(history, version + 1);
+    register_history_forgot(history, returned, version + 1);
+}
+
+void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned, uint64_t highest)
+{
+    if (history->deletion_count == 0)
+        register_history_missed(history, called, 0);
+    else
+        register_history_forgot(history, returned, highest + 1);
+}
+
+void register_history_check_absent(const struct register_history *history, uint64_t now_ns, uint64_t returned,
+                                   uint64_t highest)
+{
+    bool is_explained = highest == 0;
+
+    for (size_t i = 0; i < history->deletion_count; i++)
+        is_explained |= history->deletions[i].called < returned && history->deletions[i].version >= highest;
+    if (!is_explained)
+        verdict_fail(history->verdict, "register-linearizability", now_ns,
+                     "key %" PRIu64 " was absent after version %" PRIu64 " was seen, and nobody has deleted that",
+                     history->key, highest);
 }
 
 /* Where the value landed, or 0; a second place is one too many. */
@@ -172,7 +224,7 @@ void register_history_check(const struct register_history *history, uint64_t now
         after = history->numbered || moments->after > after ? moments->after : after;
         check_order(history, now_ns, version, after, before[version]);
     }
-    if (!history->numbered)
+    if (!history->numbered && history->deletes_open == 0)
         check_holes(history, now_ns);
     free(before);
 }

@@ -13,6 +13,11 @@
  * which order the sets came, so there is nothing to search. Besides: a version has one value, ever;
  * a value lands in one version; versions that nobody numbered have no holes; what was refused never
  * lands; a version that was forgotten is not seen again.
+ *
+ * A deletion is a version too. It forgets itself and all below. A key may be found absent only if a
+ * deletion can be above all versions that were seen before the call, and these are never seen again.
+ * Where clients give only some of the versions, appends and reads of the latest still come after all that
+ * were seen before the call.
  */
 #ifndef DECREE_SIM_CHECK_REGISTER_H
 #define DECREE_SIM_CHECK_REGISTER_H
@@ -36,6 +41,12 @@ struct register_history { /* of one key */
     uint64_t highest;                  /* version with a value */
     uint64_t forgotten, forgotten_at;  /* versions below it are gone since that moment */
     uint64_t may_forget;               /* versions below it may be gone */
+    uint64_t deletes_open;             /* that were called, and have no known outcome */
+    struct register_deletion {
+        uint64_t called;
+        uint64_t version; /* UINT64_MAX: unknown; 0: it has had no effect */
+    } *deletions;
+    size_t deletion_count;
 };
 
 void register_history_init(struct register_history *history, struct verdict *verdict, uint64_t key,
@@ -53,6 +64,15 @@ void register_history_compacted(struct register_history *history, uint64_t now_n
 /* A forget was called, with this version; what is surely gone when it returns. */
 uint64_t register_history_forgets(struct register_history *history, uint64_t version);
 void register_history_forgot(struct register_history *history, uint64_t returned, uint64_t first);
+/* An append or a read of the latest has shown this version; highest: as it was at the call. */
+void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest, uint64_t version);
+/* A delete was called; and it has ended at a version, or with 0 without an effect. */
+void register_history_deletes(struct register_history *history, uint64_t called);
+void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned, uint64_t version);
+/* Somebody has found the key absent; highest: as it was at the call. Once at the return, and once at the end. */
+void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned, uint64_t highest);
+void register_history_check_absent(const struct register_history *history, uint64_t now_ns, uint64_t returned,
+                                   uint64_t highest);
 /* At the end, of each set: returned 0: nobody knows its outcome; refused: it must not have landed. */
 void register_history_set(struct register_history *history, uint64_t now_ns, uint64_t called,
                           uint64_t returned, uint64_t token, bool refused);

@@ -19,6 +19,17 @@ static uint64_t now_of(const struct register_clients *clients)
     return clients->cluster->world->now_ns;
 }
 
+static bool key_has_jumps(const struct sim_options *options, uint64_t key)
+{
+    return options->register_mix != 0 && (key + options->seed) % 2 == 0;
+}
+
+static bool is_append(const struct decree_register_request *request)
+{
+    return request->operation == DECREE_REGISTER_CAS || request->operation == DECREE_REGISTER_DELETE ||
+           (request->operation == DECREE_REGISTER_SET && request->version == 0);
+}
+
 void register_clients_init(struct register_clients *clients, struct sim_cluster *cluster)
 {
     const struct sim_options *options = cluster->options;
@@ -27,12 +38,13 @@ void register_clients_init(struct register_clients *clients, struct sim_cluster 
     clients->cluster = cluster;
     clients->stopped = true;
     prng_init(&clients->prng, world_seed(cluster->world, "register clients", 0));
+    prng_init(&clients->mix_prng, world_seed(cluster->world, "register mix", 0));
     clients->client_count = (unsigned)options->register_clients;
     for (unsigned id = 1; id <= clients->client_count; id++)
         clients->client[id] = (struct register_client){.clients = clients, .id = id};
     clients->key_count = options->keys < REGISTER_KEYS_MAX ? options->keys : REGISTER_KEYS_MAX;
     for (uint64_t key = 0; key < clients->key_count; key++) {
-        register_history_init(&clients->histories[key], cluster->verdict, key, key % 3 == 2);
+        register_history_init(&clients->histories[key], cluster->verdict, key, key % 3 == 2 || key_has_jumps(options, key));
         if (options->keep_versions > 0)
             clients->histories[key].may_forget = UINT64_MAX;
     }
@@ -88,9 +100,10 @@ static void note_versions(struct register_clients *clients, const struct registe
 {
     for (uint32_t i = 0; i < answer->version_count; i++) {
         uint64_t version = answer->versions[i].version;
+        bool deletes = call->request.operation == DECREE_REGISTER_DELETE;
 
         register_history_saw(&clients->histories[call->key], now_of(clients), call->called,
-                             call->returned, version, token_of(answer->versions[i].value),
+                             call->returned, version, deletes ? call->token : token_of(answer->versions[i].value),
                              version == latest_shown(call, answer));
     }
 }
@@ -113,6 +126,9 @@ static void judge_answer(struct register_clients *clients, const struct register
                   request->operation == DECREE_REGISTER_CAS;
     bool one = answer->version_count == 1;
 
+    expect(clients, call, answer->error != DECREE_CORRUPT, "no loss of a version that has a whole copy");
+    for (uint32_t i = 0; i < answer->version_count && request->operation != DECREE_REGISTER_DELETE; i++)
+        expect(clients, call, token_of(answer->versions[i].value) != 0, "only values that somebody has set");
     if (writes && answer->error == 0)
         expect(clients, call, one && token_of(answer->versions[0].value) == call->token,
                "a set to answer with what it has set");
@@ -120,7 +136,8 @@ static void judge_answer(struct register_clients *clients, const struct register
         expect(clients, call, answer->versions[0].version == request->version,
                "a set of a version to answer for that version");
     if (request->operation == DECREE_REGISTER_CAS && answer->error == 0)
-        expect(clients, call, one && answer->versions[0].version == request->expected + 1,
+        expect(clients, call, one && (answer->versions[0].version == request->expected + 1 ||
+                 (request->expected == 0 && clients->histories[call->key].deletion_count > 0)),
                "a compare-and-set to land behind what it expected");
     if (request->operation == DECREE_REGISTER_CAS && answer->error == DECREE_CONFLICT)
         expect(clients, call, (one ? answer->versions[0].version : 0) != request->expected,
@@ -134,6 +151,13 @@ static void judge_answer(struct register_clients *clients, const struct register
                "a history in order");
 }
 
+static bool shows_absence(const struct decree_register_request *request, const struct decree_register_answer *answer)
+{
+    if (request->operation == DECREE_REGISTER_CAS)
+        return answer->error == 0 ? request->expected == 0 : answer->version_count == 0;
+    return answer->error == DECREE_NOT_FOUND && (request->operation != DECREE_REGISTER_GET || request->version == 0);
+}
+
 static void note_answer(struct register_clients *clients, struct register_call *call,
                         const struct decree_register_answer *answer)
 {
@@ -141,14 +165,22 @@ static void note_answer(struct register_clients *clients, struct register_call *
     enum decree_register_operation operation = call->request.operation;
 
     judge_answer(clients, call, answer);
+    if (clients->cluster->verdict->failed)
+        return;
     note_versions(clients, call, answer);
     call->refused = call->token != 0 && answer->error == DECREE_CONFLICT;
     call->done = answer->error == 0;
-    if (operation == DECREE_REGISTER_CAS && call->refused && answer->version_count == 0)
-        register_history_missed(history, call->called, 0);
-    if (answer->error == DECREE_NOT_FOUND)
-        register_history_missed(history, call->called,
-                                operation == DECREE_REGISTER_GET ? call->request.version : 0);
+    call->absent = shows_absence(&call->request, answer);
+    if (call->done && is_append(&call->request))
+        register_history_latest(history, now_of(clients), call->highest, answer->versions[0].version);
+    if (latest_shown(call, answer) != 0)
+        register_history_latest(history, now_of(clients), call->highest, latest_shown(call, answer));
+    if (operation == DECREE_REGISTER_DELETE)
+        register_history_deleted(history, call->called, call->returned, call->done ? answer->versions[0].version : 0);
+    if (call->absent)
+        register_history_absent(history, call->called, call->returned, call->highest);
+    else if (answer->error == DECREE_NOT_FOUND)
+        register_history_missed(history, call->called, call->request.version);
     if (answer->error == DECREE_COMPACTED)
         register_history_compacted(history, now_of(clients), call->request.version);
     if (call->done && operation == DECREE_REGISTER_FORGET)
@@ -305,6 +337,26 @@ static void draw_appending(struct register_clients *clients, struct register_cal
     }
 }
 
+/* Turns some appends into other writes. These draws have a generator of their own. */
+static void draw_mix(struct register_clients *clients, struct register_call *call)
+{
+    const struct sim_options *options = clients->cluster->options;
+    struct decree_register_request *request = &call->request;
+    uint64_t highest = clients->histories[call->key].highest;
+
+    if (!is_append(request) || prng_below(&clients->mix_prng, RANDOM_MILLION) >= options->register_mix)
+        return;
+    if (key_has_jumps(options, call->key) && prng_below(&clients->mix_prng, 8) != 0) {
+        request->operation = DECREE_REGISTER_SET;
+        request->version = random_between(&clients->mix_prng, highest > 2 ? highest - 2 : 1, highest + 4);
+    } else if (prng_below(&clients->mix_prng, 2) == 0) {
+        request->operation = DECREE_REGISTER_DELETE;
+    } else {
+        request->operation = DECREE_REGISTER_CAS;
+        request->expected = 0;
+    }
+}
+
 static struct decree_value *value_of(struct register_clients *clients, uint64_t token)
 {
     uint64_t padding = random_between(&clients->prng, 0, clients->cluster->options->value_bytes);
@@ -328,11 +380,14 @@ static int offer(struct register_clients *clients, struct register_call *call)
     snprintf(name, sizeof(name), "k%" PRIu64, call->key);
     request.key = (struct decree_register_key){.data = (const uint8_t *)name,
                                                .size = (uint32_t)strlen(name)};
-    if (call->token != 0)
+    call->highest = clients->histories[call->key].highest;
+    if (call->token != 0 && request.operation != DECREE_REGISTER_DELETE)
         request.value = value_of(clients, call->token);
     error = sim_node_register(sim_cluster_node(clients->cluster, call->node), &request, on_answer,
                               call);
     decree_value_unref(request.value);
+    if (error == 0 && request.operation == DECREE_REGISTER_DELETE)
+        register_history_deletes(&clients->histories[call->key], call->called);
     return error;
 }
 
@@ -378,12 +433,12 @@ static void call_out(struct register_client *client)
     uint64_t timeout_ns = clients->cluster->options->timeout;
 
     call->key = prng_below(&clients->prng, clients->key_count);
-    if (clients->histories[call->key].numbered)
+    if (call->key % 3 == 2)
         draw_numbered(clients, call);
     else
         draw_appending(clients, call);
-    if (call->request.operation == DECREE_REGISTER_SET ||
-        call->request.operation == DECREE_REGISTER_CAS)
+    draw_mix(clients, call);
+    if (call->request.operation == DECREE_REGISTER_SET || is_append(&call->request))
         call->token = call->request.name;
     if (call->request.operation == DECREE_REGISTER_FORGET)
         call->gone = register_history_forgets(&clients->histories[call->key],
@@ -534,6 +589,8 @@ void register_clients_check(struct register_clients *clients)
         if (call->token != 0)
             register_history_set(&clients->histories[call->key], now_of(clients), call->called,
                                  call->done ? call->returned : 0, call->token, call->refused);
+        if (call->absent)
+            register_history_check_absent(&clients->histories[call->key], now_of(clients), call->returned, call->highest);
     }
     for (uint64_t key = 0; key < clients->key_count; key++)
         register_history_check(&clients->histories[key], now_of(clients));

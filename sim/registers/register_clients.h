@@ -5,6 +5,7 @@
  * A client has one operation at a time. It gives up after its timeout, or when its node crashes;
  * then the result of a set is unknown. Half of the requests carry a deadline for the node, too.
  * A set may come with a burst of further sets, for which no client waits. The node proposes them as a run.
+ * With register_mix, some sets become deletes, and on every other key also sets of a named version near the latest.
  */
 #ifndef DECREE_SIM_REGISTER_CLIENTS_H
 #define DECREE_SIM_REGISTER_CLIENTS_H
@@ -22,9 +23,11 @@ struct register_call {
     uint64_t key, token;
     uint64_t called, returned; /* in the order of all calls and returns; 0: not returned */
     uint64_t called_ns;
+    uint64_t highest;      /* version of the key that anybody had seen at the call */
     uint64_t gone;         /* forget: what is surely gone afterwards */
     unsigned node, client; /* client 0: part of a sweep or a burst */
     bool answered;
+    bool absent;  /* it has found the key without a version */
     bool refused; /* certainly without effect */
     bool done;    /* as was asked */
 };
@@ -49,7 +52,7 @@ struct register_sweep {
 
 struct register_clients {
     struct sim_cluster *cluster;
-    struct prng prng;
+    struct prng prng, mix_prng;
     unsigned nodes; /* the set of nodes that clients try */
     bool stopped;
     uint64_t calls_limit;

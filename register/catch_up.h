@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT */
+/* catch_up.h -- members fetch the versions that they have missed, in the background.
+ *
+ *     source                                     peer
+ *     list: keys and versions, no values  -->    gets each listed version that it does not know as chosen
+ *                                         <--    done, when the new versions are durable
+ *
+ * Every member is a source for every other one, with one open list at a time. After a start of either node,
+ * the source lists all its versions once. Then it lists only its changes (changes.h), when they are older than
+ * a retransmission interval. By that time the peer mostly has them. So an idle cluster sends nothing.
+ *
+ * SAFETY. The peer fetches with ordinary gets, so a list cannot make it learn a value that is not chosen.
+ * Besides it adopts decisions and compactions, as a copy does (copy.c).
+ *
+ * COMPLETENESS. A list has undecided votes too, because nobody may know that they are chosen. A value is chosen
+ * when the last vote of a quorum is given, and that vote is listed afterwards. So the get finds the value. When a
+ * peer has confirmed all lists of a source, it has each chosen version that the source has, or a compaction.
+ *
+ * BYTES. Lists travel as notes between engines (greeting.h), which earlier releases ignore. Commit FIRSTCOMMIT is
+ * the first that sends them. All numbers are varints:
+ *
+ *     CATCH_UP_NOTE
+ *     1 list   number; the count of versions that follow in later lists; then stretches, each:
+ *                  size of the key, key; the version below which the source has compacted;
+ *                  first version, count; round and node of the ballot that they are chosen in, or 0 and 0
+ *     2 done   the number of the list
+ */
+#ifndef DECREE_REGISTER_CATCH_UP_H
+#define DECREE_REGISTER_CATCH_UP_H
+
+#include "bytes.h"
+#include "cell.h"
+
+#define CATCH_UP_NOTE 4u
+#define CATCH_UP_LIST_VERSIONS_MAX 4096u
+#define CATCH_UP_FETCHES_MAX 16u /* at a time; each may hold a value from every member */
+#define CATCH_UP_LATE_RETRIES 10u
+
+enum catch_up_note_type { CATCH_UP_LIST = 1, CATCH_UP_DONE };
+
+struct catch_up_stretch { /* consecutive versions of a key */
+    struct decree_register_key key;
+    uint64_t forgotten, version, count;
+    struct decree_ballot chosen_in; /* bottom: they are undecided */
+};
+
+struct catch_up_outgoing { /* this node is the source */
+    bool scans;            /* all versions are being listed: ... */
+    struct cell *cell;     /* ... a cursor, which is at ... */
+    uint64_t version;      /* ... this version, with ... */
+    uint64_t scan_left;    /* ... about so many to go */
+    uint64_t position;     /* the first change that is not listed yet */
+    bool has_more;         /* the last list has announced another one */
+    struct decree_value *list; /* NULL: all lists are confirmed */
+    uint64_t number, listed;   /* of that list; listed: versions */
+    uint64_t due_ns;           /* of its next sending */
+    uint32_t sendings;
+    uint64_t since_ns; /* when the peer last had nothing to confirm */
+};
+
+struct catch_up_incoming { /* the peer is the source */
+    struct decree_value *list; /* its stretches; NULL: all lists are dealt with */
+    uint64_t number, listed, later;
+    uint64_t since_ns; /* when the first of the lists came that follow each other */
+    bool owes_done;
+};
+
+struct catch_up_peer { /* all zero: not in use */
+    decree_node_id id;
+    uint64_t run;
+    struct catch_up_outgoing out;
+    struct catch_up_incoming in;
+};
+
+struct decree_registers;
+
+struct catch_up { /* all zero: nothing has begun */
+    struct catch_up_peer peers[DECREE_MEMBERS_MAX];
+    uint64_t ripe, sampled, sampled_ns; /* positions: changes before ripe are old enough */
+    bool has_notes;                     /* catch_up_next_note() may have one before the next tick */
+
+    uint32_t waiting;           /* incoming lists that are not in work yet, as a set of indexes */
+    struct catch_up_peer *peer; /* its incoming list is in work; NULL: none */
+    uint32_t turn;              /* the index of the last such peer */
+    size_t at;                  /* the next stretch, ... */
+    uint64_t passed;            /* ... of which so many versions are dealt with */
+    bool compacts;              /* the second pass over the list */
+    bool has_fetched;           /* the first pass has begun a get, so ... */
+    uint64_t record;            /* ... the second one waits until this record is durable */
+    uint64_t due_ns;
+    uint32_t fetch_count;
+    uint64_t fetched; /* versions, in this run */
+};
+
+struct catch_up_progress {
+    uint64_t behind; /* versions that the member has not confirmed; it may have them */
+    bool is_late;    /* these are more than the writes of the last moments */
+};
+
+/* ---- for the owner of the core, after START; run: any number that differs for each start of the peer ---- */
+
+/* Call it regularly, about once in a retransmission interval, and before catch_up_next_note(). */
+void catch_up_tick(struct decree_registers *registers, uint64_t now_ns);
+
+/* Returns a note that is due for a member, with a reference for the caller; NULL: none. */
+struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to, uint64_t run);
+
+/* Like a step. Input is untrusted; invalid notes are ignored. */
+void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
+                      const struct decree_value *note, uint64_t now_ns);
+
+/* Of a peer: by this node's lists. Of this node: by the lists of its peers. */
+struct catch_up_progress catch_up_progress(const struct decree_registers *registers, decree_node_id member);
+
+/* ---- inside the core ---- */
+
+void catch_up_release(struct catch_up *catch_up);
+
+/* catch_up_fetch.c: takes in a list behind its type; does a bounded amount of work, and returns false if none
+ * was due; returns when work is due, UINT64_MAX: never; drops the list of a peer. */
+void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer, struct reader *reader);
+bool catch_up_fetch(struct decree_registers *registers);
+uint64_t catch_up_fetch_at(const struct decree_registers *registers);
+void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer);
+
+#endif

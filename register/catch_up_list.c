@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: MIT */
+/* catch_up_list.c -- the table of peers, and this node as a source of lists; see catch_up.h. */
+#include <assert.h>
+
+#include "ballot.h"
+#include "registers_core.h"
+
+#define CHANGES_MAX (1u << 17)
+#define LIST_BYTES 4096u /* a list ends with the first stretch beyond this size */
+#define HEAD_BYTES_MAX (4u * VARINT_BYTES_MAX)
+#define STRETCH_BYTES_MAX (DECREE_REGISTER_KEY_BYTES_MAX + 6u * VARINT_BYTES_MAX)
+#define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a list */
+
+/* --- peers --- */
+
+static void peer_begin_scan(struct decree_registers *registers, struct catch_up_outgoing *out)
+{
+    registers_move_cursor(registers, &out->cell, registers->newest_cell);
+    out->version = out->scan_left = 0;
+    for (const struct cell *cell = out->cell; cell != NULL; cell = cell->next)
+        out->scan_left += cell->count;
+    out->scans = out->cell != NULL;
+    out->position = registers->changes.end;
+}
+
+static void peer_forget(struct decree_registers *registers, struct catch_up_peer *peer)
+{
+    registers_move_cursor(registers, &peer->out.cell, NULL);
+    decree_value_unref(peer->out.list);
+    catch_up_drop_list(&registers->catch_up, peer);
+    *peer = (struct catch_up_peer){.id = 0};
+}
+
+/* Returns DECREE_MEMBERS_MAX if the table does not have this id. */
+static uint32_t peer_index(const struct catch_up *catch_up, decree_node_id id)
+{
+    uint32_t index = 0;
+
+    while (index < DECREE_MEMBERS_MAX && catch_up->peers[index].id != id)
+        index++;
+    return index;
+}
+
+/* Returns NULL unless the node is another member. A peer that has restarted may have lost any version. */
+static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_node_id id, uint64_t run)
+{
+    struct catch_up *catch_up = &registers->catch_up;
+    uint32_t index = peer_index(catch_up, id);
+    struct catch_up_peer *peer;
+
+    if (!registers->speaks || id == registers->outbox.self || !membership_has(&registers->outbox.members, id))
+        return NULL;
+    if (index == DECREE_MEMBERS_MAX)
+        index = peer_index(catch_up, 0);
+    if (index == DECREE_MEMBERS_MAX)
+        return NULL; /* until the next tick has dropped former members */
+    peer = &catch_up->peers[index];
+    if (peer->id == id && peer->run == run)
+        return peer;
+    peer_forget(registers, peer);
+    *peer = (struct catch_up_peer){.id = id, .run = run, .out.since_ns = registers->now_ns};
+    if (registers->changes.room_max == 0)
+        registers->changes.room_max = CHANGES_MAX;
+    peer_begin_scan(registers, &peer->out);
+    return peer;
+}
+
+void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
+{
+    struct catch_up *catch_up = &registers->catch_up;
+    uint64_t needed = registers->changes.end;
+
+    if (now_ns > registers->now_ns)
+        registers->now_ns = now_ns;
+    catch_up->has_notes = false;
+    if (registers->now_ns - catch_up->sampled_ns < registers->retry_after_ns)
+        return;
+    catch_up->sampled_ns = registers->now_ns;
+    catch_up->ripe = catch_up->sampled;
+    catch_up->sampled = registers->changes.end;
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        struct catch_up_peer *peer = &catch_up->peers[i];
+
+        if (peer->id != 0 && !membership_has(&registers->outbox.members, peer->id))
+            peer_forget(registers, peer);
+        if (peer->id != 0 && peer->out.position >= registers->changes.first && peer->out.position < needed)
+            needed = peer->out.position;
+    }
+    changes_drop(&registers->changes, needed);
+}
+
+void catch_up_release(struct catch_up *catch_up)
+{
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        decree_value_unref(catch_up->peers[i].out.list);
+        catch_up_drop_list(catch_up, &catch_up->peers[i]);
+    }
+}
+
+/* --- lists --- */
+
+struct draft { /* of a list */
+    uint8_t bytes[HEAD_BYTES_MAX + LIST_BYTES + 2 * STRETCH_BYTES_MAX];
+    struct writer writer;
+    struct catch_up_stretch open; /* not written yet; count 0: none */
+    uint32_t steps, listed, bytes_max;
+};
+
+static bool draft_is_full(const struct draft *draft)
+{
+    return draft->steps == CATCH_UP_LIST_VERSIONS_MAX ||
+           (draft->listed > 0 && (size_t)(draft->writer.at - draft->bytes) + draft->open.key.size >= draft->bytes_max);
+}
+
+static void draft_close_stretch(struct draft *draft)
+{
+    const struct catch_up_stretch *stretch = &draft->open;
+
+    if (stretch->count == 0)
+        return;
+    write_varint(&draft->writer, stretch->key.size);
+    write_bytes(&draft->writer, stretch->key.data, stretch->key.size);
+    write_varint(&draft->writer, stretch->forgotten);
+    write_varint(&draft->writer, stretch->version);
+    write_varint(&draft->writer, stretch->count);
+    write_varint(&draft->writer, stretch->chosen_in.round);
+    write_varint(&draft->writer, stretch->chosen_in.node);
+    assert(!draft->writer.failed);
+    draft->open = (struct catch_up_stretch){.count = 0};
+}
+
+/* version may be NULL. A cell with a vote is not freed while the draft is made. */
+static void draft_add(struct draft *draft, const struct cell *cell, const struct cell_version *version)
+{
+    struct catch_up_stretch *open = &draft->open;
+    struct decree_ballot chosen_in = {0};
+
+    draft->steps++;
+    if (!cell_version_is_filled(version))
+        return;
+    if (version->decided)
+        chosen_in = version->voted;
+    if (open->key.data != cell->name->data || open->version + open->count != version->version ||
+        !ballot_equal(open->chosen_in, chosen_in)) {
+        draft_close_stretch(draft);
+        *open = (struct catch_up_stretch){.key = {cell->name->data, cell->name->size},
+                                          .forgotten = cell->forgotten,
+                                          .version = version->version,
+                                          .chosen_in = chosen_in};
+    }
+    open->count++;
+    draft->listed++;
+}
+
+static void draft_scan(struct decree_registers *registers, struct catch_up_outgoing *out, struct draft *draft)
+{
+    const struct cell_version *version = cell_from(out->cell, out->version);
+
+    draft_add(draft, out->cell, version);
+    if (version != NULL) {
+        out->version = version->version + 1;
+        out->scan_left -= out->scan_left > 0;
+        return;
+    }
+    out->version = 0;
+    registers_move_cursor(registers, &out->cell, out->cell->next);
+    out->scans = out->cell != NULL;
+}
+
+static void draft_change(struct decree_registers *registers, struct catch_up_outgoing *out, struct draft *draft)
+{
+    const struct change *change = changes_at(&registers->changes, out->position++);
+    const struct cell *cell = registers_find_cell(
+        registers, (struct decree_register_key){change->name->data, change->name->size});
+
+    draft_add(draft, cell, cell == NULL ? NULL : cell_find(cell, change->version));
+}
+
+/* Returns the number of versions that are not listed yet, up to a position of the changes. */
+static uint64_t list_left(const struct catch_up_outgoing *out, uint64_t end)
+{
+    uint64_t scan_left = out->scan_left > 0 ? out->scan_left : 1;
+
+    return (out->scans ? scan_left : 0) + (end > out->position ? end - out->position : 0);
+}
+
+static struct decree_value *draft_finish(struct draft *draft, uint64_t number, uint64_t later)
+{
+    uint8_t head[HEAD_BYTES_MAX], *begin;
+    struct writer writer;
+
+    draft_close_stretch(draft);
+    writer_init(&writer, head, sizeof(head));
+    write_varint(&writer, CATCH_UP_NOTE);
+    write_varint(&writer, CATCH_UP_LIST);
+    write_varint(&writer, number);
+    write_varint(&writer, later);
+    begin = draft->bytes + HEAD_BYTES_MAX - (writer.at - head);
+    memcpy(begin, head, (size_t)(writer.at - head));
+    return decree_value_copy(begin, (uint32_t)(draft->writer.at - begin));
+}
+
+/* If memory runs out, the versions of the draft are listed again with all others. */
+static void list_make(struct decree_registers *registers, struct catch_up_outgoing *out)
+{
+    uint64_t ripe = registers->catch_up.ripe, later;
+    struct draft draft = {.bytes_max = LIST_BYTES};
+
+    if (registers->value_bytes_max < LIST_BYTES) /* the transport may have small frames */
+        draft.bytes_max = registers->value_bytes_max;
+    writer_init(&draft.writer, draft.bytes + HEAD_BYTES_MAX, sizeof(draft.bytes) - HEAD_BYTES_MAX);
+    while (out->scans && !draft_is_full(&draft))
+        draft_scan(registers, out, &draft);
+    while (out->position >= registers->changes.first && out->position < ripe && !draft_is_full(&draft))
+        draft_change(registers, out, &draft);
+    later = list_left(out, ripe);
+    if (draft.listed == 0 && later == 0 && !out->has_more)
+        return;
+    out->number = registers_new_number(registers);
+    out->list = draft_finish(&draft, out->number, later);
+    out->listed = draft.listed;
+    out->has_more = later > 0 || out->list == NULL;
+    out->sendings = 0;
+    out->due_ns = 0;
+    if (out->list == NULL)
+        peer_begin_scan(registers, out);
+}
+
+/* --- notes --- */
+
+static struct decree_value *note_done(struct catch_up_incoming *in)
+{
+    uint8_t bytes[HEAD_BYTES_MAX];
+    struct writer writer;
+
+    writer_init(&writer, bytes, sizeof(bytes));
+    write_varint(&writer, CATCH_UP_NOTE);
+    write_varint(&writer, CATCH_UP_DONE);
+    write_varint(&writer, in->number);
+    in->owes_done = false;
+    return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
+}
+
+struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to, uint64_t run)
+{
+    struct catch_up_peer *peer = peer_of(registers, to, run);
+    struct catch_up_outgoing *out;
+
+    if (peer == NULL)
+        return NULL;
+    if (peer->in.owes_done)
+        return note_done(&peer->in);
+    out = &peer->out;
+    if (!out->scans && out->position < registers->changes.first)
+        peer_begin_scan(registers, out);
+    if (out->list == NULL && !out->has_more)
+        out->since_ns = registers->now_ns;
+    if (out->list == NULL && (out->has_more || list_left(out, registers->catch_up.ripe) > 0))
+        list_make(registers, out);
+    if (out->list == NULL || out->due_ns > registers->now_ns)
+        return NULL;
+    out->due_ns = registers->now_ns + (registers->retry_after_ns << out->sendings);
+    if (out->sendings < INTERVAL_DOUBLINGS)
+        out->sendings++;
+    return decree_value_ref(out->list);
+}
+
+static void note_on_done(struct decree_registers *registers, struct catch_up_outgoing *out, struct reader *reader)
+{
+    if (read_varint(reader) != out->number || !reader_done(reader) || out->list == NULL)
+        return;
+    decree_value_unref(out->list);
+    out->list = NULL;
+    registers->catch_up.has_notes |= out->has_more;
+}
+
+void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
+                      const struct decree_value *note, uint64_t now_ns)
+{
+    struct catch_up_peer *peer;
+    struct reader reader;
+    uint64_t type;
+
+    registers_begin_step(registers, now_ns);
+    peer = peer_of(registers, from, run);
+    reader_init(&reader, note->data, note->size);
+    if (peer == NULL || read_varint(&reader) != CATCH_UP_NOTE)
+        return;
+    type = read_varint(&reader);
+    if (type == CATCH_UP_LIST)
+        catch_up_on_list(registers, peer, &reader);
+    else if (type == CATCH_UP_DONE)
+        note_on_done(registers, &peer->out, &reader);
+    registers_end_step(registers);
+}
+
+/* --- progress --- */
+
+static bool progress_is_old(const struct decree_registers *registers, uint64_t since_ns)
+{
+    return registers->now_ns - since_ns > CATCH_UP_LATE_RETRIES * registers->retry_after_ns;
+}
+
+static struct catch_up_progress progress_of_self(const struct decree_registers *registers)
+{
+    struct catch_up_progress progress = {.behind = 0};
+
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        const struct catch_up_incoming *in = &registers->catch_up.peers[i].in;
+        uint64_t behind = in->later + (in->list != NULL ? in->listed : 0);
+
+        if (behind > progress.behind)
+            progress.behind = behind;
+        progress.is_late |= behind > 0 && progress_is_old(registers, in->since_ns);
+    }
+    return progress;
+}
+
+struct catch_up_progress catch_up_progress(const struct decree_registers *registers, decree_node_id member)
+{
+    uint32_t index = peer_index(&registers->catch_up, member);
+    const struct catch_up_outgoing *out;
+    uint64_t behind;
+
+    if (member == registers->outbox.self)
+        return progress_of_self(registers);
+    if (index == DECREE_MEMBERS_MAX) /* nothing is listed yet */
+        return (struct catch_up_progress){.behind = registers->cells.count};
+    out = &registers->catch_up.peers[index].out;
+    behind = list_left(out, registers->changes.end) + (out->list != NULL ? out->listed : 0);
+    return (struct catch_up_progress){.behind = behind,
+                                      .is_late = behind > 0 && progress_is_old(registers, out->since_ns)};
+}

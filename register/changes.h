@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* changes.h -- the versions that this node has recently voted for or learned, oldest first.
+ *
+ * Each change has a position, which counts from 0 in each run. The oldest changes are dropped when all peers
+ * have confirmed them, or for lack of room. A peer that needs a dropped change gets a list of all versions
+ * instead (catch_up.h).
+ */
+#ifndef DECREE_REGISTER_CHANGES_H
+#define DECREE_REGISTER_CHANGES_H
+
+#include "cell.h"
+
+struct change {
+    struct decree_value *name; /* a reference on the key */
+    uint64_t version;
+};
+
+struct changes { /* all zero: changes are only counted */
+    struct change *ring;
+    uint32_t room, room_max; /* powers of two, or 0 */
+    uint64_t first, end;     /* positions: [first, end) are kept */
+};
+
+void changes_release(struct changes *changes);
+void changes_add(struct changes *changes, const struct cell *cell, uint64_t version);
+/* Drops the changes before this position, which is at most end. */
+void changes_drop(struct changes *changes, uint64_t position);
+/* The position must be kept. Borrowed until the next add or drop. */
+const struct change *changes_at(const struct changes *changes, uint64_t position);
+
+#endif

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: MIT */
+/* register_convergence.c -- see register_convergence.h. */
+#include "register_convergence.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine_cores.h"
+#include "engine_members.h"
+#include "registers_core.h"
+
+#define RETRIES_MAX 400u
+
+static bool nobody_is_behind(struct sim_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        const struct sim_node *node = sim_cluster_node(cluster, id);
+        const struct roster *roster;
+
+        if (node->state != SIM_NODE_UP)
+            return false;
+        roster = engine_roster(node->engine);
+        for (uint32_t i = 0; i < roster->count; i++) {
+            struct engine_progress progress = engine_progress(node->engine, roster->members[i].id);
+
+            if (!progress.heard || progress.registers_behind != 0)
+                return false;
+        }
+    }
+    return true;
+}
+
+static void check_key(struct sim_cluster *cluster, unsigned id, const struct register_history *history)
+{
+    char name[16];
+    struct decree_register_key key = {(const uint8_t *)name,
+                                      (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
+    const struct cell *cell = registers_find_cell(engine_register_core(sim_cluster_node(cluster, id)->engine), key);
+    uint64_t first = cell == NULL ? 1 : cell->first;
+
+    for (uint64_t version = first; version <= history->highest; version++) {
+        const struct cell_version *known = cell == NULL ? NULL : cell_find(cell, version);
+        bool may_be_gone = version < history->highest && (version < history->may_forget || history->deletes_open > 0);
+
+        if (history->versions[version].token != 0 && !may_be_gone && !cell_version_is_filled(known))
+            verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
+                         "node %u is not shown as behind, but lacks version %" PRIu64 " of key %" PRIu64,
+                         id, version, history->key);
+    }
+    if (first + 1 < history->forgotten)
+        verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
+                     "node %u keeps version %" PRIu64 " of key %" PRIu64 ", which is deleted or forgotten",
+                     id, first, history->key);
+}
+
+void register_convergence_await(struct register_clients *clients)
+{
+    struct sim_cluster *cluster = clients->cluster;
+    struct world *world = cluster->world;
+
+    if (cluster->options->roster == 0 || clients->count == 0)
+        return;
+    for (unsigned i = 0; !world->stopped && !nobody_is_behind(cluster); i++) {
+        if (i == RETRIES_MAX) {
+            verdict_fail(cluster->verdict, "register-convergence", world->now_ns,
+                         "expected within %u retransmission intervals that no member is behind", RETRIES_MAX);
+            world_stop(world);
+            return;
+        }
+        world_run_until(world, world->now_ns + sim_cluster_retry_ns(cluster));
+    }
+    for (unsigned id = 1; id <= cluster->node_count && !world->stopped; id++)
+        for (uint64_t key = 0; key < clients->key_count; key++)
+            check_key(cluster, id, &clients->histories[key]);
+    if (cluster->verdict->failed)
+        world_stop(world);
+}
