@@ -37,7 +37,7 @@ cmd_sources = cmd_sim_sources + files(
   'registers/cmd_register.c', 'registers/register_arguments.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/founders_file.c', 'serve/etcd_config_file.c', 'serve/etcd_flags.c', 'serve/etcd_urls.c',
   'serve/security_arguments.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
-  'serve/peer_listener.c', 'serve/serve_limits.c', 'serve/shared_flags.c', 'serve/tls_flags.c', 'serve/yaml_text.c',
+  'serve/peer_listener.c', 'serve/serve_checks.c', 'serve/serve_limits.c', 'serve/shared_flags.c', 'serve/tls_flags.c', 'serve/yaml_text.c',
   'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_ask.c', 'synod/synod_get.c', 'synod/synod_json.c',
   'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',

@@ -219,8 +219,8 @@ static void sweep_one(struct kv *kv)
 {
     while (kv->swept < kv->store.slab_count && !store_is_wasteful(&kv->store, kv->swept))
         kv->swept++;
-    if (kv->swept < kv->store.slab_count)
-        rewrite_slab(kv, kv->swept++);
+    if (kv->swept < kv->store.slab_count && kv_may_copy_slab(kv, kv->swept++))
+        rewrite_slab(kv, kv->swept - 1);
     if (kv->swept >= kv->store.slab_count)
         kv->swept = UINT32_MAX; /* later slabs have no waste */
 }

@@ -79,7 +79,7 @@ struct image_writer *image_writer_new(const struct kv *kv);
 void image_writer_free(struct image_writer *writer); /* NULL is fine */
 
 /* Writes the next bytes, up to size. A call works for half a millisecond at most, so fewer bytes, or
- * none, are no sign of the end. Returns false when out of memory. */
+ * none, are no sign of the end. Returns false when out of memory, or if the store is rotten (kv_digest.h). */
 bool image_writer_read(struct image_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 
 /* Whether all bytes have been read. */

@@ -5,7 +5,10 @@
 
 #include "image.h"
 #include "image_leaves.h"
+#include "kv_inside.h"
 #include "snapshot_format.h"
+
+#define CHECK_WORK (UINT64_C(1) << 20)
 
 enum image_phase {
     PHASE_MEASURE = 1, /* the snapshot without records learns its size */
@@ -22,6 +25,7 @@ struct image_writer {
     enum image_phase phase;
     struct snapshot_writer *rest;
     struct image_slabs slabs;
+    struct slabs_check check;
     struct image_leaves leaves;
     struct image_out out;
 };
@@ -88,6 +92,21 @@ static bool write_rest(struct image_writer *writer)
     return false;
 }
 
+/* Each slab is checked after its records are written, so that no image has rot under a new checksum. */
+static bool write_slabs(struct image_writer *writer)
+{
+    bool has_more = writer->check.slab < writer->slabs.first ||
+                    image_slabs_write(&writer->slabs, &writer->out);
+    uint32_t end = has_more ? writer->slabs.first : writer->slabs.count;
+
+    if (writer->check.slab >= end)
+        return has_more;
+    if (!kv_check_slabs(writer->kv, &writer->check, end, CHECK_WORK))
+        writer->out.failed = true;
+    writer->out.work_ns += IMAGE_WORK_NS / 4;
+    return true;
+}
+
 static bool write_end(struct image_writer *writer)
 {
     uint8_t *data = image_out_add(&writer->out, IMAGE_END_BYTES);
@@ -110,7 +129,7 @@ static bool work_on_phase(struct image_writer *writer)
     case PHASE_SURVEY:
         return image_leaves_survey(&writer->leaves, &writer->out);
     case PHASE_SLABS:
-        return image_slabs_write(&writer->slabs, &writer->out);
+        return write_slabs(writer);
     case PHASE_LEAVES:
         return image_leaves_write(&writer->leaves, &writer->out);
     case PHASE_END:

@@ -22,9 +22,19 @@
 #include "kv.h"
 #include "lease.h"
 #include "member_list.h"
+#include "slab_sums.h"
 #include "store.h"
 
 #define KV_STEP_BYTES ((size_t)1 << 20) /* of keys and values that a slice of reading visits */
+
+struct kv_scrub {
+    const char *rot;    /* NULL: none was found */
+    uint32_t slab, end; /* of the pass; equal between two */
+    struct slab_walk walk;
+    size_t indexed,
+        wasted_count; /* in the slab: records found in the index; its waste at the beginning */
+    int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
+};
 
 struct kv {
     struct allocator allocator;
@@ -50,6 +60,7 @@ struct kv {
     struct members members;
     struct accounts accounts;
     struct kv_counters counters;
+    struct kv_scrub scrub;
     /* Of the last command: */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
@@ -114,6 +125,20 @@ void kv_keep_pair(struct kv *kv, const struct kv_pair *pair);
 
 /* The revision that the current command's next op sees. */
 int64_t kv_revision_within(const struct kv *kv);
+
+/* ---- kv_scrub.c ---- */
+
+/* Before a slab is rewritten. Returns false if the copy would give rotten records a new checksum. */
+bool kv_may_copy_slab(struct kv *kv, uint32_t number);
+
+struct slabs_check { /* all zero: at the first slab */
+    uint32_t slab;
+    struct slab_walk walk;
+};
+
+/* Checks the slabs of a pinned store before `end`, as far as the work (scrub.h) goes. Returns false if the store is
+ * rotten. */
+bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end, uint64_t work);
 
 /* ---- span.c ---- */
 

@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+#include "slab_sums.h"
+
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
 #define SLAB_RECORDS 8192u                  /* that fit into a slab, at their average size */
 #define WASTE_ALLOWED 4u                    /* a slab may have a quarter of waste */
@@ -224,6 +226,7 @@ uint64_t store_append(struct store *store, const struct record *record)
     size = (uint64_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes) - offset;
     assert(size <= needed);
     slab->used += (uint32_t)size;
+    slab_sum_record(slab, (uint32_t)offset);
     slab->record_count++;
     store->record_count++;
     store->record_bytes += size;
@@ -342,6 +345,7 @@ uint64_t store_rewrite_copy(const struct store *store, struct rewrite *rewrite, 
     assert(size <= rewrite->slab.size - offset);
     memcpy(rewrite->slab.bytes + offset, record_at(store, position), size);
     rewrite->slab.used += size;
+    slab_sum_record(&rewrite->slab, offset);
     rewrite->slab.record_count++;
     return (uint64_t)rewrite->number << 32 | offset;
 }
@@ -428,6 +432,7 @@ void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
     assert(slab->used == 0 && size <= slab->size);
     assert(record_count > 0);
     slab->used = size;
+    slab_sum_records(slab);
     slab->record_count = record_count;
     slab->first_revision = first_revision;
     store->mark_count = 0;

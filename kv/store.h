@@ -33,9 +33,11 @@ struct slab {
     uint32_t record_count;
     uint32_t waste; /* bytes of used, of records that nobody needs any more */
     size_t wasted_count, wasted_capacity;
-    uint32_t *wasted;       /* offsets of these records, in any order */
-    int64_t first_revision; /* main, of its first record */
-    bool in_file;           /* bytes are a mapped file, read-only */
+    uint32_t *wasted;        /* offsets of these records, in any order */
+    int64_t first_revision;  /* main, of its first record */
+    uint64_t sum, waste_sum; /* of all records, and of the first of the wasted; see slab_sums.h */
+    size_t wasted_summed;
+    bool in_file; /* bytes are a mapped file, read-only */
 };
 
 #define STORE_MARKS 64u

@@ -147,6 +147,7 @@ struct log_item *log_items_add(struct log_items *items, const uint8_t *data, siz
     assert(size > 0);
     *item = (struct log_item){.u.data = keep_bytes(items, data, size), .size = (uint32_t)size};
     items->kept_bytes += size;
+    log_items_sum_last(items);
     return item;
 }
 
@@ -166,6 +167,7 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
         if (items->last - items->first < items_max && items->kept_bytes <= bytes_max)
             return;
         items->kept_bytes -= log_items_at(items, items->first)->size;
+        log_items_unsum_first(items);
         items->first++;
     }
 }

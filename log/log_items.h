@@ -14,6 +14,7 @@
 #define DECREE_LOG_LOG_ITEMS_H
 
 #include "log_command.h"
+#include "scrub.h"
 
 struct log_item {
     union {
@@ -34,6 +35,11 @@ struct log_chunks { /* by their last item; the newest is being filled */
     struct log_chunk *oldest, *newest;
 };
 
+struct log_scrub {      /* all zero: between two passes */
+    uint64_t next, end; /* the items that the pass has yet to visit ... */
+    uint64_t rest;      /* ... and the sum that they must have */
+};
+
 struct log_items { /* initialise it with log_items_begin() */
     struct log_block **blocks;
     size_t block_count, block_room;
@@ -42,6 +48,8 @@ struct log_items { /* initialise it with log_items_begin() */
     uint64_t begin, swept, first, last;
     uint64_t kept_bytes; /* of the items from first on */
     uint64_t memory_bytes;
+    uint64_t sum, last_checksum; /* of the items from first on, when they were added; of the last */
+    struct log_scrub scrub;
 };
 
 /* An empty log, whose next item has this index. */
@@ -64,5 +72,15 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
 
 /* Frees the memory of dropped items below this index, some at a time. */
 void log_items_sweep(struct log_items *items, uint64_t below);
+
+/* ---- log_scrub.c ---- */
+
+uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index);
+
+/* The last item is new; the first is about to be dropped. */
+void log_items_sum_last(struct log_items *items);
+void log_items_unsum_first(struct log_items *items);
+
+struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "log_items.h"
 #include "state_stream.h"
 
 #define MAGIC "DLOG"
@@ -24,6 +25,7 @@ struct log_save {
     enum save_phase phase;
     struct log_limits limits;
     uint64_t begin, first, last, next;
+    uint64_t unsaved_sum; /* of the items that are still to come; a rest at the end is rot */
 };
 
 struct log_save *log_save_new(const struct ordered_log *log)
@@ -39,6 +41,7 @@ struct log_save *log_save_new(const struct ordered_log *log)
     save->first = ordered_log_first(log);
     save->last = ordered_log_last(log);
     save->next = save->begin;
+    save->unsaved_sum = ordered_log_sum(log);
     return save;
 }
 
@@ -71,6 +74,7 @@ static size_t save_item(struct log_save *save, uint64_t index)
 
     if (index >= save->first) {
         command = ordered_log_command(save->log, index, &size);
+        save->unsaved_sum -= log_item_checksum(command, size, index);
         write_varint(&head, size);
         state_add(&save->state, &head, command, size);
         return size;
@@ -121,6 +125,8 @@ int log_save_next(struct log_save *save, uint8_t *data, size_t size, size_t *ret
            state_write(&save->state, &output))
         bytes += save_element(save);
     *ret_size = (size_t)(output.at - data);
+    if (save->phase == SAVE_DONE && save->unsaved_sum != 0)
+        return DECREE_CORRUPT;
     return save->phase == SAVE_DONE ? 0 : 1;
 }
 

@@ -244,7 +244,22 @@ void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *
                                             .malformed = log->malformed};
 }
 
+uint64_t ordered_log_digest(const struct ordered_log *log)
+{
+    return log->items.last_checksum << 1;
+}
+
+struct scrub_slice ordered_log_scrub(struct ordered_log *log, uint64_t work)
+{
+    return log_items_scrub(&log->items, work);
+}
+
 /* ---- saving and loading ---- */
+
+uint64_t ordered_log_sum(const struct ordered_log *log)
+{
+    return log->items.sum;
+}
 
 uint64_t ordered_log_begin(const struct ordered_log *log)
 {

@@ -16,6 +16,7 @@
 #define DECREE_LOG_ORDERED_LOG_H
 
 #include "log_command.h"
+#include "scrub.h"
 
 struct ordered_log;
 
@@ -66,7 +67,17 @@ void ordered_log_sweep(struct ordered_log *log, uint64_t below);
 
 void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *ret_stats);
 
+/* Of the last item and its index. Members may keep different numbers of items, so the others do not count. */
+#define ORDERED_LOG_DIGEST_KIND 1u
+uint64_t ordered_log_digest(const struct ordered_log *log);
+
+/* Goes on with a pass that holds the kept items against their checksums. */
+struct scrub_slice ordered_log_scrub(struct ordered_log *log, uint64_t work);
+
 /* ---- for log_state.c ---- */
+
+/* The sum of log_item_checksum() over the kept items, as they were entered. */
+uint64_t ordered_log_sum(const struct ordered_log *log);
 
 struct log_remembered {    /* what is left of a dropped item */
     decree_node_id origin; /* 0: it had no request id */

@@ -172,18 +172,28 @@ static void list(const struct failpoint_port *port, struct line_connection *conn
     line_printf(connection, "OK\n");
 }
 
+static void plan_harm(struct failpoint_port *port, struct line_connection *connection,
+                      enum failpoint_harm harm)
+{
+    failpoints_plan_harm(port->failpoints, harm);
+    line_printf(connection, "OK\n");
+}
+
 static void help(struct line_connection *connection)
 {
     line_printf(connection,
                 "arm POINT before|after [IDS]  stop this node as a crash would, next time it gets\n"
                 "                              there; only the members IDS receive its message\n");
-    line_printf(connection,
-                "disarm [POINT]                disarm this point, or all\n"
-                "list                          print the points, and how each is armed\n"
-                "crash                         stop this node now\n"
-                "help                          print this text\n"
-                "quit                          close the connection\n"
-                "OK\n");
+    line_printf(
+        connection,
+        "disarm [POINT]                disarm this point, or all\n"
+        "list                          print the points, and how each is armed\n"
+        "crash                         stop this node now\n"
+        "skip                          leave out the store's next command, at this node only\n"
+        "flip                          flip a bit in the value that the next command puts\n"
+        "help                          print this text\n"
+        "quit                          close the connection\n"
+        "OK\n");
 }
 
 static void play(struct failpoint_port *port, struct line_connection *connection, char *line)
@@ -199,6 +209,10 @@ static void play(struct failpoint_port *port, struct line_connection *connection
         list(port, connection);
     else if (strcasecmp(word, "crash") == 0)
         failpoints_crash(port->failpoints);
+    else if (strcasecmp(word, "skip") == 0)
+        plan_harm(port, connection, FAILPOINT_SKIP);
+    else if (strcasecmp(word, "flip") == 0)
+        plan_harm(port, connection, FAILPOINT_FLIP);
     else if (strcasecmp(word, "help") == 0)
         help(connection);
     else if (strcasecmp(word, "quit") == 0)
@@ -206,7 +220,7 @@ static void play(struct failpoint_port *port, struct line_connection *connection
     else if (word[0] != '\0')
         line_printf(
             connection,
-            "ERROR unknown command '%.40s'; expected arm, disarm, list, crash, help or quit\n",
+            "ERROR unknown command '%.40s'; expected arm, disarm, list, crash, skip, flip, help or quit\n",
             word);
 }
 

@@ -5,6 +5,7 @@
  *     disarm [POINT]                  that one, or all
  *     list                            every point, how it is armed, and what it is
  *     crash                           the node stops now
+ *     skip, flip                      the next command harms the store; see enum failpoint_harm
  *     help, quit
  *
  * Each answer ends with a line that begins with OK or ERROR. IDS are names or numbers of members,

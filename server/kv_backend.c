@@ -9,6 +9,7 @@
 #include "kv_backend.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -216,13 +217,49 @@ static const struct backend_ops ops = {.propose = propose,
                                        .room = room,
                                        .hand_over = hand_over};
 
+/* If other members know the command, the comparison of the stores shows its effect. */
+static void note_skipped(struct kv_backend *backend, decree_slot slot)
+{
+    if (!backend->has_skipped)
+        log_warn(backend->stores.logger, "command_skipped",
+                 "slot=%" PRIu64 " reason=\"this release does not know the command; check that all "
+                 "members run the same one\"",
+                 slot);
+    backend->has_skipped = true;
+}
+
+/* The newest records are in memory, not in a mapped file. */
+static bool flip_value(void *context, const struct kv_change *change)
+{
+    (void)context;
+    if (change->pair.value.size > 0)
+        *(uint8_t *)(uintptr_t)change->pair.value.data ^= 1;
+    return false;
+}
+
+/* A command of one byte names only its machine. */
+static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uint32_t size)
+{
+    enum failpoint_harm harm = failpoints_take_harm(backend->failpoints);
+    int64_t next = kv_revision(backend->stores.kv) + 1;
+
+    kv_apply(backend->stores.kv, data, harm == FAILPOINT_SKIP ? 1 : size, &backend->result);
+    if (harm == FAILPOINT_FLIP)
+        kv_changes(backend->stores.kv, next, next, flip_value, NULL);
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
 
     assert(slot > 0);
     backend->stores.applied_bytes += size;
-    kv_apply(backend->stores.kv, data, size, &backend->result);
+    if (backend->failpoints == NULL)
+        kv_apply(backend->stores.kv, data, size, &backend->result);
+    else
+        apply_with_harm(backend, data, size);
+    if (backend->result.error == KV_MALFORMED)
+        note_skipped(backend, slot);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }

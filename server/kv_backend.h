@@ -19,7 +19,9 @@ struct kv_backend_rules { /* for changes of members */
 
 struct kv_backend {
     struct backend base;
-    struct host *host; /* NULL: not yet, or no more */
+    struct failpoints *failpoints; /* NULL: none */
+    bool has_skipped;              /* a command that this release does not know */
+    struct host *host;             /* NULL: not yet, or no more */
     struct kv_stores stores;
     struct kv_result result; /* of the last command applied */
     struct kv_quota quota;

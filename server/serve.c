@@ -35,12 +35,14 @@
 #include "machines.h"
 #include "notify.h"
 #include "publisher.h"
+#include "repair_limit.h"
 #include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "snapshot_file.h"
 #include "spinner.h"
 #include "start_report.h"
+#include "store_checks.h"
 
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
@@ -58,6 +60,7 @@ struct member {
     struct kv_backend backend;
     struct log_backend log_backend;
     struct machines machines;
+    struct store_checks checks;
     struct host *host;
     struct etcd_front *front;
     struct auto_compactor compactor;
@@ -230,7 +233,7 @@ static void on_member_fate(void *context, enum engine_fate fate, const char *tex
 
     member->fate = fate;
     (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
-    if (fate != ENGINE_FATE_OUTDATED)
+    if (!repair_mends(fate))
         notify_service_manager(member, "STOPPING=1");
     if (!member->stopping)
         stop_member(member);
@@ -249,6 +252,7 @@ static bool member_tidy(struct member *member)
         etcd_front_notify_watches(member->front);
     kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
     has_more = kv_backend_tidy(&member->backend);
+    has_more = store_checks_turn(&member->checks) || has_more;
     check_in_ms = kv_stores_check_in_ms(stores);
     if (check_in_ms != 0)
         loop_part_set_timer(&member->part, check_in_ms, 0);
@@ -380,6 +384,8 @@ static int member_open_node(struct member *member, char *error_text)
         .listen_port = options->peers.list[0].port,
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
+        .checks = store_checks_init(&member->checks, &member->backend, &member->log_backend,
+                                    &options->checks),
         .prepare_quorum = options->prepare_quorum,
         .vote_quorum = options->vote_quorum,
         .heartbeat_ms = options->heartbeat_ms,
@@ -401,6 +407,33 @@ static int member_open_node(struct member *member, char *error_text)
     kv_backend_attach(&member->backend, member->host, member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
     return 0;
+}
+
+static int member_listen(struct member *member, char *error_text)
+{
+    const struct serve_options *options = member->options;
+    char urls[SERVE_URLS_BYTES];
+    int error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
+                             error_text);
+
+    if (error != 0)
+        return error;
+    serve_client_urls(options, member->ports, urls);
+    error = kv_backend_set_client_urls(&member->backend, urls);
+    return sentence_explain(error_text, error);
+}
+
+/* The member may meet its fate meanwhile. */
+static int member_listen_when_checked(struct member *member, char *error_text)
+{
+    while (!member->front_is_closing && !host_comparison(member->host).is_checked)
+        uv_run(&member->loop, UV_RUN_ONCE);
+    if (member->front_is_closing)
+        return 0;
+    log_info(member->options->logger, "initial_check", "node=%s agreed_slot=%" PRIu64,
+             cluster_spec_name(&member->options->cluster, member->options->self),
+             host_comparison(member->host).agreed);
+    return member_listen(member, error_text);
 }
 
 static int open_front(struct member *member, char *error_text)
@@ -431,18 +464,9 @@ static int open_front(struct member *member, char *error_text)
         .data_dir = options->data_dir,
         .auth = options->auth,
     };
-    char urls[SERVE_URLS_BYTES];
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
-    if (error != 0)
-        return error;
-    error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
-                         error_text);
-    if (error != 0)
-        return error;
-    serve_client_urls(options, member->ports, urls);
-    error = kv_backend_set_client_urls(&member->backend, urls);
-    return sentence_explain(error_text, error);
+    return error != 0 || options->checks.at_start ? error : member_listen(member, error_text);
 }
 
 static int open_log(struct member *member, char *error_text)
@@ -474,6 +498,7 @@ static int open_failpoints(struct member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
+    member->backend.failpoints = member->failpoints;
     log_warn(
         options->logger, "failpoints_on",
         "node=%s reason=\"every program on this host can stop this member, without a certificate or a login\"",
@@ -541,7 +566,11 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
-    return error == 0 ? open_compactor(member, error_text) : error;
+    if (error == 0)
+        error = open_compactor(member, error_text);
+    if (error == 0 && member->options->checks.at_start)
+        error = member_listen_when_checked(member, error_text);
+    return error;
 }
 
 static int member_run(struct member *member, char *error_text)
@@ -551,7 +580,7 @@ static int member_run(struct member *member, char *error_text)
 
     if (error != 0) {
         stop_member(member);
-    } else {
+    } else if (!member->stopping) {
         publisher_open(&member->publisher, &member->loop, &member->backend.base,
                        cluster_spec_name(&member->options->cluster, member->options->self),
                        member->backend.client_urls, member->backend.client_url_count,
@@ -658,7 +687,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
         error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
-        *is_outdated = member->fate == ENGINE_FATE_OUTDATED && !member->has_signal;
+        *is_outdated = repair_mends(member->fate) && !member->has_signal;
     } else {
         (void)start_report_end(&member->start_report);
         stop_member(member);
@@ -678,12 +707,18 @@ out:
 
 int serve_run(const struct serve_options *options, char *error_text)
 {
-    bool is_outdated = false;
-    int error = serve_once(options, &is_outdated, error_text);
+    struct repair_limit limit = {.count = 0};
 
-    if (!is_outdated)
-        return error;
-    log_info(options->logger, "restarting", "node=%s reason=\"the start repairs the data folder\"",
-             cluster_spec_name(&options->cluster, options->self));
-    return serve_once(options, &is_outdated, error_text);
+    for (;;) {
+        bool is_outdated = false;
+        int error = serve_once(options, &is_outdated, error_text);
+
+        if (!is_outdated)
+            return error;
+        if (!repair_limit_allows(&limit))
+            return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
+        log_info(options->logger, "restarting",
+                 "node=%s reason=\"the start repairs the data folder\"",
+                 cluster_spec_name(&options->cluster, options->self));
+    }
 }

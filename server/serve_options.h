@@ -25,6 +25,12 @@ struct serve_addresses {
     struct serve_address list[SERVE_ADDRESSES_MAX];
 };
 
+struct serve_check_options { /* all zero: members are compared, and the scrub yields to clients */
+    bool at_start;           /* clients wait for the first comparison */
+    uint64_t pass_ms;        /* the scrub reads the whole store within this time */
+    uint64_t after_compaction_ms; /* the same after each compaction */
+};
+
 struct serve_options { /* borrowed until serve_run() returns; 0 takes the default */
     struct cluster_spec cluster;
     decree_node_id self;
@@ -61,6 +67,7 @@ struct serve_options { /* borrowed until serve_run() returns; 0 takes the defaul
     uint32_t connection_streams_max, header_bytes_max, header_count_max,
         request_ms; /* see http2.h */
     struct auto_compaction_options compaction;
+    struct serve_check_options checks;
     struct serve_tls_options tls;
     struct auth_options auth;
     const char *shared_flags; /* see etcd_front_options.h */

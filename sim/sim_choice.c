@@ -112,6 +112,8 @@ const char *sim_choice_options(const struct sim_choice *choice, struct sim_optio
         sim_options_calm(options, choice->seed);
     else
         sim_options_draw(options, choice->seed);
+    if (!choice->calm && scenario == NULL)
+        sim_options_draw_comparison(options);
     if (scenario != NULL) {
         scenario->prepare(options);
         roles = options->nodes;

@@ -358,8 +358,12 @@ static void override_roster(struct sim_options *options, const struct sim_overri
 {
     const struct sim_options *asked = &overrides->values;
 
+    if (asked->diverge != 0 && !overridden(overrides, "compare"))
+        options->compare = 1;
     if (overridden(overrides, "roster"))
         return;
+    if (asked->diverge != 0 || asked->compare != 0)
+        options->roster = 1;
     if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0)
         options->roster = 1;
     else if (asked->members != 0)
@@ -387,6 +391,15 @@ void sim_options_draw_bursts(struct sim_options *options)
 
     prng_init(&prng, checksum("bursts", 6, options->seed));
     options->register_burst = choose_fault(&prng, 100000, 900000);
+}
+
+void sim_options_draw_comparison(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("compare", 7, options->seed));
+    options->compare = prng_below(&prng, 3) == 0;
+    options->diverge = choose_fault(&prng, options->election / 2, 6 * options->election);
 }
 
 void sim_options_prefer_registers(struct sim_options *options,

@@ -63,6 +63,8 @@
     X(change, DURATION, "mean time between requests to change the roster")                        \
     X(wipe, DURATION, "mean time between tries to wipe a disk; with a roster")                    \
     X(damage, DURATION, "mean time between tries to damage a disk; with a roster")                \
+    X(compare, COUNT, "1: nodes with a roster compare their commands and states")                 \
+    X(diverge, DURATION, "mean time between tries to make a node's state wrong; with compare")    \
     X(change_crash, CHANCE, "share of steps of changes and repairs with a crash or a cut")        \
     X(pause, DURATION, "mean time between freezes of a node")                                     \
     X(pause_time, DURATION, "mean length of a freeze")                                            \
@@ -133,6 +135,9 @@ void sim_options_override(struct sim_options *options, const struct sim_override
 
 /* For a load on the registers: half of the seeds get bursts of sets. */
 void sim_options_draw_bursts(struct sim_options *options);
+
+/* The same for compare and diverge. */
+void sim_options_draw_comparison(struct sim_options *options);
 
 /* Puts the load on the registers: the log's clients become theirs, and the log is idle. What
  * overrides set for the registers or for broadcasts stays. */

@@ -45,6 +45,8 @@ void sim_run_open(struct sim_run *run, const struct sim_options *options, struct
         run->options.members = 0;
     else
         run->options.change = run->options.wipe = run->options.damage = 0;
+    if (options->roster == 0 || options->compare == 0)
+        run->options.compare = run->options.diverge = 0;
     run->trace = trace;
     world_init(&run->world, options->seed);
     sim_cluster_init(&run->cluster, &run->world, &run->options, &run->verdict, trace);
@@ -247,16 +249,27 @@ static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
     return run_limit(run) + (copy_ns < most_ns ? copy_ns : most_ns);
 }
 
+/* Each wrong state must be noticed and repaired. */
+static bool run_is_restored(struct sim_run *run, const char **ret_expected)
+{
+    bool is_at_rest = admin_restore(&run->faults.admin);
+
+    *ret_expected = is_at_rest ? "all nodes have the same state"
+                               : "all nodes are voters of a roster at rest";
+    return sim_tally_settle(&run->cluster) && is_at_rest;
+}
+
 void sim_run_restore_roster(struct sim_run *run)
 {
     uint64_t began_ns = run->world.now_ns, pages_before = run->cluster.register_pages;
+    const char *expected;
 
     faults_end(&run->faults, sim_cluster_everyone(&run->cluster));
-    while (!run->world.stopped && !admin_restore(&run->faults.admin)) {
+    while (!run->world.stopped && !run_is_restored(run, &expected)) {
         uint64_t limit_ns = run_limit_with_copy(run, run->cluster.register_pages - pages_before);
 
         if (run->world.now_ns >= began_ns + limit_ns)
-            liveness_fail(&run->workload, limit_ns, "all nodes are voters of a roster at rest");
+            liveness_fail(&run->workload, limit_ns, expected);
         sim_run_for(run, run->options.heartbeat);
     }
     run->faults.admin.tends = false;

@@ -45,7 +45,8 @@ static int ignore_contents(void *context, const uint8_t *data, size_t size, uint
 }
 
 /* Leaves journal->needed_lsn as the remaining checkpoint needs it. */
-static int set_checkpoints_aside(struct disk_journal *journal, const struct directory *directory)
+static int set_checkpoints_aside(struct disk_journal *journal, const struct directory *directory,
+                                 bool all)
 {
     char name[FS_NAME_MAX];
     uint64_t bytes;
@@ -60,6 +61,10 @@ static int set_checkpoints_aside(struct disk_journal *journal, const struct dire
         journal->needed_lsn = 1;
         result = disk_journal_load_checkpoint(journal, ignore_contents, NULL, &bytes,
                                               directory->error);
+        if (all && result == 0 && bytes > 0) {
+            journal->checkpoint_is_damaged = true;
+            result = DECREE_CORRUPT;
+        }
     } while (result == DECREE_CORRUPT);
     return result;
 }
@@ -108,7 +113,7 @@ static int begin_empty_journal(struct disk_journal *journal, struct store_error 
     return write_placeholder(journal, order.number, error);
 }
 
-int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error)
+static int salvage_begin(struct disk_journal *journal, bool all, struct store_error *ret_error)
 {
     struct directory directory = disk_journal_directory(journal, ret_error);
     int result;
@@ -118,11 +123,21 @@ int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_erro
         return result;
     if ((result = set_segments_aside(&directory)) != 0)
         return result;
-    if ((result = set_checkpoints_aside(journal, &directory)) != 0)
+    if ((result = set_checkpoints_aside(journal, &directory, all)) != 0)
         return result;
     if ((result = begin_empty_journal(journal, ret_error)) != 0)
         return result;
     return directory_remove(&directory, SALVAGING_NAME);
+}
+
+int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error)
+{
+    return salvage_begin(journal, false, ret_error);
+}
+
+int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error)
+{
+    return salvage_begin(journal, true, ret_error);
 }
 
 void salvage_delete(struct disk_journal *journal)

@@ -19,6 +19,10 @@
  * there, which salvage_read() never hands out. Errors: IO, NOMEM. */
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
+/* The same for a directory whose files are whole but wrong, right after disk_journal_open(): no checkpoint
+ * stays in force. Note the need in the file "members" before this call, and repeat it until it has succeeded. */
+int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
+
 struct salvage_summary {
     uint64_t records;      /* whole ones */
     decree_slot last_slot; /* the highest slot known to have had a durable vote, whole or not */

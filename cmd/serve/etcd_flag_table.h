@@ -175,7 +175,8 @@
     X(SOCKET_REUSE_ADDRESS, "socket-reuse-address", SWITCH, NEEDLESS, NULL, "decree opens its sockets with the usual options") \
     X(RAFT_READ_TIMEOUT, "raft-read-timeout", TIME, NEEDLESS, NULL, "decree has its own protocol between members") \
     X(RAFT_WRITE_TIMEOUT, "raft-write-timeout", TIME, NEEDLESS, NULL, "decree has its own protocol between members") \
-    X(FEATURE_GATES, "feature-gates", TEXT, NEEDLESS, NULL, "decree has none of these features") \
+    X(FEATURE_GATES, "feature-gates", TEXT, SERVES, "GATE=BOOL,...", \
+      "InitialCorruptCheck: serve clients only after the first comparison with the other members. CompactHashCheck: read the whole store for damage after each compaction") \
     X(DISCOVERY_DIAL_TIMEOUT, "discovery-dial-timeout", TIME, NEEDLESS, NULL, \
       "--initial-cluster names the members; decree does not discover them") \
     X(DISCOVERY_REQUEST_TIMEOUT, "discovery-request-timeout", TIME, NEEDLESS, NULL, \
@@ -219,8 +220,10 @@
       "decree does not trace requests") \
     X(DISTRIBUTED_TRACING_SAMPLING_RATE, "distributed-tracing-sampling-rate", NUMBER, NEEDLESS, NULL, \
       "decree does not trace requests") \
-    X(CORRUPT_CHECK_TIME, "corrupt-check-time", TIME, NEEDLESS, NULL, "`decree hash` compares members") \
-    X(COMPACT_HASH_CHECK_TIME, "compact-hash-check-time", TIME, NEEDLESS, NULL, "`decree hash` compares members") \
+    X(CORRUPT_CHECK_TIME, "corrupt-check-time", TIME, SERVES, "TIME", \
+      "Read the whole store for damage once in this time, also under load. Members always compare their stores") \
+    X(COMPACT_HASH_CHECK_TIME, "compact-hash-check-time", TIME, SERVES, NULL, \
+      "With the gate CompactHashCheck: read the whole store within this time after a compaction (default 1m)") \
     X(DOWNGRADE_CHECK_TIME, "downgrade-check-time", TIME, NEEDLESS, NULL, "decree has no downgrades") \
     X(EXPERIMENTAL_ENABLE_DISTRIBUTED_TRACING, "experimental-enable-distributed-tracing", SWITCH, NEEDLESS, NULL, \
       "decree does not trace requests") \
@@ -232,16 +235,16 @@
       "decree does not trace requests") \
     X(EXPERIMENTAL_DISTRIBUTED_TRACING_SAMPLING_RATE, "experimental-distributed-tracing-sampling-rate", NUMBER, NEEDLESS, NULL, \
       "decree does not trace requests") \
-    X(EXPERIMENTAL_CORRUPT_CHECK_TIME, "experimental-corrupt-check-time", TIME, NEEDLESS, NULL, \
-      "`decree hash` compares members") \
-    X(EXPERIMENTAL_COMPACT_HASH_CHECK_TIME, "experimental-compact-hash-check-time", TIME, NEEDLESS, NULL, \
-      "`decree hash` compares members") \
+    X(EXPERIMENTAL_CORRUPT_CHECK_TIME, "experimental-corrupt-check-time", TIME, SERVES, NULL, \
+      "The older name of --corrupt-check-time") \
+    X(EXPERIMENTAL_COMPACT_HASH_CHECK_TIME, "experimental-compact-hash-check-time", TIME, SERVES, NULL, \
+      "The older name of --compact-hash-check-time") \
     X(EXPERIMENTAL_DOWNGRADE_CHECK_TIME, "experimental-downgrade-check-time", TIME, NEEDLESS, NULL, \
       "decree has no downgrades") \
-    X(EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED, "experimental-compact-hash-check-enabled", SWITCH, NEEDLESS, NULL, \
-      "`decree hash` compares members") \
-    X(EXPERIMENTAL_INITIAL_CORRUPT_CHECK, "experimental-initial-corrupt-check", SWITCH, NEEDLESS, NULL, \
-      "decree checks the journal at every start") \
+    X(EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED, "experimental-compact-hash-check-enabled", SWITCH, SERVES, NULL, \
+      "The older form of the gate CompactHashCheck") \
+    X(EXPERIMENTAL_INITIAL_CORRUPT_CHECK, "experimental-initial-corrupt-check", SWITCH, SERVES, NULL, \
+      "The older form of the gate InitialCorruptCheck") \
     X(EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT, "experimental-enable-lease-checkpoint", SWITCH, NEEDLESS, NULL, \
       "decree always stores the remaining time of leases") \
     X(EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT_PERSIST, "experimental-enable-lease-checkpoint-persist", SWITCH, NEEDLESS, NULL, \

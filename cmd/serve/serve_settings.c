@@ -18,6 +18,7 @@
 #include "etcd_urls.h"
 #include "founders_file.h"
 #include "peer_listener.h"
+#include "serve_checks.h"
 #include "serve_limits.h"
 
 #define SPIN_US_DEFAULT 250u
@@ -474,6 +475,8 @@ static int serve_settings_read_times(struct reading *reading)
 
 static int read_limits(struct reading *reading)
 {
+    if (serve_checks_read(reading->settings, reading->etcd, reading->sentence) != 0)
+        return DECREE_INVALID;
     return serve_limits_read(reading->settings, reading->etcd, reading->sentence);
 }
 

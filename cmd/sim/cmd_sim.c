@@ -123,6 +123,9 @@ static void totals_add(struct sim_totals *totals, const struct sim_result *resul
     totals->members.wipes += result->members.wipes;
     totals->members.repairs += result->members.repairs;
     totals->members.renewals += result->members.renewals;
+    totals->members.spoiled += result->members.spoiled;
+    totals->members.noticed += result->members.noticed;
+    totals->members.conceded += result->members.conceded;
     totals->leaders += result->leaders;
     totals->versions += result->versions;
     totals->ballots += result->ballots;
@@ -251,6 +254,9 @@ static void print_members_and_digest(const struct sim_totals *totals)
         printf(", %" PRIu64 " changes, %" PRIu64 " wipes, %" PRIu64 " repairs (%" PRIu64
                " by renewal)",
                counts->changes, counts->wipes, counts->repairs, counts->renewals);
+    if (counts->spoiled > 0)
+        printf(", %" PRIu64 " wrong states (%" PRIu64 " ends for that, %" PRIu64 " by an operator)",
+               counts->spoiled, counts->noticed, counts->conceded);
     printf("; digest %016" PRIx64 "\n", totals->digest);
 }
 

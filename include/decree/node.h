@@ -130,7 +130,10 @@ enum decree_fate {
     DECREE_FATE_EMPTIED,    /* the member has lost its data: replace it, and join */
     DECREE_FATE_FOREIGN,    /* the directory is of another cluster or member */
     DECREE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-    DECREE_FATE_OUTDATED    /* the directory has lost records; the next open repairs it */
+    DECREE_FATE_OUTDATED,   /* the directory has lost records; the next open repairs it */
+    /* The node has applied other commands than a majority of the voters, or has another state (see
+     * decree_node_compare_states()). Drop the machine's state. The next open repairs the node. */
+    DECREE_FATE_DIVERGED
 };
 
 struct decree_member_options {
@@ -234,6 +237,17 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
  * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or
  * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
+
+/* Members always compare the commands that they have applied. After this call they compare their states too, at
+ * equal slots, which finds an apply that is not deterministic. A node that differs from a majority of the voters
+ * ends with DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
+ *
+ * digest gets the machine's context, and returns a number that is equal for equal states, also after a load; or 0
+ * if it has none at the moment. It is called on the loop thread, between commands, about six times in an election
+ * timeout, so it should return a number that apply keeps current. Only members with equal versions compare: raise
+ * the version when the digest changes. Any thread may call this. */
+void decree_node_compare_states(struct decree_node *node, uint64_t (*digest)(void *context),
+                                uint32_t version);
 
 /* Copies the members as this node knows them. Any thread may call this. */
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list);

@@ -362,6 +362,12 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
 
 /* ---- members ---- */
 
+void decree_node_compare_states(struct decree_node *node, uint64_t (*digest)(void *context),
+                                uint32_t version)
+{
+    node_members_compare(&node->members, node->options.machine.context, digest, version);
+}
+
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list)
 {
     node_members_copy(&node->members, ret_list);

@@ -73,6 +73,20 @@ static void node_members_after_turn(void *context)
         return;
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
+    if (members->has_new_checks && host_engine(members->host) != NULL)
+        engine_set_checks(host_engine(members->host), &members->checks);
+    members->has_new_checks = false;
+    uv_mutex_unlock(&members->lock);
+}
+
+/* The kinds of decree's own machines are below 2^32. */
+void node_members_compare(struct node_members *members, void *context,
+                          uint64_t (*digest)(void *context), uint32_t version)
+{
+    uv_mutex_lock(&members->lock);
+    members->checks = (struct engine_checks){
+        .context = context, .kind = UINT64_C(1) << 32 | version, .digest = digest};
+    members->has_new_checks = true;
     uv_mutex_unlock(&members->lock);
 }
 
@@ -207,7 +221,9 @@ static void node_members_on_fate(void *context, enum engine_fate fate, const cha
                                              [ENGINE_FATE_EMPTIED] = DECREE_FATE_EMPTIED,
                                              [ENGINE_FATE_FOREIGN] = DECREE_FATE_FOREIGN,
                                              [ENGINE_FATE_SUPERSEDED] = DECREE_FATE_SUPERSEDED,
-                                             [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED};
+                                             [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED,
+                                             [ENGINE_FATE_DIVERGED] = DECREE_FATE_DIVERGED,
+                                             [ENGINE_FATE_ROTTEN] = DECREE_FATE_DIVERGED};
     struct node_members *members = context;
 
     assert(fate != ENGINE_FATE_NONE && fate < sizeof(fates) / sizeof(fates[0]));

@@ -22,6 +22,8 @@ struct node_members {
     /* Under the lock; the loop thread reads the list without it: */
     struct decree_member_list list;
     struct node_change *changes; /* not completed yet, oldest first */
+    struct engine_checks checks;
+    bool has_new_checks;
 };
 
 /* Enters its callbacks in host_options. Errors: NOMEM. */
@@ -33,7 +35,9 @@ void node_members_release(struct node_members *members);
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
 void node_members_stop(struct node_members *members);
 
-/* As decree_node_members() and decree_node_change(). */
+/* As decree_node_compare_states(), decree_node_members() and decree_node_change(). */
+void node_members_compare(struct node_members *members, void *context,
+                          uint64_t (*digest)(void *context), uint32_t version);
 void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);
 int node_members_change(struct node_members *members, const struct decree_change *given,
                         decree_change_done *done, void *argument);

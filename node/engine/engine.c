@@ -287,8 +287,10 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     engine_append_records(engine, effects, registers);
     engine_hand_out_messages(engine, effects, registers);
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
-    for (uint32_t i = 0; i < effects->decision_count; i++)
+    for (uint32_t i = 0; i < effects->decision_count; i++) {
         engine_hand_out_decision(engine, &effects->decisions[i]);
+        compare_on_decision(engine, &effects->decisions[i]);
+    }
     for (uint32_t i = 0; i < effects->read_count; i++)
         engine_hand_out_read(engine, effects->reads[i]);
     engine_registers_answer(engine, registers);

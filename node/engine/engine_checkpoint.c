@@ -109,7 +109,7 @@ static void checkpoint_begin(struct engine *engine)
     struct engine_checkpoint *checkpoint = &engine->checkpoint;
     size_t saved_size = decree_paxos_save_size(engine->paxos);
 
-    assert(saved_size <= PIECE_BYTES);
+    assert(LOADER_SUM_BYTES + saved_size <= PIECE_BYTES);
     *checkpoint = (struct engine_checkpoint){.next_ns = engine->now_ns + RETRY_NS};
     if (!checkpoint_new_piece(checkpoint))
         return;
@@ -119,8 +119,9 @@ static void checkpoint_begin(struct engine *engine)
         engine_checkpoint_abandon(engine);
         return;
     }
-    decree_paxos_save(engine->paxos, checkpoint->room);
-    checkpoint->filled = (uint32_t)saved_size;
+    checkpoint->filled = (uint32_t)compare_save(engine, checkpoint->room);
+    decree_paxos_save(engine->paxos, checkpoint->room + checkpoint->filled);
+    checkpoint->filled += (uint32_t)saved_size;
     checkpoint->first = checkpoint->appends_again = true;
     checkpoint->state = ENGINE_CHECKPOINT_SAVING;
     checkpoint->slot = engine->applied;

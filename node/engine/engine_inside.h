@@ -5,6 +5,7 @@
 
 #include "engine.h"
 #include "engine_checkpoint.h"
+#include "engine_compare_inside.h"
 #include "engine_loader.h"
 #include "engine_members_inside.h"
 #include "engine_registers.h"
@@ -48,6 +49,7 @@ struct engine {
 
     struct engine_registers *registers;    /* NULL: no registers */
     struct engine_members *members;        /* NULL: they cannot change */
+    struct engine_compare *compare;        /* NULL: it does not compare */
     bool has_checkpoint, needs_checkpoint; /* needs: a newcomer waits for the first one */
     struct engine_checkpoint checkpoint;
     uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */

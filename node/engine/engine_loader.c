@@ -10,6 +10,24 @@
 
 #define SAVED_HEADER_BYTES 8u /* version and size */
 #define SAVED_BYTES_MAX (1u << 20)
+#define SUM_MAGIC "DSUM"
+
+void engine_loader_write_sum(const struct command_sum *commands, uint8_t *data)
+{
+    struct writer writer;
+
+    writer_init(&writer, data, LOADER_SUM_BYTES);
+    write_bytes(&writer, SUM_MAGIC, 4);
+    write_u32(&writer, LOADER_SUM_BYTES);
+    write_u64(&writer, commands->base);
+    write_u64(&writer, commands->sum);
+    assert(!writer.failed && writer.at == writer.end);
+}
+
+static bool loader_begins_with_sum(const uint8_t *data, size_t size)
+{
+    return size >= LOADER_SUM_BYTES && memcmp(data, SUM_MAGIC, 4) == 0;
+}
 
 decree_slot engine_loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
@@ -17,6 +35,10 @@ decree_slot engine_loader_peek(const struct decree_paxos *paxos, const uint8_t *
     decree_slot slot = 0;
     size_t saved_size;
 
+    if (loader_begins_with_sum(data, size)) {
+        data += LOADER_SUM_BYTES;
+        size -= LOADER_SUM_BYTES;
+    }
     reader_init(&reader, data, size);
     (void)read_u32(&reader);
     saved_size = read_u32(&reader);
@@ -54,7 +76,22 @@ static int loader_read_header(struct engine_loader *loader)
     return 0;
 }
 
-/* The core's part; returns how many bytes it took, or an error. */
+/* The sum has the same header as the core's part, which follows it. */
+static int loader_take_sum(struct engine_loader *loader)
+{
+    struct reader reader;
+
+    if (loader->has_sum || loader->saved_size != LOADER_SUM_BYTES)
+        return DECREE_CORRUPT;
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, LOADER_SUM_BYTES - SAVED_HEADER_BYTES);
+    loader->commands.base = read_u64(&reader);
+    loader->commands.sum = read_u64(&reader);
+    loader->has_sum = true;
+    loader->saved_bytes = loader->saved_size = 0;
+    return 0;
+}
+
+/* The sum, or the core's part; returns how many bytes it took, or an error. */
 static int loader_add_saved(struct engine_loader *loader, const struct decree_paxos *paxos,
                             const struct decree_machine *machine, const uint8_t *data, size_t size,
                             size_t *ret_taken)
@@ -77,6 +114,8 @@ static int loader_add_saved(struct engine_loader *loader, const struct decree_pa
     *ret_taken = taken;
     if (loader->saved_bytes < loader->saved_size)
         return 0;
+    if (loader_begins_with_sum(loader->saved, loader->saved_size))
+        return loader_take_sum(loader);
     error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
     if (error != 0)
         return error;
@@ -89,7 +128,7 @@ int engine_loader_add(struct engine_loader *loader, const struct decree_paxos *p
 {
     if (machine->load_begin == NULL)
         return DECREE_VERSION;
-    if (loader->load == NULL) {
+    while (loader->load == NULL && size > 0) {
         size_t taken = 0;
         int error = loader_add_saved(loader, paxos, machine, data, size, &taken);
 

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_loader.h -- takes in the contents of a checkpoint, from this node's disk or from a peer.
  *
- *     contents:  what decree_paxos_save() wrote (paxos/save.h), then what the machine's save_next wrote
+ *     contents:  the sum of commands, if all members know it; what decree_paxos_save() wrote (paxos/save.h);
+ *                what the machine's save_next wrote
+ *
+ *     the sum     0  4  "DSUM", which is no version of paxos/save.h
+ *                 4  4  bytes in all: 24
+ *                 8  8  base
+ *                16  8  sum; see engine_compare.h. Numbers are little-endian
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */
@@ -10,12 +16,24 @@
 
 #include <decree/node.h>
 
+#define LOADER_SUM_BYTES 24u
+
+struct command_sum { /* of the decisions after a slot */
+    decree_slot base;
+    uint64_t sum;
+};
+
 struct engine_loader {              /* all zero: nothing is being loaded */
     uint8_t *saved;                 /* of the core: so far, or all of it */
     size_t saved_bytes, saved_size; /* size: 0 until it is known */
     void *load;                     /* of the machine */
     decree_slot slot;               /* known when saved is complete; else 0 */
+    bool has_sum;
+    struct command_sum commands;
 };
+
+/* Writes LOADER_SUM_BYTES. */
+void engine_loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
 /* Returns the slot of the checkpoint with this first piece; 0: it is damaged. */
 decree_slot engine_loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);

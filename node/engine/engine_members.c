@@ -44,7 +44,8 @@ static void members_save(struct engine *engine)
     kept = members_to_keep(&engine->members->standing);
     if (kept.contents == NULL)
         return;
-    kept.recovered = engine->members->recovery.complete;
+    kept.recovered = engine->members->recovery.complete ||
+                     (engine->members->keeps_files && kept.repaired);
     journal->ops->keep_members(journal, &kept);
     decree_value_unref(kept.contents);
     engine->members->unsaved = false;
@@ -250,7 +251,8 @@ bool members_receive(struct engine *engine, const struct peer_message *message)
     if (members_is_silent(members) || peer_message_to(message) != engine->self)
         return false;
     if (peer_message_is_greeting(message)) {
-        greet_on_message(engine, message->u.paxos);
+        if (!compare_on_note(engine, message->u.paxos))
+            greet_on_message(engine, message->u.paxos);
         if (members->new_roster)
             members_spread_roster(engine);
         members_save(engine); /* the node may be closed before its next turn */
@@ -315,6 +317,7 @@ void members_turn(struct engine *engine)
     greet_turn(engine);
     follow_turn(engine);
     change_turn(engine);
+    compare_turn(engine);
     members_save(engine);
 }
 

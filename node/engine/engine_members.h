@@ -11,6 +11,7 @@
  * The start differs from that in engine.h:
  *
  *     1. Read the standing from the file "members", or make a new one. engine_open().
+ *        If its files are wrong: salvage_set_all_aside(), write it with STANDING_FILES_ASIDE, and begin again.
  *     2. If it has a doubt: salvage_read() into engine_salvage(), then engine_salvage_end().
  *     3. Load and restore. On CORRUPT, if standing_can_repair() or the node is recovering: standing_doubt(),
  *        write the standing as binding, salvage_set_aside(), and begin again with a new engine.
@@ -29,7 +30,9 @@ enum engine_fate { /* why a node takes no further part; its owner should close i
                    ENGINE_FATE_EMPTIED, /* the member had another folder; this one is unused, and can be erased */
                    ENGINE_FATE_FOREIGN, /* the folder has data that are not this member's in this cluster */
                    ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-                   ENGINE_FATE_OUTDATED /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_OUTDATED, /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_DIVERGED, /* it differs from a majority (engine_compare.h); likewise */
+                   ENGINE_FATE_ROTTEN    /* its state in memory has changed by itself; likewise */
 };
 
 enum engine_event_type {
@@ -43,7 +46,10 @@ enum engine_event_type {
     ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
     ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
     ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
-    ENGINE_EVENT_FATE              /* see engine_fate(); peer has shown it, if it is not 0 */
+    ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
+    ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
+    ENGINE_EVENT_DISPUTE_ENDS,
+    ENGINE_EVENT_FATE /* see engine_fate(); peer has shown it, if it is not 0 */
 };
 
 struct engine_event {
@@ -65,6 +71,7 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool lacks_base;
     /* A single founder, which has no peer to recognise, uses no slot for a roster before its first change. */
     bool saves_slots;
+    bool compares; /* see engine_compare.h */
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     /* Asked at the leader: a joining member gets its vote only when this returns true. May be NULL. */

@@ -74,6 +74,7 @@ struct engine_members {
     struct engine_follow follow;
     struct engine_repair *repair; /* NULL unless the node is in doubt or recovering */
     struct engine_recovery recovery;
+    bool keeps_files; /* that were set aside: the node had diverged, and is repaired */
     struct change_request *requests; /* in order; the first is under way */
     bool proposing, reading;         /* for a change */
     bool took_effect;                /* the configuration that was decided last */

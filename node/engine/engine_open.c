@@ -99,6 +99,7 @@ static int engine_allocate_waiters(struct engine *engine)
 
 static void engine_free(struct engine *engine)
 {
+    compare_close(engine);
     members_close(engine);
     engine_registers_close(engine->registers);
     decree_paxos_close(engine->paxos);
@@ -161,6 +162,8 @@ static int engine_open_parts(struct engine *engine, const struct engine_config *
         error = engine_open_registers(engine, config);
     if (error == 0 && config->members != NULL)
         error = members_open(engine, config->members);
+    if (error == 0 && config->members != NULL)
+        error = compare_open(engine);
     return error;
 }
 
@@ -277,8 +280,10 @@ static bool engine_apply_restored(struct engine *engine)
     assert(effects.record_count == 0);
     assert(effects.message_count == 0);
     engine->busy = true;
-    for (uint32_t i = 0; i < effects.decision_count; i++)
+    for (uint32_t i = 0; i < effects.decision_count; i++) {
         engine_hand_out_decision(engine, &effects.decisions[i]);
+        compare_on_decision(engine, &effects.decisions[i]);
+    }
     engine->busy = false;
     return effects.decision_count > 0;
 }
@@ -335,6 +340,7 @@ int engine_load_end(struct engine *engine)
         engine->has_checkpoint = true;
         engine_registers_cut(engine);
         members_on_load(engine);
+        compare_on_load(engine);
     }
     engine_loader_drop(loader, &engine->machine);
     return error;

@@ -53,6 +53,8 @@ void engine_salvage_end(struct engine *engine, decree_slot last_slot)
     struct salvaged_votes *salvaged = &engine->members->repair->salvaged;
 
     salvaged_votes_sort(salvaged);
+    if (engine->members->standing.diverged != 0 && !engine->members->standing.recovering)
+        salvaged->decided = 0;
     if (last_slot > salvaged->last)
         salvaged->last = last_slot;
 }
@@ -263,6 +265,8 @@ static void repair_finish(struct engine *engine, enum engine_event_type end)
     if (members->standing.doubt != 0)
         engine_registers_end_doubt(engine);
     members->recovery.complete = members->standing.recovering;
+    members->keeps_files = members->standing.diverged != 0;
+    members->standing.diverged = 0;
     members->standing.doubt = 0;
     members->standing.recovering = false;
     members->unsaved = members->has_news = true;

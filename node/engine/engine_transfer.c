@@ -24,7 +24,7 @@ void engine_transfer_offer(struct engine *engine, decree_node_id to)
 {
     struct journal *journal = engine->journal;
 
-    if (journal->ops->read_checkpoint != NULL &&
+    if (journal->ops->read_checkpoint != NULL && compare_may_offer(engine) &&
         (engine->loading_peers & engine_member_bit(to)) != 0)
         journal->ops->read_checkpoint(journal, to, 0, 0);
 }
@@ -262,6 +262,7 @@ static void transfer_complete(struct engine *engine)
         engine->applied = slot;
         engine->has_checkpoint = true;
         members_on_load(engine);
+        compare_on_load(engine);
         engine_lose_dropped(engine);
     }
     if (engine->hooks.on_transfer != NULL)

@@ -109,6 +109,19 @@ void failpoints_die(struct failpoints *failpoints, enum failpoint point, enum fa
     options->die(options->die_context, point, when);
 }
 
+void failpoints_plan_harm(struct failpoints *failpoints, enum failpoint_harm harm)
+{
+    failpoints->harm = harm;
+}
+
+enum failpoint_harm failpoints_take_harm(struct failpoints *failpoints)
+{
+    enum failpoint_harm harm = failpoints->harm;
+
+    failpoints->harm = 0;
+    return harm;
+}
+
 void failpoints_crash(struct failpoints *failpoints)
 {
     log_warn(failpoints->options.logger, "crash", "node=%s reason=\"the command crash",

@@ -78,6 +78,16 @@ enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum f
  * last: what is sent to them then does not wait in this process when it dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
+/* What happens to the store's next command, at this member only. */
+enum failpoint_harm {
+    FAILPOINT_SKIP = 1, /* it counts as an unknown one */
+    FAILPOINT_FLIP      /* a bit flips in the value that it has put */
+};
+
+/* The second returns the harm once, and else 0. */
+void failpoints_plan_harm(struct failpoints *failpoints, enum failpoint_harm harm);
+enum failpoint_harm failpoints_take_harm(struct failpoints *failpoints);
+
 /* Here and now. */
 void failpoints_crash(struct failpoints *failpoints);
 

@@ -23,6 +23,7 @@ struct failpoints {
     struct failpoints_options options;
     struct failpoint_arm arms[FAILPOINTS];
     atomic_bool dead;
+    enum failpoint_harm harm;
     enum failpoint reached; /* die when the messages of this turn are out */
     decree_slot delivered;  /* decisions up to it were handed out */
 

@@ -187,5 +187,7 @@ const char *host_trouble(const struct host *host)
         return host->fate;
     if (host->trouble[0] != '\0')
         return host->trouble;
+    if (host->dispute[0] != '\0')
+        return host->dispute;
     return host->repair[0] == '\0' ? NULL : host->repair;
 }

@@ -21,6 +21,7 @@
 
 #include "cluster_spec.h"
 #include "engine.h"
+#include "engine_compare.h"
 #include "failpoints.h"
 #include "host_members.h"
 #include "logger.h"
@@ -43,6 +44,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */
     struct decree_machine machine;
+    struct engine_checks checks; /* of the machine; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;
@@ -103,9 +105,13 @@ void host_unconnected_members(const struct host *host, char *ret_text, size_t si
  * Returns false otherwise. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* The fate, a complaint of the journal, or the state of a repair; NULL when all is well. Borrowed
- * until the next turn. */
+/* The fate, a complaint of the journal, a dispute, or the state of a repair; NULL when all is well.
+ * Borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
+
+/* See engine_compare.h. */
+struct engine_comparison host_comparison(const struct host *host);
+bool host_is_disputed(const struct host *host);
 
 /* Begins to close: no more turns; the disk gets what is queued; everything open completes with
  * LOST; then closed(context) is called, from the loop, and the host is gone. Not from a

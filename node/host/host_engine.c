@@ -116,6 +116,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .machine_slot = start->machine_slot,
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
+        .compares = true,
         .on_event = host_on_event,
         .may_promote = options->members.may_promote != NULL ? host_may_promote : NULL,
         .context = host,
@@ -129,5 +130,6 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
     if (error != 0)
         return sentence_fail(error_text, error, "cannot set up the core: %s",
                              decree_error_text(error));
+    engine_set_checks(host->engine, &options->checks);
     return 0;
 }

@@ -39,6 +39,76 @@ static void log_roster(const struct host *host)
              names_of_set(host, ~roster_set(roster, ROSTER_VOTER | ROSTER_REMOVED), learners));
 }
 
+/* ---- comparisons ---- */
+
+struct engine_comparison host_comparison(const struct host *host)
+{
+    return engine_comparison(host->engine);
+}
+
+bool host_is_disputed(const struct host *host)
+{
+    return host->dispute[0] != '\0';
+}
+
+static const char *difference_text(const struct host *host)
+{
+    return host_comparison(host).part == SAMPLE_COMMANDS ? "has applied other commands"
+                                                         : "has another state";
+}
+
+static void describe_divergence(struct host *host, const char *witness)
+{
+    struct engine_comparison comparison = host_comparison(host);
+    char agreed[64] = "";
+
+    if (comparison.agreed != 0 && comparison.agreed < comparison.differs)
+        (void)snprintf(agreed, sizeof(agreed), "; they agreed at slot %" PRIu64, comparison.agreed);
+    (void)snprintf(
+        host->fate, sizeof(host->fate),
+        "at slot %" PRIu64 ", %s %s than %s and a majority of the voters%s. %s", comparison.differs,
+        host->name, difference_text(host), witness, agreed,
+        host->data_dir != NULL
+            ? "At its next start the member sets its files aside, and repairs itself "
+              "from its peers"
+            : "Use `decree member replace` at a running member, and start this one again");
+}
+
+static void note_peer_differs(const struct host *host, const char *peer, decree_slot slot)
+{
+    log_warn(host->logger, "peer_diverged",
+             "node=%s peer=%s slot=%" PRIu64
+             " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
+             host->name, peer, slot, difference_text(host));
+}
+
+static void note_dispute(struct host *host, const char *peer, decree_slot slot)
+{
+    char text[SENTENCE_BYTES];
+
+    (void)snprintf(text, sizeof(text),
+                   "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
+                   "all members; or stop the wrong one, move its data directory away, and use "
+                   "`decree member replace`",
+                   slot, host->name, difference_text(host), peer);
+    host_reword(&host->members, text);
+    (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
+                   text);
+    log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"",
+              host->name, peer, slot, text);
+}
+
+static void note_dispute_ends(struct host *host, decree_slot slot)
+{
+    host->dispute[0] = '\0';
+    log_warn(host->logger, "difference_gone",
+             "node=%s slot=%" PRIu64
+             " reason=\"a majority agrees with this member, or the peer that differed is gone\"",
+             host->name, slot);
+}
+
+/* ---- fates and repairs ---- */
+
 /* witness: the peer that has shown it. */
 static void describe_fate(struct host *host, const char *witness)
 {
@@ -87,6 +157,15 @@ static void describe_fate(struct host *host, const char *witness)
             " lost its end. At its next start the member repairs itself from its peers",
             witness, host->name);
         break;
+    case ENGINE_FATE_DIVERGED:
+        describe_divergence(host, witness);
+        break;
+    case ENGINE_FATE_ROTTEN:
+        (void)snprintf(host->fate, sizeof(host->fate),
+                       "at slot %" PRIu64 ", the state of %s is damaged: %s. At its next start the "
+                       "member builds it again from its data directory",
+                       engine_applied(host->engine), host->name, host_comparison(host).rot);
+        break;
     case ENGINE_FATE_NONE:
         break;
     }
@@ -98,6 +177,12 @@ static void note_fate(struct host *host, const char *witness)
     host_reword(&host->members, host->fate);
     if (engine_fate(host->engine) == ENGINE_FATE_REMOVED)
         log_warn(host->logger, "removed", "node=%s reason=\"%s\"", host->name, host->fate);
+    else if (engine_fate(host->engine) == ENGINE_FATE_DIVERGED)
+        log_error(host->logger, "diverged", "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name,
+                  host_comparison(host).differs, host->fate);
+    else if (engine_fate(host->engine) == ENGINE_FATE_ROTTEN)
+        log_error(host->logger, "state_damaged", "node=%s slot=%" PRIu64 " reason=\"%s\"",
+                  host->name, engine_applied(host->engine), host->fate);
     else
         log_error(host->logger, "folder_refused", "node=%s reason=\"%s\"", host->name, host->fate);
 }
@@ -202,6 +287,15 @@ void host_on_event(void *context, const struct engine_event *event)
         break;
     case ENGINE_EVENT_RECOVERED:
         note_recovered(host);
+        break;
+    case ENGINE_EVENT_PEER_DIFFERS:
+        note_peer_differs(host, peer, event->slot);
+        break;
+    case ENGINE_EVENT_DISPUTE:
+        note_dispute(host, peer, event->slot);
+        break;
+    case ENGINE_EVENT_DISPUTE_ENDS:
+        note_dispute_ends(host, event->slot);
         break;
     case ENGINE_EVENT_FATE:
         note_fate(host, peer);

@@ -57,9 +57,10 @@ struct host {
     struct decree_value *roster_bytes; /* of the last answer to GET /roster */
     bool roster_due;                   /* on_roster() must be called */
     bool is_recovering;
-    bool has_ended;                  /* the owner has been notified of the fate */
-    char fate[SENTENCE_BYTES];       /* its text; empty: none */
-    char repair[HOST_TROUBLE_BYTES]; /* how the repair is doing; empty: none is needed */
+    bool has_ended;                   /* the owner has been notified of the fate */
+    char fate[SENTENCE_BYTES];        /* its text; empty: none */
+    char repair[HOST_TROUBLE_BYTES];  /* how the repair is doing; empty: none is needed */
+    char dispute[HOST_TROUBLE_BYTES]; /* see engine_compare.h; empty: none */
     struct fs *fs;
     char *data_dir;     /* NULL: none */
     bool erases_folder; /* when the host is closed */

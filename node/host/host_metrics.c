@@ -68,6 +68,7 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .repairing = host->repair[0] != '\0',
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
+    ret_metrics->comparison = host_comparison(host);
     ret_metrics->receiving = engine_transfer_progress(host->engine, &received, &bytes) != 0;
     memcpy(ret_metrics->traces, host->traces, sizeof(host->traces));
     if (host->common.journal_thread != NULL) {

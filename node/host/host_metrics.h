@@ -4,6 +4,7 @@
 #define DECREE_NODE_HOST_METRICS_H
 
 #include "engine.h"
+#include "engine_compare.h"
 #include "journal_thread.h"
 
 enum {
@@ -18,6 +19,7 @@ struct host;
 
 struct host_metrics {
     struct engine_counters engine;
+    struct engine_comparison comparison;
     struct decree_status status;
     uint64_t traces[HOST_TRACES]; /* number of events, by decree_trace_type */
     uint64_t votes;               /* slots in which the acceptor has voted */

@@ -210,6 +210,36 @@ static int set_damage_aside(struct host *host, struct host_start *start, char *e
     return replay_again(host, start, error_text);
 }
 
+/* The machine has seen nothing of these files yet. */
+static int set_divergence_aside(struct host *host, struct host_start *start, char *error_text)
+{
+    struct journal_members members = {.binding = true};
+    struct store_error store_error = {0};
+    int error;
+
+    log_warn(
+        host->logger, "files_set_aside",
+        "node=%s reason=\"the member has differed from a majority\" hint=\"after the repair, its "
+        "files stay in %s with the ending .kept; delete them when nobody needs them\"",
+        host->name, host->data_dir);
+    error = salvage_set_all_aside(host->common.disk, &store_error);
+    if (error != 0)
+        return sentence_fail(error_text, error, "%s", store_error.text);
+    start->standing.diverged = STANDING_FILES_ASIDE;
+    members.contents = standing_encode(&start->standing);
+    error = members.contents == NULL ? sentence_explain(error_text, DECREE_NOMEM)
+                                     : write_members(host, &members, error_text);
+    return error == 0 ? replay_again(host, start, error_text) : error;
+}
+
+/* A recovery makes the new cluster of the files as they are. */
+static int read_folder(struct host *host, struct host_start *start, char *error_text)
+{
+    if (start->standing.diverged == STANDING_FILES_WRONG && !host->is_recovering)
+        return set_divergence_aside(host, start, error_text);
+    return replay(host, start, error_text);
+}
+
 /* ---- the journal ---- */
 
 static int start_journal(struct host *host, const struct host_start *start, char *error_text)
@@ -235,7 +265,7 @@ static int start_journal(struct host *host, const struct host_start *start, char
 
 int host_open_journal(struct host *host, struct host_start *start, char *error_text)
 {
-    int error = host->common.disk == NULL ? 0 : replay(host, start, error_text);
+    int error = host->common.disk == NULL ? 0 : read_folder(host, start, error_text);
 
     if (start->is_damaged && host->members.can_change)
         error = set_damage_aside(host, start, error_text);

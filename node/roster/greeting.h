@@ -13,7 +13,7 @@
 #include "roster.h"
 
 /* The first byte of the value. Other notes between engines travel like greetings. */
-enum note_kind { NOTE_GREETING = 1 };
+enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3 };
 
 enum greeting_flag {
     GREETING_ASKS = 1 << 0,       /* for a greeting in return */

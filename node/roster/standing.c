@@ -4,6 +4,7 @@
 
 #define STANDING_VERSION 1u
 #define HEADER_BYTES_MAX ((size_t)5 * VARINT_BYTES_MAX)
+#define DIVERGED_SHIFT 6u
 #define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
@@ -43,7 +44,8 @@ struct decree_value *standing_encode(const struct standing *standing)
     write_varint(&writer, STANDING_VERSION);
     write_varint(&writer, standing->self);
     write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
-                              (standing->recovering ? STANDING_RECOVERING : 0u));
+                              (standing->recovering ? STANDING_RECOVERING : 0u) |
+                              (unsigned)standing->diverged << DIVERGED_SHIFT);
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
     roster_write(&standing->roster, &writer);
@@ -63,6 +65,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->self = (decree_node_id)self;
     standing->fresh = (flags & STANDING_FRESH) != 0;
     standing->recovering = (flags & STANDING_RECOVERING) != 0;
+    standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);
     if (self > INT32_MAX || roster_seat(standing->self) == 0)

@@ -3,6 +3,8 @@
  * it cannot. These are the contents of the file "members" (store/members_file.h):
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
+ *
+ * The flags 64 and 128 are the two steps of enum standing_divergence.
  */
 #ifndef DECREE_NODE_STANDING_H
 #define DECREE_NODE_STANDING_H
@@ -11,6 +13,12 @@
 
 #define STANDING_STARTS 1024u /* start_bound is raised once in so many starts */
 
+enum standing_divergence { /* of a node in doubt that has differed from a majority */
+                           STANDING_FILES_WRONG =
+                               1,               /* a start must set journal and checkpoints aside */
+                           STANDING_FILES_ASIDE /* their votes count, their decisions do not */
+};
+
 struct standing {
     decree_node_id self;
     bool fresh;           /* the folder has never met a release without rosters */
@@ -18,6 +26,7 @@ struct standing {
     uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
     /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
     uint64_t doubt;
+    enum standing_divergence diverged; /* 0: no */
     struct roster roster; /* the latest that is known to be decided; the log may be behind it */
 };
 

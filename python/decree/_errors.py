@@ -147,6 +147,7 @@ class Fate(enum.Enum):
     FOREIGN = 3
     SUPERSEDED = 4
     OUTDATED = 5
+    DIVERGED = 6
 
 
 class EndedError(ClosedError):

@@ -2,6 +2,7 @@
 """State machines in Python, behind the callbacks of struct decree_machine."""
 import contextlib
 import ctypes
+import hashlib
 import inspect
 import io
 import itertools
@@ -54,6 +55,10 @@ def check_function(name: str, function: object, argument_count: int) -> None:
         pass
     except TypeError as error:
         raise TypeError(f"{name} is called with {argument_count} argument(s): {error}") from None
+
+
+def digest_number(value: object) -> int:
+    return int.from_bytes(hashlib.blake2b(ascii(value).encode(), digest_size=8).digest(), "little")
 
 
 class Adapter:
@@ -159,6 +164,13 @@ class Adapter:
         if loaded is not self.machine and isinstance(loaded, type(self.machine)):
             raise TypeError("load must replace the state of its own machine, not return another machine")
         return 0
+
+    def wrap_digest(self, prototype: Any, digest: Callable[[Any], object]) -> Any:
+        def on_digest(_context: int) -> int:
+            return 0 if self._callbacks.failure is not None else digest_number(digest(self.machine)) | 1
+
+        check_function("digest", digest, 1)
+        return self._callbacks.wrap(prototype, on_digest, 0)
 
     def _new_stream(self, state: bytes) -> int:
         token = next(self._tokens)

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from ._convert import Bytes, to_bytes
+from ._convert import U32_MAX, Bytes, to_bytes, to_integer
 from ._library import library
 from ._machine import Adapter, Machine
 from ._options import options_struct
@@ -34,6 +34,16 @@ class Node(Replica, Generic[M_co]):
         self._adapter.attach_apply(options.machine)
         session.claim = self._adapter.claim()
         self._open(options)
+
+    def compare_states(self, digest: Callable[[M_co], object], *, version: int = 0) -> None:
+        """Has the members compare their states, beside their commands. One that differs from a majority ends as DIVERGED.
+
+        digest(machine) returns a value whose repr() is equal for equal states. It runs on the node's thread several times
+        a second, so it should be quick. Only members with equal versions compare.
+        """
+        function: Any = library().decree_node_compare_states
+        number = to_integer("version", version, highest=U32_MAX)
+        self._session.call(function, self._session.node, self._adapter.wrap_digest(function.argtypes[1], digest), number)
 
     def _propose(self, command: Bytes) -> Request[Any]:
         data = to_bytes("command", command)

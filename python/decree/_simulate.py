@@ -2,7 +2,6 @@
 """Tests a machine in a simulated cluster, under faults."""
 import ctypes
 import enum
-import hashlib
 import itertools
 import threading
 from collections.abc import Callable
@@ -15,7 +14,7 @@ from ._callbacks import Callbacks, describe
 from ._convert import U32_MAX, Bytes, to_bytes, to_integer, to_optional, wrong_type
 from ._errors import ConflictError, Error, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
-from ._machine import FAILED, Adapter, Machine, check_function
+from ._machine import FAILED, Adapter, Machine, check_function, digest_number
 from ._waiting import Outcome, check_may_block
 
 M = TypeVar("M", bound=Machine[Any])
@@ -169,8 +168,7 @@ class Simulator:
         return 0
 
     def _digest(self, _context: int, state: int) -> int:
-        text = ascii(self._functions["digest"](self._machine(state)))
-        return int.from_bytes(hashlib.blake2b(text.encode(), digest_size=8).digest(), "little")
+        return digest_number(self._functions["digest"](self._machine(state)))
 
     def _check(self, _context: int, _sim: int, _node: int, _slot: int, state: int) -> None:
         if self._functions["check"](self._machine(state)) is False:

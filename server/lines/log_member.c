@@ -20,6 +20,7 @@
 #include "log_service.h"
 #include "loop_part.h"
 #include "machines.h"
+#include "repair_limit.h"
 
 #define GRACE_MS 2000u
 #define REOPEN_MS 1000u
@@ -46,6 +47,7 @@ struct log_member {
     uint16_t port;
     bool stopping;
     bool host_closing;
+    struct repair_limit repairs;
     enum engine_fate fate; /* that stops the member */
     char fate_text[SENTENCE_BYTES];
 };
@@ -70,17 +72,32 @@ static void on_journal_failed(void *context, const char *error_text)
     uv_async_send(&member->failed);
 }
 
-/* The timer closes the node. An outdated one is opened again, which repairs it. */
+/* The timer closes the node. It is opened again if that repairs it. */
 static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
 {
     struct log_member *member = context;
 
-    if (fate != ENGINE_FATE_OUTDATED) {
+    if (!repair_mends(fate) || !repair_limit_allows(&member->repairs)) {
         member->stopping = true;
         member->fate = fate;
-        snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
+        snprintf(member->fate_text, sizeof(member->fate_text), "%s",
+                 repair_mends(fate) ? REPAIR_LIMIT_TEXT : text);
     }
     loop_part_set_timer(&member->part, 0, 0);
+}
+
+static uint64_t log_member_digest(void *context)
+{
+    const struct log_member *member = context;
+
+    return ordered_log_digest(member->backend.items) | 1;
+}
+
+static struct scrub_slice log_member_scrub(void *context, uint64_t work)
+{
+    struct log_member *member = context;
+
+    return ordered_log_scrub(member->backend.items, work);
 }
 
 static int log_member_open_node(struct log_member *member, char *error_text)
@@ -99,6 +116,10 @@ static int log_member_open_node(struct log_member *member, char *error_text)
         .tls = member->tls.peers,
         .data_dir = options->data_dir,
         .machine = machines_all(&member->machines),
+        .checks = {.context = member,
+                   .kind = ORDERED_LOG_DIGEST_KIND,
+                   .digest = log_member_digest,
+                   .scrub = log_member_scrub},
         .heartbeat_ms = options->heartbeat_ms,
         .election_ms = options->election_ms,
         .fs = options->fs,

@@ -55,6 +55,14 @@
       "Current number of slots in memory.")                                                           \
     X(decree_catch_ups_total, counter, TRACED(CATCHING_UP),                                           \
       "Total number of requests to peers for missed slots.")                                          \
+    X(decree_slot_agreed, gauge, node->comparison.agreed,                                             \
+      "Last slot at which a majority had this member's commands and state.")                          \
+    X(decree_differences_total, counter, node->comparison.differences,                                \
+      "Total number of differences between members that this member has reported.")                   \
+    X(decree_disputed, gauge, node->comparison.is_disputed,                                           \
+      "1 if this member differs from a voter and no majority decides, otherwise 0.")                  \
+    X(decree_scrubs_total, counter, node->comparison.scrubs,                                          \
+      "Total number of times that this member has read its whole store for damage.")                  \
     X(decree_checkpoints_total, counter, node->engine.checkpoints,                                    \
       "Total number of checkpoints written by this member.")                                          \
     X(decree_checkpoints_received_total, counter, node->engine.transfers,                             \

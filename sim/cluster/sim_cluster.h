@@ -27,6 +27,7 @@
 #include "sim_member.h"
 #include "sim_options.h"
 #include "sim_state.h"
+#include "sim_tally.h"
 #include "sim_trace.h"
 #include "sim_wire.h"
 
@@ -60,6 +61,7 @@ struct sim_node {
     struct engine *engine;
     struct sim_machine machine;
     struct sim_state history; /* what the machine saves */
+    struct sim_tally tally;
     struct prng prng;
     uint64_t turn_at_ns; /* the next turn that was asked for; UINT64_MAX: none */
     uint64_t turn_events[SIM_TURN_EVENTS_MAX]; /* times of events for turns, the earliest last */
@@ -115,6 +117,7 @@ struct sim_cluster {
     uint64_t crashes, checkpoints, transfers, disk_errors;
     uint64_t register_pages; /* sent, for moves and repairs */
     struct sim_member_counts counts;
+    bool has_spread; /* a checkpoint has given a wrong state to another node */
     struct sim_watch watch;
     struct sim_observer observer;
     struct roster roster; /* the latest that any node has applied */

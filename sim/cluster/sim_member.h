@@ -26,10 +26,12 @@ enum sim_folder { /* the truth about a data folder, which the engine must find o
 struct sim_member {
     decree_node_id id; /* 0: the node is unused */
     enum sim_folder folder;
-    enum engine_fate fate;     /* that has ended its last run */
-    bool recovers;             /* the next start makes a new cluster */
-    bool in_doubt, has_spoken; /* in this run */
-    uint64_t known_epoch;      /* the first roster that has its folder; 0: none */
+    enum engine_fate fate;             /* that has ended its last run */
+    bool recovers;                     /* the next start makes a new cluster */
+    bool in_doubt, has_spoken;         /* in this run */
+    uint64_t known_epoch;              /* the first roster that has its folder; 0: none */
+    bool is_suspect, edits_checkpoint; /* see sim_tally.h */
+    uint8_t edited_bits;
     /* From the durable file "members". */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
@@ -39,6 +41,8 @@ struct sim_member_counts {
     uint64_t changes; /* that operators have got accepted */
     uint64_t wipes;
     uint64_t repairs, renewals; /* the second are a part of the first */
+    uint64_t spoiled, noticed,
+        conceded; /* states made wrong; fates for that; those that an operator chose */
 };
 
 struct roster_contact sim_member_contact(unsigned node);

@@ -85,6 +85,9 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
         return latest->former != 0 && own->identity == latest->former;
     case ENGINE_FATE_OUTDATED:
         return node->member.folder == SIM_FOLDER_OUTDATED;
+    case ENGINE_FATE_DIVERGED:
+    case ENGINE_FATE_ROTTEN:
+        return sim_tally_deserves(node, fate);
     case ENGINE_FATE_NONE:
         break;
     }
@@ -109,11 +112,14 @@ static void member_on_fate(struct sim_node *node)
                                         "ends as EMPTIED",
                                         "ends as FOREIGN",
                                         "ends as SUPERSEDED",
-                                        "ends as OUTDATED"};
+                                        "ends as OUTDATED",
+                                        "ends as DIVERGED",
+                                        "ends as ROTTEN"};
     struct sim_cluster *cluster = node->cluster;
     enum engine_fate fate = engine_fate(node->engine);
 
     node->member.fate = fate;
+    cluster->counts.noticed += fate == ENGINE_FATE_DIVERGED || fate == ENGINE_FATE_ROTTEN;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s", texts[fate]);
     if (!member_deserves(node, fate))
         member_fail(node, "fate", texts[fate], "a reason for that");
@@ -137,6 +143,7 @@ void sim_member_on_event(void *context, const struct engine_event *event)
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
 
+    sim_tally_on_event(node, event);
     if (event->type == ENGINE_EVENT_FATE)
         member_on_fate(node);
     else if (event->type == ENGINE_EVENT_REPAIRED || event->type == ENGINE_EVENT_RENEWED)

@@ -57,6 +57,8 @@ static void node_release_machines(struct sim_node *node)
 
     sim_machine_release(&node->machine);
     sim_state_release(&node->history);
+    node->tally = (struct sim_tally){.sum = 0};
+    node->member.edited_bits = 0;
     if (guest != NULL)
         guest->stop(guest->context, node);
 }

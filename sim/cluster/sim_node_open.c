@@ -98,7 +98,7 @@ static int node_load(void *context, const uint8_t *data, size_t size, uint64_t b
     struct sim_node *node = context;
 
     assert(size <= bytes);
-    return engine_load(node->engine, data, size);
+    return sim_tally_load_piece(node, data, size);
 }
 
 static int node_load_end(void *context)
@@ -161,8 +161,10 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
     struct engine_members_config config = {.standing = standing,
                                            .contact = &contact,
                                            .machine_slot = machine_slot,
+                                           .compares = node->cluster->options->compare != 0,
                                            .on_event = sim_member_on_event,
                                            .context = node};
+    struct engine_checks checks = sim_tally_checks(node);
     struct salvage_summary summary;
     int error = node_open_journal(node, ret_error);
 
@@ -170,6 +172,7 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
         return error;
     config.folder = disk_journal_folder_id(node->journal.journal);
     node_open_engine(node, &config);
+    engine_set_checks(node->engine, &checks);
     if (standing->doubt != 0) {
         error = salvage_read(node->journal.journal, node_salvage, node, &summary, ret_error);
         if (error != 0)
@@ -215,6 +218,34 @@ static int node_begin_repair(struct sim_node *node, struct standing *standing,
     return node_read_folder(node, standing, machine_slot, ret_error);
 }
 
+/* The power may fail after any step. */
+static int node_set_divergence_aside(struct sim_node *node, struct standing *standing,
+                                     struct store_error *ret_error)
+{
+    struct journal_members members = {.binding = true};
+    int error = node_open_journal(node, ret_error);
+
+    if (error != 0)
+        return error;
+    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
+    if (node->power_lost)
+        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
+    standing->diverged = STANDING_FILES_ASIDE;
+    members.contents = standing_encode(standing);
+    assert(members.contents != NULL);
+    error = salvage_set_all_aside(node->journal.journal, ret_error);
+    if (error == 0)
+        error = sim_journal_write_members(&node->journal, &members, ret_error);
+    decree_value_unref(members.contents);
+    if (error == 0 && node->power_lost)
+        return store_error_set(ret_error, DECREE_IO, 0, "the power has failed");
+    if (error != 0)
+        return error;
+    node_close(node);
+    disk_restart(node->disk);
+    return 0;
+}
+
 static int node_prepare(struct sim_node *node, struct store_error *ret_error)
 {
     struct journal_members members;
@@ -235,6 +266,8 @@ static int node_open_member(struct sim_node *node, struct store_error *ret_error
     struct standing standing;
     int error = sim_member_standing(node, &standing, ret_error);
 
+    if (error == 0 && standing.diverged == STANDING_FILES_WRONG && !standing.recovering)
+        error = node_set_divergence_aside(node, &standing, ret_error);
     if (error != 0)
         return error;
     error = node_read_folder(node, &standing, 0, ret_error);

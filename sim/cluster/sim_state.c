@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_state.c -- see sim_state.h. The bytes are, for each slot, origin, incarnation, sequence, the size
- * of the value plus one (0: none) and the value. */
+ * of the value plus one (0: none) and the value. In runs that compare, the errors of the tally come first. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,12 +56,15 @@ static void *save_begin(void *context)
     struct writer writer;
 
     assert(bytes != NULL);
+    bytes->size = node->cluster->options->compare != 0 ? SIM_TALLY_SAVED_BYTES : 0;
     for (size_t i = 0; i < state->count; i++)
         bytes->size += ENTRY_BYTES +
                        (state->decisions[i].value == NULL ? 0 : state->decisions[i].value->size);
     bytes->data = malloc(bytes->size + 1);
     assert(bytes->data != NULL);
     writer_init(&writer, bytes->data, bytes->size);
+    if (node->cluster->options->compare != 0)
+        sim_tally_save(node, &writer);
     for (size_t i = 0; i < state->count; i++)
         write_decision(&writer, &state->decisions[i]);
     assert(!writer.failed && writer.at == writer.end);
@@ -146,6 +149,8 @@ static int load_end(void *context, void *load, bool accept)
     if (accept) {
         sim_state_release(&node->history);
         sim_witness_load(node);
+        if (node->cluster->options->compare != 0)
+            sim_tally_load(node, &reader);
         sim_witness_state(node);
     }
     while (accept && error == 0 && reader_left(&reader) > 0) {

@@ -69,6 +69,7 @@ void *sim_witness_apply(void *context, decree_slot slot, const uint8_t *data, ui
     judge(node->cluster);
     if (!sim_machine_decode(&command, data, size))
         return NULL;
+    sim_tally_apply(node, slot, command.operation);
     return sim_machine_apply(&node->machine, &command);
 }
 

@@ -27,7 +27,8 @@ static bool risk_is_impaired(const struct sim_cluster *cluster, const struct ros
     const struct sim_member *member = &cluster->nodes[listed->contact.port].member;
 
     return (listed->flags & ROSTER_REPLACED) != 0 ||
-           (member->id == listed->id && (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt));
+           (member->id == listed->id &&
+            (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt || member->is_suspect));
 }
 
 struct admin_request admin_describe(struct admin *admin, const struct roster_change *change)
@@ -96,7 +97,7 @@ bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)
     const struct roster_member *listed = roster_find(&admin->cluster->roster, node->member.id);
     struct risk risk = risk_now(admin);
 
-    if (listed == NULL)
+    if (listed == NULL || sim_tally_has_suspects(admin->cluster)) /* an error may spread */
         return false;
     risk.losses += !risk_is_impaired(admin->cluster, listed);
     return risk_is_bearable(&risk);

@@ -29,6 +29,7 @@ void faults_crash_node(struct faults *faults, struct sim_node *node, uint64_t me
 void fault_change(struct faults *faults); /* an operator's request */
 void fault_wipe(struct faults *faults);
 void fault_damage(struct faults *faults);
+void fault_diverge(struct faults *faults); /* fault_states.c */
 
 /* Members (fault_members.c). */
 void fault_members(

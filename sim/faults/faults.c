@@ -49,6 +49,7 @@ static const struct fault_kind kinds[] = {
     {fault_change, offsetof(struct sim_options, change)},
     {fault_wipe, offsetof(struct sim_options, wipe)},
     {fault_damage, offsetof(struct sim_options, damage)},
+    {fault_diverge, offsetof(struct sim_options, diverge)},
 };
 
 #define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv_digest.h"
 #include "kv_help.h"
 #include "kv_history.h"
 
@@ -459,6 +460,28 @@ static void check_tidied(struct history *history)
     CHECK(history, stats.changes == stats.keys + deletions);
 }
 
+/* The scrub runs between all other work, and must find nothing. */
+static void check_digests(struct history *history, uint64_t work)
+{
+    uint64_t digest, other;
+
+    (void)kv_digest_prepare(history->kv);
+    (void)kv_digest_prepare(history->twin);
+    digest = kv_digest(history->kv);
+    other = kv_digest(history->twin);
+    CHECK(history, digest == other || digest == 0 || other == 0);
+    CHECK(history, kv_scrub(history->kv, work).rot == NULL);
+}
+
+static void check_last_digests(struct history *history)
+{
+    while (kv_tidy(history->kv) || kv_digest_prepare(history->kv)) {}
+    while (kv_tidy(history->twin) || kv_digest_prepare(history->twin)) {}
+    CHECK(history, kv_digest(history->kv) != 0);
+    CHECK(history, kv_digest(history->kv) == kv_digest(history->twin));
+    CHECK(history, kv_scrub(history->twin, UINT64_MAX).rot == NULL);
+}
+
 static void check_end(struct history *history)
 {
     size_t alive;
@@ -491,6 +514,7 @@ static void run_history(uint64_t seed, uint64_t keys, unsigned steps)
     model_init(&history.model);
     for (unsigned i = 0; i < steps; i++) {
         step(&history);
+        check_digests(&history, i % 4 * SCRUB_RECORD_WORK);
         if (once_in(&history, often))
             check_range(&history);
         if (once_in(&history, 4 * often))
@@ -504,6 +528,7 @@ static void run_history(uint64_t seed, uint64_t keys, unsigned steps)
     end_snapshot(&history);
     end_image(&history);
     end_reader(&history);
+    check_last_digests(&history);
     check_tidied(&history);
     model_release(&history.model);
     kv_free(history.victim);

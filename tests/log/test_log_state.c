@@ -275,6 +275,45 @@ static void test_memory_is_freed(void **state)
     free(bytes.data);
 }
 
+static const char *scrub_all(struct ordered_log *log)
+{
+    struct scrub_slice slice;
+
+    do
+        slice = ordered_log_scrub(log, 5000);
+    while (slice.rot == NULL && slice.left != 0);
+    return slice.rot;
+}
+
+static void test_a_scrub_finds_rot_and_nothing_else(void **state)
+{
+    static uint8_t data[1 << 20];
+    struct ordered_log *log = ordered_log_new();
+    struct log_save *saving;
+    uint8_t *item;
+    uint32_t size;
+    int result;
+
+    (void)state;
+    for (uint64_t i = 0; i < 5000; i++) {
+        (void)apply(log, 3, i);
+        ordered_log_sweep(log, UINT64_MAX);
+        assert_null(ordered_log_scrub(log, i % 3 * SCRUB_RECORD_WORK).rot);
+    }
+    assert_true(ordered_log_first(log) > 1);
+    assert_null(scrub_all(log));
+    item = (uint8_t *)(uintptr_t)ordered_log_command(log, ordered_log_first(log), &size);
+    item[size - 1] ^= 1;
+    assert_non_null(scrub_all(log));
+    saving = log_save_new(log);
+    do
+        result = log_save_next(saving, data, sizeof(data), &(size_t){0});
+    while (result == 1);
+    assert_int_equal(result, DECREE_CORRUPT);
+    log_save_free(saving);
+    ordered_log_free(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +321,7 @@ int main(void)
         cmocka_unit_test(test_a_loaded_log_goes_on_as_the_saved_one),
         cmocka_unit_test(test_damaged_bytes_are_refused),
         cmocka_unit_test(test_memory_is_freed),
+        cmocka_unit_test(test_a_scrub_finds_rot_and_nothing_else),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,6 +47,21 @@ def test_a_restart_loads_the_saved_state(kind, method, tmp_path, monkeypatch):
         kind(Forgetful(), data_dir=".")
 
 
+def test_a_node_with_another_state_ends_and_its_next_open_repairs_it(on_hub, tmp_path):
+    def open_node(name):
+        node = decree.Node(Counter(), name=name, data_dir=tmp_path / name, **on_hub)
+        node.compare_states(lambda counter: counter.value)
+        return node
+
+    nodes = [open_node(name) for name in NAMES]
+    nodes[0].propose(b"1", timeout=WAIT)
+    nodes[2].read(lambda counter: setattr(counter, "value", 7), timeout=WAIT)
+    with pytest.raises(decree.EndedError, match=r"at slot \d+, c has another state than") as ended:
+        nodes[2].wait_closed(WAIT)
+    assert ended.value.fate == decree.Fate.DIVERGED
+    assert value_of(open_node("c")) == 1
+
+
 def test_broadcast_keeps_the_order_of_each_origin(on_hub):
     class Inbox(list):
         def deliver(self, origin, message):

@@ -42,6 +42,8 @@ endforeach
 test('sim-repairs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--nodes', '3', '--founders', '0',
   '--damage', '100ms', '--change', '0', '--wipe', '0', '--register-clients', '8', '--value-bytes', '3000', '--operations', '200',
   '--checkpoint-bytes', '16k'])
+test('sim-divergence-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--diverge', '300ms',
+  '--checkpoint-bytes', '16k'])
 # All subsets of damaged pairs: three records at three nodes, two at four and at five.
 foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
   test('sim-damaged-records-' + nodes, simulate, args: ['--scenario', 'damaged_records', '--nodes', nodes, '--seeds', seeds],

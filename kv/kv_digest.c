@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_digest.c -- see kv_digest.h. */
+#include "kv_digest.h"
+
+#include "checksum.h"
+#include "kv_inside.h"
+
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+#define WASTE_WORK (UINT64_C(1) << 20) /* in a slice */
+
+/* Beyond these, only the numbers count: a digest must be quick. */
+#define LEASES_READ_MAX 4096u
+#define GRANTS_BYTES_READ_MAX (64u << 10)
+#define NAMES_READ_MAX 1024u
+
+static uint64_t digest_number(uint64_t digest, uint64_t number)
+{
+    digest = (digest ^ number) * ODD_FACTOR;
+    return digest ^ digest >> 32;
+}
+
+static uint64_t digest_bytes(uint64_t digest, struct kv_bytes bytes)
+{
+    return digest_number(digest, checksum(bytes.data, bytes.size, 0));
+}
+
+/* Each store has its leases in another order. */
+static uint64_t digest_leases(uint64_t digest, const struct kv *kv)
+{
+    const struct lease *lease;
+    uint64_t sum = 0;
+    size_t at = 0;
+
+    while (kv->leases.count <= LEASES_READ_MAX && (lease = leases_next(&kv->leases, &at)) != NULL) {
+        uint64_t one = digest_number(1, (uint64_t)lease->id);
+
+        one = digest_number(one, (uint64_t)lease->granted);
+        one = digest_number(one, (uint64_t)lease->remaining);
+        one = digest_number(one, lease->stamp);
+        sum += digest_number(one, lease->keys.count);
+    }
+    digest = digest_number(digest, kv->leases.count);
+    digest = digest_number(digest, kv->lease_stamp);
+    digest = digest_number(digest, kv->leases_begun);
+    return digest_number(digest, sum);
+}
+
+static uint64_t digest_role(uint64_t digest, const struct account_role *role)
+{
+    digest = digest_bytes(digest, role->name);
+    for (size_t i = 0; i < role->permissions.count; i++) {
+        const struct auth_permission *permission = &role->permissions.all[i];
+
+        digest = digest_number(digest, permission->access);
+        digest = digest_bytes(digest_bytes(digest, permission->key), permission->range_end);
+    }
+    return digest;
+}
+
+static uint64_t digest_user(uint64_t digest, const struct account *user)
+{
+    digest = digest_bytes(digest, user->name);
+    digest = digest_bytes(digest, (struct kv_bytes){user->hash, user->hash_size});
+    for (size_t i = 0; i < user->roles.count; i++)
+        digest = digest_bytes(digest, user->roles.names[i]);
+    return digest;
+}
+
+static uint64_t digest_accounts(uint64_t digest, const struct accounts *accounts)
+{
+    digest = digest_number(digest, accounts->revision << 1 | accounts->is_enabled);
+    digest = digest_number(digest, (uint64_t)accounts->users.count << 32 | accounts->roles.count);
+    if (accounts->users.count + accounts->roles.count > NAMES_READ_MAX ||
+        accounts->grants_bytes > GRANTS_BYTES_READ_MAX)
+        return digest;
+    for (size_t i = 0; i < accounts->roles.count; i++)
+        digest = digest_role(digest, accounts->roles.values[i]);
+    for (size_t i = 0; i < accounts->users.count; i++)
+        digest = digest_user(digest, accounts->users.values[i]);
+    return digest;
+}
+
+static uint64_t digest_cluster(uint64_t digest, const struct kv *kv)
+{
+    for (size_t i = 0; i < kv->alarm_count; i++)
+        digest = digest_number(digest_number(digest, kv->alarms[i].member), kv->alarms[i].type);
+    for (size_t i = 0; i < kv->members.count; i++) {
+        const struct kv_member *member = &kv->members.all[i];
+
+        digest = digest_bytes(digest_number(digest, member->id), member->name);
+        for (size_t k = 0; k < member->url_count; k++)
+            digest = digest_bytes(digest, member->urls[k]);
+    }
+    return digest;
+}
+
+/* Returns true if the store has exactly the records that can be read, beside its waste. */
+static bool digest_is_trimmed(const struct kv *kv)
+{
+    return kv->deletions == NULL && (kv->compacted < 0 || kv->trimmed > kv->compacted);
+}
+
+uint64_t kv_digest(const struct kv *kv)
+{
+    uint64_t digest = 0;
+
+    if (!digest_is_trimmed(kv) || kv->scrub.rot != NULL)
+        return 0;
+    for (uint32_t i = 0; i < kv->store.slab_count; i++) {
+        const struct slab *slab = &kv->store.slabs[i];
+
+        if (slab->wasted_summed < slab->wasted_count)
+            return 0;
+        digest += slab->sum - slab->waste_sum;
+    }
+    digest = digest_number(digest, (uint64_t)kv->revision);
+    digest = digest_number(digest, (uint64_t)kv->compacted);
+    digest = digest_number(digest, kv->index.alive);
+    digest = digest_accounts(digest_leases(digest, kv), &kv->accounts);
+    return digest_cluster(digest, kv) | 1;
+}
+
+/* It waits for the sweep, so that the waste of slabs that are copied is never read. */
+bool kv_digest_prepare(struct kv *kv)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+    uint64_t work = WASTE_WORK;
+
+    if (scrub->summed_compacted == kv->compacted + 1 || !kv_is_tidy(kv))
+        return false;
+    for (uint32_t i = 0; i < kv->store.slab_count; i++)
+        if (!slab_sum_waste(&kv->store.slabs[i], &work))
+            return true;
+    scrub->summed_compacted = kv->compacted + 1;
+    return false;
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_scrub.c -- see kv_digest.h.
+ *
+ * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
+ * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
+ * there. The count is void if the slab gets more waste meanwhile.
+ */
+#include <assert.h>
+
+#include "kv_digest.h"
+#include "kv_inside.h"
+
+#define ROT_IN_MEMORY "records in memory have a wrong checksum"
+#define ROT_IN_FILE "records in a slab file have a wrong checksum"
+#define ROT_IN_INDEX "the index does not match the records"
+
+/* A reader may change this of a const store, because no answer depends on it. */
+static void scrub_note_rot(const struct kv *kv, const struct slab *slab)
+{
+    ((struct kv *)(uintptr_t)kv)->scrub.rot = slab->in_file ? ROT_IN_FILE : ROT_IN_MEMORY;
+}
+
+/* Returns the work. */
+static uint64_t scrub_step(const struct kv *kv, struct slab_walk *walk, uint32_t number,
+                           enum slab_step *ret_step, struct record *ret_record)
+{
+    const struct slab *slab = &kv->store.slabs[number];
+    uint32_t offset = walk->offset;
+
+    assert(number < kv->store.slab_count);
+    *ret_step = slab_walk_next(walk, slab, ret_record);
+    if (*ret_step == SLAB_ROTTEN)
+        scrub_note_rot(kv, slab);
+    return *ret_step == SLAB_RECORD ? walk->offset - offset + SCRUB_RECORD_WORK : 1;
+}
+
+/* ---- for those that copy records ---- */
+
+bool kv_may_copy_slab(struct kv *kv, uint32_t number)
+{
+    const struct slab *slab = &kv->store.slabs[number];
+
+    if (slab->waste < slab->used && !slab_is_whole(slab)) {
+        scrub_note_rot(kv, slab);
+        return false;
+    }
+    if (kv->scrub.slab == number)
+        kv->scrub.walk = (struct slab_walk){.offset = 0};
+    return true;
+}
+
+bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end, uint64_t work)
+{
+    struct record record;
+    enum slab_step step;
+
+    for (uint64_t done = 0; done < work && check->slab < end && kv->scrub.rot == NULL;) {
+        done += scrub_step(kv, &check->walk, check->slab, &step, &record);
+        if (step == SLAB_WHOLE)
+            *check = (struct slabs_check){.slab = check->slab + 1};
+    }
+    return kv->scrub.rot == NULL;
+}
+
+/* ---- the scrub ---- */
+
+static bool scrub_is_indexed(const struct kv *kv, const struct record *record, uint64_t position)
+{
+    struct index_cursor cursor;
+    const uint64_t *mark;
+
+    if (!index_seek(&kv->index, record->key, &cursor))
+        return false;
+    mark = key_index_find(index_at(&kv->index, &cursor), position);
+    return mark != NULL && ((*mark & KEY_INDEX_DELETED) != 0) == record->tombstone;
+}
+
+static void scrub_begin_slab(struct kv *kv)
+{
+    const struct kv_slab_file_port *files = &kv->store.files;
+    struct kv_scrub *scrub = &kv->scrub;
+    const struct slab *slab = &kv->store.slabs[scrub->slab];
+
+    scrub->indexed = 0;
+    scrub->wasted_count = slab->wasted_count;
+    if (scrub->slab + 1 < scrub->end && slab[1].in_file && files->prefetch != NULL)
+        files->prefetch(files->context, slab[1].bytes, slab[1].used);
+}
+
+static void scrub_end_slab(struct kv *kv)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+    const struct slab *slab = &kv->store.slabs[scrub->slab];
+
+    if (scrub->wasted_count == slab->wasted_count &&
+        scrub->indexed + slab->wasted_count != slab->record_count)
+        scrub->rot = ROT_IN_INDEX;
+    scrub->slab++;
+    scrub->walk = (struct slab_walk){.offset = 0};
+}
+
+static uint64_t scrub_record(struct kv *kv)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+    uint64_t position = (uint64_t)scrub->slab << 32 | scrub->walk.offset, work;
+    struct record record;
+    enum slab_step step;
+
+    if (scrub->walk.offset == 0)
+        scrub_begin_slab(kv);
+    work = scrub_step(kv, &scrub->walk, scrub->slab, &step, &record);
+    if (step == SLAB_RECORD)
+        scrub->indexed += scrub_is_indexed(kv, &record, position);
+    else if (step == SLAB_WHOLE)
+        scrub_end_slab(kv);
+    return work;
+}
+
+static uint64_t scrub_work_left(const struct kv *kv)
+{
+    uint64_t work = 0;
+
+    for (uint32_t i = kv->scrub.slab; i < kv->scrub.end; i++)
+        work += 1 + kv->store.slabs[i].used +
+                (uint64_t)kv->store.slabs[i].record_count * SCRUB_RECORD_WORK;
+    return work;
+}
+
+struct scrub_slice kv_scrub(struct kv *kv, uint64_t work)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+    uint64_t done = 0;
+
+    assert(kv->sub == 0);
+    if (scrub->slab == scrub->end) {
+        scrub->slab = 0;
+        scrub->end = kv->store.slab_count;
+    }
+    while (done < work && scrub->slab < scrub->end && scrub->rot == NULL)
+        done += scrub_record(kv);
+    return (struct scrub_slice){scrub->rot, done, scrub_work_left(kv)};
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT */
+/* store_checks.c -- see store_checks.h. */
+#include "store_checks.h"
+
+#include <assert.h>
+
+#include "kv_digest.h"
+#include "kv_propose.h"
+#include "rights.h"
+
+#define MS_NS UINT64_C(1000000)
+
+static uint64_t checks_digest(void *context)
+{
+    const struct store_checks *checks = context;
+    uint64_t digest = kv_digest(checks->store->stores.kv);
+
+    return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
+}
+
+/* The store is asked in each slice, because it may have met rot outside of its scrub. */
+static struct scrub_slice checks_scrub(void *context, uint64_t work)
+{
+    struct store_checks *checks = context;
+    struct scrub_slice slice = kv_scrub(checks->store->stores.kv, checks->scrubs_log ? 0 : work);
+    uint64_t done = slice.done;
+
+    if (slice.rot != NULL || (slice.left != 0 && !checks->scrubs_log))
+        return slice;
+    slice = ordered_log_scrub(checks->log->items, work > done ? work - done : 0);
+    slice.done += done;
+    checks->scrubs_log = slice.left != 0;
+    return slice;
+}
+
+struct engine_checks store_checks_init(struct store_checks *checks, struct kv_backend *store,
+                                       struct log_backend *log,
+                                       const struct serve_check_options *options)
+{
+    *checks = (struct store_checks){
+        .store = store, .log = log, .options = *options, .compacted = -1};
+    return (struct engine_checks){.context = checks,
+                                  .kind = KV_DIGEST_KIND << 16 | ORDERED_LOG_DIGEST_KIND,
+                                  .digest = checks_digest,
+                                  .scrub = checks_scrub,
+                                  .pass_ns = options->pass_ms * MS_NS};
+}
+
+/* ---- the alarm ---- */
+
+static bool checks_alarm_is_raised(const struct kv *kv)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (alarms[i].type == ALARM_CORRUPT)
+            return true;
+    return false;
+}
+
+/* If the alarm was lost, the next turn raises it again. */
+static void checks_on_raised(void *argument, int error, decree_slot slot, void *result)
+{
+    struct store_checks *checks = argument;
+
+    (void)error;
+    (void)slot;
+    (void)result;
+    assert(checks->is_raising);
+    checks->is_raising = false;
+}
+
+/* As in etcd, the alarm names no member if no majority shows which one is wrong. */
+static void checks_raise_alarm(struct store_checks *checks)
+{
+    struct backend *backend = &checks->store->base;
+    const struct kv *kv = checks->store->stores.kv;
+    struct command command = {.op = COMMAND_ALARM,
+                              .caller = rights_server_caller(kv),
+                              .u.alarm = {.type = ALARM_CORRUPT, .activate = true}};
+    struct decree_value *value;
+
+    if (checks->is_raising || checks_alarm_is_raised(kv) ||
+        (value = command_value(&command)) == NULL)
+        return;
+    checks->is_raising = backend->ops->propose(backend, value, checks_on_raised, checks) == 0;
+    decree_value_unref(value);
+}
+
+/* ---- turns ---- */
+
+static void checks_follow_compaction(struct store_checks *checks)
+{
+    int64_t compacted = kv_compacted(checks->store->stores.kv);
+    struct engine *engine;
+
+    if (compacted == checks->compacted || (engine = host_engine(checks->store->host)) == NULL)
+        return;
+    checks->compacted = compacted;
+    engine_scrub_within(engine, checks->options.after_compaction_ms * MS_NS);
+}
+
+bool store_checks_turn(struct store_checks *checks)
+{
+    if (checks->store == NULL || checks->store->host == NULL)
+        return false;
+    if (host_is_disputed(checks->store->host))
+        checks_raise_alarm(checks);
+    if (checks->options.after_compaction_ms != 0)
+        checks_follow_compaction(checks);
+    return kv_digest_prepare(checks->store->stores.kv);
+}

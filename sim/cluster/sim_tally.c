@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_tally.c -- see sim_tally.h. */
+#include "sim_tally.h"
+
+#include <assert.h>
+#include <inttypes.h>
+
+#include "engine_loader.h"
+#include "sim_node_inside.h"
+
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+#define SUM_BASE_AT 8u /* in a checkpoint; see engine_loader.h */
+
+/* ---- the machine ---- */
+
+/* Now and then the digest is unknown, as during a compaction. */
+static uint64_t tally_digest(void *context)
+{
+    struct sim_node *node = context;
+
+    return prng_below(&node->prng, 8) == 0 ? 0 : node->tally.sum + node->tally.error;
+}
+
+static struct scrub_slice tally_scrub(void *context, uint64_t work)
+{
+    const struct sim_node *node = context;
+
+    return (struct scrub_slice){.rot = node->tally.is_rotten ? "a bit has flipped" : NULL,
+                                .done = work};
+}
+
+struct engine_checks sim_tally_checks(struct sim_node *node)
+{
+    return (struct engine_checks){.context = node, .digest = tally_digest, .scrub = tally_scrub};
+}
+
+void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation)
+{
+    struct sim_tally *tally = &node->tally;
+    uint64_t effect = (slot << 32 ^ operation) * ODD_FACTOR;
+
+    tally->sum += effect;
+    if (tally->next != 0)
+        tally->error += tally->next == TALLY_SKIP ? -effect : prng_next(&node->prng) | 1;
+    tally->next = 0;
+}
+
+void sim_tally_save(const struct sim_node *node, struct writer *writer)
+{
+    write_u64(writer, node->tally.error);
+    write_u64(writer, node->tally.other);
+}
+
+static bool tally_is_wrong(const struct sim_tally *tally)
+{
+    return tally->error != 0 || tally->other != 0;
+}
+
+void sim_tally_load(struct sim_node *node, struct reader *reader)
+{
+    node->tally = (struct sim_tally){.error = read_u64(reader)};
+    node->tally.other = read_u64(reader) ^ node->member.edited_bits;
+    node->member.edited_bits = 0;
+    if (!tally_is_wrong(&node->tally))
+        return;
+    node->cluster->has_spread = node->cluster->has_spread || !node->member.is_suspect;
+    node->member.is_suspect = true;
+}
+
+/* ---- faults ---- */
+
+void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
+{
+    static const char *const texts[] = {"",          "APPLIES WRONGLY", "SKIPS A COMMAND",
+                                        "BIT FLIPS", "MEMORY ROTS",     "OTHER COMMANDS"};
+    struct sim_cluster *cluster = node->cluster;
+
+    assert(node->state != SIM_NODE_DOWN);
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s", texts[fault]);
+    cluster->counts.spoiled++;
+    node->member.is_suspect = true;
+    if (fault == TALLY_FLIP)
+        node->tally.error ^= UINT64_C(1) << prng_below(&node->prng, 64);
+    else if (fault == TALLY_ROT)
+        node->tally.is_rotten = true;
+    else if (fault == TALLY_OTHER_COMMANDS)
+        node->member.edits_checkpoint = true;
+    else
+        node->tally.next = fault;
+}
+
+/* A sum with a later base is replaced by that of the peers, so its error would not last. */
+int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size)
+{
+    uint8_t head[LOADER_SUM_BYTES];
+    bool edits = node->member.edits_checkpoint && node->member.folder == SIM_FOLDER_WHOLE;
+    int error;
+
+    node->member.edits_checkpoint = false;
+    engine_loader_write_sum(&(struct command_sum){.base = 0}, head);
+    if (!edits || size < sizeof(head) || memcmp(data, head, SUM_BASE_AT + sizeof(uint64_t)) != 0)
+        return engine_load(node->engine, data, size);
+    memcpy(head, data, sizeof(head));
+    node->member.edited_bits = (uint8_t)(1u << prng_below(&node->prng, 8));
+    head[sizeof(head) - 1] ^= node->member.edited_bits;
+    error = engine_load(node->engine, head, sizeof(head));
+    return error != 0 ? error : engine_load(node->engine, data + sizeof(head), size - sizeof(head));
+}
+
+/* ---- the checker ---- */
+
+bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate)
+{
+    if (fate == ENGINE_FATE_ROTTEN)
+        return node->tally.is_rotten;
+    return node->member.is_suspect || node->cluster->has_spread;
+}
+
+void sim_tally_on_event(struct sim_node *node, const struct engine_event *event)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    if (event->type != ENGINE_EVENT_PEER_DIFFERS && event->type != ENGINE_EVENT_DISPUTE)
+        return;
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s %u at %" PRIu64,
+                  event->type == ENGINE_EVENT_DISPUTE ? "DISPUTE with" : "outvotes", event->peer,
+                  event->slot);
+    if (cluster->counts.spoiled > 0)
+        return;
+    verdict_fail(cluster->verdict, "divergence", cluster->world->now_ns,
+                 "node %u: member %u differs at slot %" PRIu64
+                 "; expected no alarm without a fault",
+                 node->id, event->peer, event->slot);
+    world_stop(cluster->world);
+}
+
+static bool tally_runs(const struct sim_node *node)
+{
+    uint64_t received, bytes;
+
+    return node->state == SIM_NODE_UP && node->member.fate == ENGINE_FATE_NONE &&
+           engine_transfer_progress(node->engine, &received, &bytes) == 0;
+}
+
+bool sim_tally_has_suspects(struct sim_cluster *cluster)
+{
+    bool has_suspects = false;
+
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        struct sim_node *node = &cluster->nodes[id];
+        const struct sim_tally *tally = &node->tally;
+
+        if (tally_runs(node) && !tally_is_wrong(tally) && !tally->is_rotten && tally->next == 0 &&
+            !node->member.edits_checkpoint)
+            node->member.is_suspect = false;
+        has_suspects = has_suspects || node->member.is_suspect;
+    }
+    return has_suspects;
+}
+
+/* One node at a time, so that the others keep all decisions. */
+static void tally_decide_dispute(struct sim_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        if (cluster->nodes[id].member.fate == ENGINE_FATE_DIVERGED)
+            return;
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        struct sim_node *node = &cluster->nodes[id];
+
+        if (tally_runs(node) && tally_is_wrong(&node->tally) &&
+            engine_comparison(node->engine).is_disputed && engine_concede(node->engine)) {
+            cluster->counts.conceded++;
+            return;
+        }
+    }
+}
+
+bool sim_tally_settle(struct sim_cluster *cluster)
+{
+    const struct sim_tally *first = &cluster->nodes[1].tally;
+    bool is_settled = true;
+
+    if (cluster->counts.spoiled == 0)
+        return true;
+    tally_decide_dispute(cluster);
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        struct sim_node *node = &cluster->nodes[id];
+
+        node->tally.next = 0;
+        node->member.edits_checkpoint = false;
+        is_settled = is_settled && tally_runs(node) && !node->tally.is_rotten &&
+                     node->tally.error == first->error && node->tally.other == first->other &&
+                     !engine_comparison(node->engine).is_disputed;
+    }
+    return is_settled;
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_tally.h -- a part of a node's state that faults can make wrong, and the checker of the comparison of members.
+ *
+ * The tally is a sum over the applied commands. The machine's digest covers it, and checkpoints carry its errors.
+ * No client reads it, so all other checkers still judge the run.
+ *
+ * A node is a suspect from its fault until it runs with the right state again. Only a suspect may end as DIVERGED,
+ * unless a checkpoint has spread an error: the wrong nodes can then be a majority.
+ */
+#ifndef DECREE_SIM_TALLY_H
+#define DECREE_SIM_TALLY_H
+
+#include "bytes.h"
+#include "engine_compare.h"
+#include "engine_members.h"
+
+#define SIM_TALLY_SAVED_BYTES 16u
+
+struct sim_cluster;
+struct sim_node;
+
+enum tally_fault {
+    TALLY_WRONG_APPLY = 1, /* the next command has another effect */
+    TALLY_SKIP,            /* it has none */
+    TALLY_FLIP,            /* a bit flips, where only the peers can show it */
+    TALLY_ROT,             /* a bit flips, where the scrub finds it */
+    TALLY_OTHER_COMMANDS   /* the next start finds a checkpoint of a log with other commands */
+};
+
+struct sim_tally { /* all zero at a start */
+    uint64_t sum;
+    uint64_t error;        /* is added to the sum */
+    uint64_t other;        /* not 0: the engine's sum of commands is wrong by these bits */
+    enum tally_fault next; /* happens at the next command; 0: none */
+    bool is_rotten;
+};
+
+/* ---- the machine ---- */
+
+struct engine_checks sim_tally_checks(struct sim_node *node);
+void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation);
+
+/* Only in runs that compare. A load precedes the commands of the loaded state. */
+void sim_tally_save(const struct sim_node *node, struct writer *writer);
+void sim_tally_load(struct sim_node *node, struct reader *reader);
+
+/* ---- faults ---- */
+
+/* The node runs. */
+void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
+
+/* Passes a piece of the node's own checkpoint to its engine, changed if that fault is due. */
+int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
+
+/* ---- the checker ---- */
+
+/* Returns true if the node has a reason for one of the two fates of engine_compare.h. */
+bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);
+
+void sim_tally_on_event(struct sim_node *node, const struct engine_event *event);
+
+/* Clears the nodes that are right again. Returns true if a suspect is left. */
+bool sim_tally_has_suspects(struct sim_cluster *cluster);
+
+/* After the faults: decides a dispute, as an operator would. Returns true when no difference is left. */
+bool sim_tally_settle(struct sim_cluster *cluster);
+
+#endif
