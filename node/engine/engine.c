@@ -305,8 +305,10 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
         marks_check_twin(engine);
-    for (uint32_t i = 0; i < effects->decision_count; i++)
+    for (uint32_t i = 0; i < effects->decision_count; i++) {
         engine_hand_out_decision(engine, &effects->decisions[i]);
+        compare_on_decision(engine, &effects->decisions[i]);
+    }
     for (uint32_t i = 0; i < effects->read_count; i++)
         engine_hand_out_read(engine, effects->reads[i]);
     engine_registers_answer(engine, registers);

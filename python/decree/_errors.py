@@ -148,6 +148,7 @@ class Fate(enum.Enum):
     SUPERSEDED = 4
     OUTDATED = 5
     FAILED = 6
+    DIVERGED = 7
 
 
 class EndedError(ClosedError):

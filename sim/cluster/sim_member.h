@@ -35,6 +35,8 @@ struct sim_member {
     uint64_t copy_incarnation;
     decree_lsn copy_lsn;
     bool lacks_witness; /* it runs on that copy, beside members that have not seen a later state */
+    bool is_suspect, edits_checkpoint; /* see sim_tally.h */
+    uint8_t edited_bits;
     /* From the durable file "members". */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
@@ -45,6 +47,8 @@ struct sim_member_counts {
     uint64_t wipes;
     uint64_t old_copies;        /* that were put back */
     uint64_t repairs, renewals; /* the second are a part of the first */
+    uint64_t spoiled, noticed,
+        conceded; /* states made wrong; fates for that; those that an operator chose */
 };
 
 struct roster_contact sim_member_contact(unsigned node);

@@ -30,6 +30,7 @@ void fault_change(struct faults *faults); /* an operator's request */
 void fault_wipe(struct faults *faults);
 void fault_damage(struct faults *faults);
 void fault_old_copy(struct faults *faults); /* copies a disk, or puts its copy back */
+void fault_diverge(struct faults *faults);  /* fault_states.c */
 
 /* Members (fault_members.c). */
 void fault_members(
