@@ -110,7 +110,8 @@ static void member_on_fate(struct sim_node *node)
                                         "ends as EMPTIED",
                                         "ends as FOREIGN",
                                         "ends as SUPERSEDED",
-                                        "ends as OUTDATED"};
+                                        "ends as OUTDATED",
+                                        "ends as FAILED"};
     struct sim_cluster *cluster = node->cluster;
     enum engine_fate fate = engine_fate(node->engine);
 

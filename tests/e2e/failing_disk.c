@@ -26,13 +26,13 @@
 
 static bool has_ending(int file, const char *ending)
 {
-    char link[64], path[PATH_MAX];
+    char link[64], target[PATH_MAX];
     size_t size = strlen(ending);
     ssize_t length;
 
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file);
-    length = readlink(link, path, sizeof(path));
-    return length >= (ssize_t)size && memcmp(path + length - size, ending, size) == 0;
+    length = readlink(link, target, sizeof(target));
+    return length >= (ssize_t)size && memcmp(target + length - size, ending, size) == 0;
 }
 
 /* Sets errno if it returns true. */

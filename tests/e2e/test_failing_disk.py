@@ -24,7 +24,8 @@ def serve(make_cluster, *arguments, **variables):
     return cluster, node
 
 
-@pytest.mark.parametrize("magic, number", [(EXT4, errno.ENODATA), (EXT4, errno.ETIMEDOUT), (EXT4, errno.EINVAL), (FUSE, errno.ENOLINK)])
+@pytest.mark.parametrize("magic, number", [
+    (EXT4, errno.ENODATA), (EXT4, errno.ETIMEDOUT), (EXT4, errno.EINVAL), (FUSE, errno.ENOLINK)])
 def test_each_error_of_the_journal_ends_the_member(make_cluster, tmp_path, magic, number):
     cluster, node = serve(make_cluster, DISK_MAGIC=magic, DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES=".journal")
     (tmp_path / "fail").write_text(str(number))
