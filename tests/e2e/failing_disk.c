@@ -2,8 +2,8 @@
 /* failing_disk.c -- a library for LD_PRELOAD that makes a disk fail. It reads these variables:
  *
  *     DISK_MAGIC      what statfs() reports as the type of each file system
- *     DISK_TRIGGER    a path; while a file is there, syncs and direct writes fail with the errno in it
- *     DISK_FILES      only those of the files whose path ends with this text
+ *     DISK_TRIGGER    a path; a file there makes one sync or direct write fail with the errno in it, and is deleted
+ *     DISK_FILES      only files whose path ends with this text fail
  *     DISK_SYNCS      a path; each fdatasync() of a segment appends a byte to this file
  *
  * Asynchronous writes are refused, so the journal's thread makes all writes.
@@ -47,6 +47,7 @@ static bool fails(int file)
         return false;
     is_armed = read(trigger, text, sizeof(text) - 1) > 0 && has_ending(file, files ? files : "");
     close(trigger);
+    is_armed = is_armed && unlink(path) == 0;
     errno = (int)strtol(text, NULL, 10);
     return is_armed;
 }
