@@ -115,7 +115,8 @@ static void member_on_fate(struct sim_node *node)
                                         "ends as SUPERSEDED",
                                         "ends as OUTDATED",
                                         "ends as DIVERGED",
-                                        "ends as ROTTEN"};
+                                        "ends as ROTTEN",
+                                        "ends as FAILED"};
     struct sim_cluster *cluster = node->cluster;
     enum engine_fate fate = engine_fate(node->engine);
 
