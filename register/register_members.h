@@ -31,7 +31,11 @@ void registers_set_members(struct decree_registers *registers,
  * may not. It votes for runs and completes them either way. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
-/* Returns about the size of the records that a REWRITE would append now. */
+/* At any time: whether all members know the kinds of marks (mark.h), so that this node may propose blanks
+ * and mark losses. At first it may not. */
+void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
+
+/* Returns about the memory of all keys and versions. The records of a REWRITE would be no larger. */
 uint64_t registers_kept_bytes(const struct decree_registers *registers);
 
 /* Returns true if the registers move, and this voter's copy is complete and durable. */
@@ -58,8 +62,5 @@ bool registers_are_repaired(const struct decree_registers *registers);
 /* Like a step: this node counts again. They are repaired; or they are salvaged, and a whole move has
  * begun and settled since the doubt began. */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
-
-/* That of this run; before START, that of the last one. */
-uint64_t registers_incarnation(const struct decree_registers *registers);
 
 #endif

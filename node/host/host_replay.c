@@ -7,6 +7,7 @@
 #include "host_inside.h"
 #include "members_file.h"
 #include "salvage.h"
+#include "spilled_value.h"
 #include "volatile_journal.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -65,16 +66,32 @@ static int restore_one(void *context, const struct decree_record *record)
     return engine_restore(host->engine, record);
 }
 
+struct salvaging {
+    struct engine *engine;
+    struct spill_heap *heap;
+};
+
+/* The engine keeps all votes until the repair ends, and these may be hundreds of MiB. */
 static int salvage_one(void *context, const struct decree_record *record)
 {
-    return engine_salvage(context, record);
+    const struct salvaging *salvaging = context;
+    struct decree_record kept = *record;
+    int error;
+
+    if (record->type != DECREE_RECORD_ACCEPT)
+        return engine_salvage(salvaging->engine, record);
+    kept.pvalue.command.value = spilled_value(salvaging->heap, record->pvalue.command.value);
+    error = engine_salvage(salvaging->engine, &kept);
+    decree_value_unref(kept.pvalue.command.value);
+    return error;
 }
 
-static int read_salvaged(struct host *host, char *error_text)
+static int read_salvaged(struct host *host, const struct host_start *start, char *error_text)
 {
+    struct salvaging salvaging = {host->engine, start->options.memory.salvage};
     struct store_error store_error = {0};
     struct salvage_summary summary;
-    int error = salvage_read(host->common.disk, salvage_one, host->engine, &summary, &store_error);
+    int error = salvage_read(host->common.disk, salvage_one, &salvaging, &summary, &store_error);
 
     if (error != 0)
         return sentence_fail(error_text, error, "cannot read the damaged journal: %s",
@@ -90,7 +107,7 @@ static int read_salvaged(struct host *host, char *error_text)
 
 static int replay(struct host *host, struct host_start *start, char *error_text)
 {
-    int error = start->standing.doubt != 0 ? read_salvaged(host, error_text) : 0;
+    int error = start->standing.doubt != 0 ? read_salvaged(host, start, error_text) : 0;
     uint64_t began_ns;
 
     host->restored = host->loaded_bytes = 0;
@@ -210,6 +227,36 @@ static int set_damage_aside(struct host *host, struct host_start *start, char *e
     return replay_again(host, start, error_text);
 }
 
+/* The machine has seen nothing of these files yet. */
+static int set_divergence_aside(struct host *host, struct host_start *start, char *error_text)
+{
+    struct journal_members members = {.binding = true};
+    struct store_error store_error = {0};
+    int error;
+
+    log_warn(
+        host->logger, "files_set_aside",
+        "node=%s reason=\"the member has differed from a majority\" hint=\"after the repair, its "
+        "files stay in %s with the ending .kept; delete them when nobody needs them\"",
+        host->name, host->data_dir);
+    error = salvage_set_all_aside(host->common.disk, &store_error);
+    if (error != 0)
+        return sentence_fail(error_text, error, "%s", store_error.text);
+    start->standing.diverged = STANDING_FILES_ASIDE;
+    members.contents = standing_encode(&start->standing);
+    error = members.contents == NULL ? sentence_explain(error_text, DECREE_NOMEM)
+                                     : write_members(host, &members, error_text);
+    return error == 0 ? replay_again(host, start, error_text) : error;
+}
+
+/* A recovery makes the new cluster of the files as they are. */
+static int read_folder(struct host *host, struct host_start *start, char *error_text)
+{
+    if (start->standing.diverged == STANDING_FILES_WRONG && !host->is_recovering)
+        return set_divergence_aside(host, start, error_text);
+    return replay(host, start, error_text);
+}
+
 /* ---- the journal ---- */
 
 static int start_journal(struct host *host, const struct host_start *start, char *error_text)
@@ -235,7 +282,7 @@ static int start_journal(struct host *host, const struct host_start *start, char
 
 int host_open_journal(struct host *host, struct host_start *start, char *error_text)
 {
-    int error = host->common.disk == NULL ? 0 : replay(host, start, error_text);
+    int error = host->common.disk == NULL ? 0 : read_folder(host, start, error_text);
 
     if (start->is_damaged && host->members.can_change)
         error = set_damage_aside(host, start, error_text);
