@@ -90,8 +90,12 @@ static void push_frame(struct peer_link *link, struct frame *frame)
     uint64_t bytes_max = link->links->config.queue_bytes_max;
 
     send_queue_push(&link->queue, frame);
-    if (link->queue.bytes > bytes_max)
-        peer_link_note_dropped(link, send_queue_trim(&link->queue, bytes_max));
+    if (link->queue.bytes > bytes_max) {
+        uint32_t dropped = send_queue_trim(&link->queue, bytes_max);
+
+        peer_link_note_dropped(link, dropped);
+        (void)drop_log_note(&link->links->drops, DROP_QUEUE_FULL, link->peer, dropped);
+    }
 }
 
 static void send_message(struct transport *transport, const struct peer_message *message)
@@ -129,8 +133,11 @@ static void flush_link(struct peer_link *link)
 static void flush_links(struct transport *transport)
 {
     struct peer_links *links = links_of(transport);
+    struct drop_lines drops;
 
     assert(!links->part.is_closing);
+    if (links->drops.waiting.any && drop_log_take(&links->drops, &drops))
+        drop_lines_write(&drops, links->config.logger);
     for (uint32_t i = 0; i < links->pair_count; i++) {
         flush_link(links->pairs[i].urgent);
         flush_link(links->pairs[i].ordinary);

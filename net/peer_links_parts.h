@@ -27,6 +27,7 @@
 #ifndef DECREE_NET_PEER_LINKS_PARTS_H
 #define DECREE_NET_PEER_LINKS_PARTS_H
 
+#include "drop_log.h"
 #include "endpoints.h"
 #include "log_bound.h"
 #include "loop_part.h"
@@ -121,6 +122,7 @@ struct peer_links { /* the first member of a transport's own struct */
     struct peer_links_config config;
     struct transport_sink sink;
     struct peer_links_counters counters;
+    struct drop_log drops;
     struct log_bound log_bound;
     struct prng prng;
     uint16_t port;

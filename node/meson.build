@@ -3,7 +3,7 @@
 engine_inc = include_directories('engine', 'roster')
 engine_lib = static_library('engine',
   'engine/engine.c', 'engine/engine_checkpoint.c', 'engine/engine_loader.c', 'engine/engine_open.c', 'engine/engine_registers.c', 'engine/engine_transfer.c', 'engine/lsn_map.c',
-  'engine/engine_change.c', 'engine/engine_follow.c', 'engine/engine_greet.c', 'engine/engine_members.c', 'engine/engine_peers.c',
+  'engine/engine_abilities.c', 'engine/engine_change.c', 'engine/engine_follow.c', 'engine/engine_greet.c', 'engine/engine_members.c', 'engine/engine_peers.c',
   'engine/engine_repair.c', 'engine/engine_steward.c', 'engine/engine_survey.c', 'engine/salvaged_votes.c',
   'roster/greeting.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/roster_move.c', 'roster/standing.c',
   include_directories: [public_inc, engine_inc],

@@ -8,9 +8,17 @@
 #include "catchup.h"
 #include "election.h"
 #include "leader.h"
+#include "peer_settings.h"
 #include "reads.h"
 #include "replica.h"
 #include "scout.h"
+
+struct
+    succession { /* a leader's ballot has ended with its configuration; see leadership_succeed() */
+    struct decree_ballot ballot; /* bottom: none */
+    decree_slot decided;         /* when it ended */
+    uint64_t until_ns;           /* the next scout must have begun by then */
+};
 
 struct decree_paxos {
     struct decree_config config;
@@ -33,6 +41,8 @@ struct decree_paxos {
     struct election election;
     struct catchup catchup;
     struct reads reads;
+    struct succession succession;
+    struct peer_settings peer_settings;
 };
 
 /* After each event: gives the durable replies of this node's acceptor to its scout and commander,

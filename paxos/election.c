@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "ballot.h"
+#include "peer_settings.h"
 
 static void election_note_round(struct election *election, struct decree_ballot ballot)
 {
@@ -54,6 +55,7 @@ void election_send_heartbeats(struct election *election, struct decree_ballot le
         message = outbox_message(outbox, DECREE_HEARTBEAT, outbox->members.ids[i]);
         message->round = election->round;
         message->decided = decided;
+        message->slot = peer_settings_pack(outbox->config);
         if (!ballot_is_bottom(leading)) {
             message->ballot = leading;
         } else if (election_hears_directly(election, outbox)) {

@@ -14,11 +14,25 @@ struct decree_ballot leadership_ballot(const struct decree_paxos *paxos)
     return (struct decree_ballot){0};
 }
 
+/* The ballot that this node's heartbeats name as its own. A later decision or a promise to another node shows that
+ * the succession has failed. */
+static struct decree_ballot leadership_named(const struct decree_paxos *paxos)
+{
+    const struct succession *succession = &paxos->succession;
+
+    if (!paxos->leader.active && paxos->log.decided == succession->decided &&
+        paxos->acceptor.promised.node == paxos->config.self &&
+        !election_hears_leader(&paxos->election, &paxos->outbox) &&
+        (paxos->scout.running || paxos->outbox.now_ns < succession->until_ns))
+        return succession->ballot;
+    return leadership_ballot(paxos);
+}
+
 void leadership_heartbeat(struct decree_paxos *paxos)
 {
     if (!outbox_has_messages(&paxos->outbox, DECREE_MEMBERS_MAX))
         return;
-    election_send_heartbeats(&paxos->election, leadership_ballot(paxos), paxos->log.decided,
+    election_send_heartbeats(&paxos->election, leadership_named(paxos), paxos->log.decided,
                              &paxos->outbox);
 }
 
@@ -54,6 +68,7 @@ void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher)
 {
     bool active = paxos->leader.active;
 
+    paxos->succession = (struct succession){.decided = 0};
     if (!active && !paxos->scout.running)
         return;
     scout_stop(&paxos->scout, &paxos->outbox);
@@ -62,6 +77,16 @@ void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher)
         leader_deactivate(&paxos->leader, &paxos->outbox);
         leadership_changed(paxos);
     }
+}
+
+void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last)
+{
+    struct outbox *outbox = &paxos->outbox;
+
+    paxos->succession = (struct succession){last, paxos->log.decided,
+                                            outbox->now_ns + paxos->config.suspect_after_ns};
+    leadership_heartbeat(paxos); /* a scout needs a quorum that answers */
+    outbox_timer(outbox, TIMER_SCOUT, outbox->now_ns);
 }
 
 void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot seen)

@@ -16,8 +16,7 @@
 
 #include "core.h"
 
-/* The ballot that this node names in its heartbeats: its own while it leads and reaches a vote
- * quorum, otherwise bottom. */
+/* This node's ballot while it leads and reaches a vote quorum, otherwise bottom. */
 struct decree_ballot leadership_ballot(const struct decree_paxos *paxos);
 
 /* Sends a round of heartbeats, if there is room for the messages. */
@@ -34,6 +33,11 @@ void leadership_adopt(struct decree_paxos *paxos);
 
 /* Stops scouting and leading. The next scout waits, and takes a ballot above higher. */
 void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
+
+/* This node has led until its configuration ended, and has a vote in the next one, so it scouts at once. Until that
+ * scout ends, its heartbeats go on naming the last ballot: otherwise the followers would scout too, and one could
+ * win. That is safe, because such a heartbeat is the same as a delayed one. last: leadership_ballot() at the end. */
+void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
 /* The paper's preempted: stops scouting and leading if a message or this node's acceptor names a
  * higher ballot. */

@@ -1,5 +1,5 @@
 paxos_lib = static_library('paxos', 'acceptor.c', 'catchup.c', 'commander.c', 'configuration.c', 'election.c', 'invariants.c', 'leader.c', 'leadership.c', 'log.c',
-  'message.c', 'open.c', 'outbox.c', 'paxos.c', 'reads.c', 'receive.c', 'reconfigure.c', 'repair.c', 'replica.c', 'requests.c',
+  'message.c', 'open.c', 'outbox.c', 'paxos.c', 'peer_settings.c', 'reads.c', 'receive.c', 'reconfigure.c', 'repair.c', 'replica.c', 'requests.c',
   'restore.c', 'save.c', 'scout.c', 'synod.c', 'synod_open.c', 'take.c', 'timers.c',
   dependencies: base_dep, kwargs: library_rules)
 paxos_dep = declare_dependency(link_with: paxos_lib, include_directories: include_directories('.'), dependencies: base_dep)

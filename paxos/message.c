@@ -35,20 +35,19 @@ const char *decree_trace_name(enum decree_trace_type type)
  * never overflow. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
-static bool message_command_is_sane(const struct decree_command *command,
-                                    const struct outbox *outbox)
+/* The limit of the node that took a command decides about its size, not that of this node. */
+static bool message_command_is_sane(const struct decree_command *command)
 {
     if (command->origin == 0)
         return command->value == NULL;
     return command->value != NULL &&
-           command->value->size <= (configuration_is(command) ? CONFIGURATION_BYTES_MAX
-                                                              : outbox->config->value_bytes_max);
+           (!configuration_is(command) || command->value->size <= CONFIGURATION_BYTES_MAX);
 }
 
 /* Returns true if the pvalues are for successive slots and have valid commands, and if with_ballots
  * valid ballots. */
 static bool message_run_is_sane(const struct decree_message *message, uint32_t window,
-                                bool with_ballots, const struct outbox *outbox)
+                                bool with_ballots)
 {
     decree_slot first = message->pvalue_count == 0 ? 0 : message->pvalues[0].slot;
 
@@ -58,7 +57,7 @@ static bool message_run_is_sane(const struct decree_message *message, uint32_t w
         const struct decree_pvalue *pvalue = &message->pvalues[i];
 
         if (pvalue->slot != first + i || pvalue->slot == 0 ||
-            !message_command_is_sane(&pvalue->command, outbox))
+            !message_command_is_sane(&pvalue->command))
             return false;
         if (with_ballots && (ballot_is_bottom(pvalue->ballot) || pvalue->ballot.round > NUMBER_MAX))
             return false;
@@ -66,10 +65,9 @@ static bool message_run_is_sane(const struct decree_message *message, uint32_t w
     return true;
 }
 
-bool message_votes_are_sane(const struct decree_message *message, uint32_t window,
-                            const struct outbox *outbox)
+bool message_votes_are_sane(const struct decree_message *message, uint32_t window)
 {
-    return message_run_is_sane(message, window, true, outbox);
+    return message_run_is_sane(message, window, true);
 }
 
 static bool message_proposals_are_sane(const struct decree_message *message,
@@ -81,7 +79,7 @@ static bool message_proposals_are_sane(const struct decree_message *message,
         const struct decree_command *command = &message->pvalues[i].command;
 
         if (!membership_has(&outbox->members, command->origin) || command->sequence == 0 ||
-            !message_command_is_sane(command, outbox))
+            !message_command_is_sane(command))
             return false;
     }
     return message->pvalue_count > 0;
@@ -108,15 +106,15 @@ bool message_is_sane(const struct decree_message *message, uint32_t window,
     case DECREE_HAND_OVER:
         return from_leader;
     case DECREE_P1B:
-        return message_run_is_sane(message, window, true, outbox);
+        return message_run_is_sane(message, window, true);
     case DECREE_P2A:
         return from_leader && message->pvalue_count > 0 &&
                message->pvalues[0].slot == message->slot &&
-               message_run_is_sane(message, window, false, outbox);
+               message_run_is_sane(message, window, false);
     case DECREE_P2B:
         return message->count <= window && message->slot > 0;
     case DECREE_DECISION:
-        return message_run_is_sane(message, window, true, outbox);
+        return message_run_is_sane(message, window, true);
     case DECREE_CATCH_UP:
         return message->slot > 0;
     case DECREE_PROPOSE:

@@ -15,7 +15,6 @@ bool message_is_sane(const struct decree_message *message, uint32_t window,
                      const struct outbox *outbox);
 
 /* The same for the pvalues alone: a run of slots, each with its ballot. */
-bool message_votes_are_sane(const struct decree_message *message, uint32_t window,
-                            const struct outbox *outbox);
+bool message_votes_are_sane(const struct decree_message *message, uint32_t window);
 
 #endif

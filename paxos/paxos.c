@@ -118,7 +118,8 @@ static int core_step_message(struct decree_paxos *paxos, const struct decree_mes
 {
     struct outbox *outbox = &paxos->outbox;
 
-    if (!message_is_sane(message, paxos->log.window, outbox)) {
+    if (!message_is_sane(message, paxos->log.window, outbox) ||
+        !peer_settings_admit(&paxos->peer_settings, message, outbox)) {
         outbox->dropped_messages++;
         outbox_trace(outbox, DECREE_TRACE_DROPPED, message->from, message->ballot, message->slot,
                      0);

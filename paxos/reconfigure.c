@@ -76,6 +76,7 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
     struct outbox *outbox = &paxos->outbox;
     decree_node_id leader = paxos->leader.active ? paxos->config.self : paxos->election.leader.node;
     bool leads_on = leader == paxos->config.self && membership_votes(next);
+    struct decree_ballot last = leadership_ballot(paxos);
 
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         commander_announce_all(&paxos->leader.commander, outbox); /* also to members that leave */
@@ -88,8 +89,7 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
     leadership_stop(paxos, paxos->acceptor.promised);
     reconfigure(paxos, next, epoch, value);
     if (leads_on) {
-        leadership_heartbeat(paxos); /* a scout needs a quorum that answers */
-        outbox_timer(outbox, TIMER_SCOUT, outbox->now_ns);
+        leadership_succeed(paxos, last);
     } else if (leader != paxos->config.self &&
                (next->voters & (1u << membership_index(next, leader))) == 0) {
         election_end_leader(&paxos->election, outbox);

@@ -8,7 +8,8 @@
  * decides a later slot before it has delivered the change (log.end). Then all roles go on with the next
  * members, and a leader needs a new phase 1 among them. So each slot has one configuration, and each ballot
  * one set of voters. If the voters and quorums stay the same, the leader that has made the change keeps its
- * ballot.
+ * ballot. Otherwise its followers wait for its next one (leadership_succeed()), so a change deposes no leader
+ * that keeps its vote.
  *
  * WHY THIS IS SAFE. Let the change be chosen in slot s, in ballot b, by a vote quorum of configuration e.
  *   1. No node decides a slot above s by a quorum of e, because it decides s first.

@@ -14,7 +14,7 @@ int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
     struct decree_message message = {
         .type = DECREE_DECISION, .pvalues = pvalues, .pvalue_count = count};
 
-    if (count == 0 || !message_votes_are_sane(&message, log->window, &paxos->outbox) ||
+    if (count == 0 || !message_votes_are_sane(&message, log->window) ||
         pvalues[0].slot > log->decided + 1)
         return DECREE_INVALID;
     if (!outbox_has_room(&paxos->outbox, count) || log->end != 0 ||
@@ -29,7 +29,7 @@ int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
     struct decree_message message = {.pvalues = pvalues, .pvalue_count = count};
 
     if (count != 1 || pvalues->ballot.round > INT64_MAX ||
-        (pvalues->slot != 0 && !message_votes_are_sane(&message, 1, &paxos->outbox)))
+        (pvalues->slot != 0 && !message_votes_are_sane(&message, 1)))
         return DECREE_INVALID;
     if (!outbox_has_room(&paxos->outbox, 1) || !log_fits(&paxos->log, pvalues->slot))
         return DECREE_FULL;

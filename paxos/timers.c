@@ -30,7 +30,8 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
     struct decree_ballot before = paxos->election.leader;
     bool stalled = outbox_is_stalled(outbox) && (paxos->leader.active || paxos->scout.running);
 
-    outbox_timer(outbox, TIMER_HEARTBEAT, outbox->now_ns + paxos->config.heartbeat_every_ns);
+    outbox_timer(outbox, TIMER_HEARTBEAT,
+                 outbox->now_ns + peer_settings_heartbeat_ns(&paxos->peer_settings, outbox));
     if (stalled || timers_is_stuck_behind(paxos)) {
         outbox_trace(outbox, DECREE_TRACE_RESIGNED, paxos->config.self, paxos->acceptor.promised, 0,
                      stalled ? DECREE_RESIGNED_JOURNAL : DECREE_RESIGNED_CATCH_UP);

@@ -88,7 +88,7 @@ static bool pull_adopt_page(struct decree_registers *registers, struct copy_stre
     if (page->value != NULL && !copy_stream_put_bytes(stream, page->value->data, page->value->size))
         return false;
     do {
-        error = copy_stream_take_record(stream, registers->value_bytes_max, &record);
+        error = copy_stream_take_record(stream, COPY_VALUE_BYTES_MAX, &record);
         if (error == 0)
             error = pull_adopt_record(registers, &record);
     } while (error == 0);

@@ -21,6 +21,8 @@
 #include "register_outbox.h"
 #include "register_record.h"
 
+#define COPY_VALUE_BYTES_MAX (64u << 20) /* of any member, whatever the limit of this one is */
+
 struct copy_stream { /* all zero: empty */
     uint8_t *data;
     size_t start, size, room; /* [start, start + size) is not taken yet */

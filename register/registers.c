@@ -169,10 +169,17 @@ static bool registers_sender_is_sane(const struct decree_registers *registers,
            message->ballot.round <= OUTSIDER_ROUND_MAX && message->version != 0;
 }
 
+/* Members may have other limits than this node. A value that it refused would stop the key. */
+static bool registers_value_fits(const struct decree_registers *registers,
+                                 const struct decree_register_message *message)
+{
+    return message->from != 0 || message->value->size <= registers->value_bytes_max;
+}
+
 static bool registers_vote_is_sane(const struct decree_registers *registers,
                                    const struct decree_register_message *message)
 {
-    if (message->value != NULL && message->value->size > registers->value_bytes_max)
+    if (message->value != NULL && !registers_value_fits(registers, message))
         return false;
     return ballot_is_bottom(message->voted) == (message->value == NULL);
 }
@@ -180,7 +187,7 @@ static bool registers_vote_is_sane(const struct decree_registers *registers,
 static bool registers_fields_are_sane(const struct decree_registers *registers,
                                       const struct decree_register_message *message)
 {
-    bool fits = message->value != NULL && message->value->size <= registers->value_bytes_max;
+    bool fits = message->value != NULL && registers_value_fits(registers, message);
 
     switch (message->type) {
     case DECREE_REGISTER_QUERY:

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_member_scenario.c -- scripts in which members leave, return, or come with a wrong folder. After each one, the
- * operator makes all nodes voters again. */
+/* sim_member_scenario.c -- scripts in which members leave, return, differ, or come with a wrong folder. After each
+ * one, the operator makes all nodes voters again. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -222,6 +222,117 @@ void scenario_script_old_folder(struct sim_run *run)
     sim_node_restart(node);
     script_serve(run, FIRST_THREE);
     sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
+}
+
+/* ---- members that leave, come late or differ ---- */
+
+/* The leader's promise to itself takes so long that a follower with an earlier timer would win. */
+void scenario_prepare_follower_removed(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->nodes = 5;
+    options->sync_time = options->heartbeat / 2;
+}
+
+static void script_expect_leader(struct sim_run *run, unsigned leader)
+{
+    unsigned now = sim_cluster_top_leader(&run->cluster);
+
+    sim_run_expect(run, now == leader, "that node %u stays the leader, not node %u", leader, now);
+}
+
+void scenario_script_follower_removed(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    unsigned set = sim_cluster_everyone(cluster), leader;
+
+    script_serve(run, set);
+    leader = sim_cluster_top_leader(cluster);
+    for (unsigned id = 1; id <= cluster->node_count && !run->world.stopped; id++) {
+        if (id == leader)
+            continue;
+        set &= ~NODE(id);
+        script_set(run, leader, set);
+        script_expect_leader(run, leader);
+    }
+    if (run->world.stopped)
+        return;
+    sim_run_restore_roster(run);
+    script_expect_leader(run, leader);
+}
+
+void scenario_prepare_late_founder(struct sim_options *options)
+{
+    scenario_prepare_six(options);
+    options->nodes = 4;
+    options->late_founder = 1;
+    options->value_bytes = 1000;
+    options->log_bytes_max = 4096;
+    options->tail_bytes = 0;
+}
+
+/* Runs until each node of the set has written a further checkpoint of its own. */
+static void script_expect_cuts(struct sim_run *run, unsigned set)
+{
+    uint64_t until_ns = run->world.now_ns + script_limit(run);
+
+    for (unsigned id = 1; id <= run->cluster.node_count && !run->world.stopped; id++) {
+        struct engine_counters before, now;
+
+        if ((set & NODE(id)) == 0)
+            continue;
+        engine_counters(run->cluster.nodes[id].engine, &before);
+        do {
+            sim_run_for(run, run->options.heartbeat);
+            engine_counters(run->cluster.nodes[id].engine, &now);
+            sim_run_expect(run, run->world.now_ns < until_ns, "that node %u cuts its journal", id);
+        } while (!run->world.stopped && now.checkpoints == before.checkpoints);
+    }
+}
+
+/* Node 3 begins with a checkpoint. Node 4 joins while node 3 is down, so it never hears that one. */
+void scenario_script_late_founder(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    unsigned first = NODE(1) | NODE(2);
+    struct roster_change change;
+
+    script_serve(run, first);
+    script_expect_cuts(run, first);
+    script_expect_cuts(run, first);
+    if (run->world.stopped)
+        return;
+    sim_node_restart(&cluster->nodes[3]);
+    script_serve(run, FIRST_THREE);
+    script_drain(run, FIRST_THREE);
+    sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
+    sim_node_crash(&cluster->nodes[3], false);
+    admin_draft_set(FIRST_THREE | NODE(4), (struct roster_quorums){0, 0}, &change);
+    script_change(run, 1, &change, ROSTER_ACCEPTED);
+    if (run->world.stopped)
+        return;
+    script_serve(run, first | NODE(4));
+    script_expect_cuts(run, NODE(4));
+}
+
+void scenario_script_slow_heartbeats(struct sim_run *run)
+{
+    struct sim_node *slow = &run->cluster.nodes[1];
+    uint64_t adopted;
+
+    script_begin(run);
+    sim_node_crash(slow, false);
+    slow->slowness = (unsigned)(2 * run->options.election / run->options.heartbeat);
+    sim_node_restart(slow);
+    script_serve(run, NODE(2) | NODE(3));
+    sim_run_for(run, 6 * run->options.election); /* its first greetings may take that long */
+    liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
+    adopted = run->cluster.ballots.adopted;
+    sim_run_for(run, 10 * run->options.election);
+    sim_run_expect(run, run->cluster.ballots.adopted == adopted, "that node 1 stays the leader");
+    sim_node_crash(slow, false);
+    slow->slowness = 0;
+    sim_node_restart(slow);
 }
 
 /* ---- members that return ---- */

@@ -276,6 +276,17 @@ static void choose_roster(struct sim_options *options, struct prng *prng)
     options->change_crash = choose_fault(prng, 50000, 600000);
 }
 
+/* A wiped member and a founder that has never started would look like a new cluster. */
+static void choose_differences(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("differences", 11, options->seed));
+    options->unequal = prng_below(&prng, 3) == 0 ? random_between(&prng, 300000, RANDOM_MILLION)
+                                                 : 0;
+    options->late_founder = prng_below(&prng, 4) == 0 && options->wipe == 0;
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -295,6 +306,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_checkpoints(ret_options, &prng);
     ret_options->members = choose_fault(&prng, ret_options->election, 10 * ret_options->election);
     choose_roster(ret_options, &prng);
+    choose_differences(ret_options);
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -325,8 +337,8 @@ const char *sim_options_check(const struct sim_options *options)
         return "election must be at most 1m, and seconds at most 1440m";
     if (options->timeout < MS || options->think < SIM_MICROSECOND)
         return "timeout must be at least 1ms, and think at least 1us";
-    if (options->roster > 1)
-        return "roster must be 0 or 1";
+    if (options->roster > 1 || options->late_founder > 1)
+        return "roster must be 0 or 1, and late-founder too";
     if (options->wire >= SIM_WIRES)
         return "wire must be 0, 1 or 2";
     if (options->clients > SIM_CLIENTS_MAX || options->register_clients > SIM_CLIENTS_MAX ||

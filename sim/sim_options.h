@@ -76,6 +76,8 @@
     X(write_fails, CHANCE, "share of writes that fail")                                           \
     X(write_short, CHANCE, "share of writes and reads that transfer only a part")                 \
     X(sync_fails, CHANCE, "share of syncs that fail, which ends the node")                        \
+    X(unequal, CHANCE, "share of starts at which a node draws limits and times of its own")       \
+    X(late_founder, COUNT, "1: the last founder does not start with the others; with a roster")   \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \
     X(log_slots_max, COUNT, "limit of slots in a node's memory")                                  \
     X(reads_max, COUNT, "limit of a node's unanswered reads")                                     \

@@ -89,8 +89,8 @@ static void warn_of_missing_permission(struct journal_thread *thread)
     thread->unpermitted_is_known = true;
     log_warn(
         thread->options.logger, "checkpoint_waits",
-        "reason=\"the journal grows until all members have joined and run this release of decree "
-        "or a later one\"");
+        "reason=\"the journal grows until the members are known to load checkpoints; one is silent, "
+        "runs release 0.1.0, or has a machine without load functions\"");
 }
 
 bool journal_wants_checkpoint(struct journal *journal, bool is_smaller)

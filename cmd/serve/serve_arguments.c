@@ -92,7 +92,8 @@ static const struct argp_option own_options[] = {
      "Protocol between members, the same on all: tcp is the fastest; http sends readable JSON; grpc sends protobuf "
      "over HTTP/2 (default tcp)",
      1},
-    {NULL, 0, NULL, 0, "Settings that must be the same on every member:", 2},
+    {NULL, 0, NULL, 0,
+     "Settings of the cluster; only the quorums must be the same on every member:", 2},
     {"prepare-quorum", KEY_PREPARE_QUORUM, "N", 0,
      "Members that must promise before a member leads (default: a majority)", 2},
     {"vote-quorum", KEY_VOTE_QUORUM, "N", 0,

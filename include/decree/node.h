@@ -177,7 +177,7 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     uint32_t prepare_quorum, vote_quorum; /* default: majorities */
     uint32_t heartbeat_ms;                /* default 100 */
     uint32_t election_ms;                 /* default 1000 */
-    uint32_t value_bytes_max;             /* of one command; default 2 MiB */
+    uint32_t value_bytes_max;             /* of a command of this node; default 2 MiB */
     bool without_registers;               /* no decree_node_register(), and no acceptor for it */
     uint64_t register_versions;           /* kept of each key; default: all */
     enum decree_log_level log_level;      /* default: WARN */
@@ -223,7 +223,8 @@ typedef void decree_register_done(void *argument, const struct decree_register_a
 /* Sends a request to the registers, see decree/register.h. Copies key and value. The request's name
  * is ignored, and its deadline is a time of CLOCK_MONOTONIC. done also receives LOST if the node
  * closes. Any thread may call this. After an error, done is not called: INVALID, FULL, TOO_LARGE,
- * CLOSED, NOMEM, or MISUSE if the node was opened without registers. */
+ * CLOSED, NOMEM, or MISUSE if the node was opened without registers. done receives MISUSE if too many
+ * other voters were. */
 int decree_node_register(struct decree_node *node, const struct decree_register_request *request,
                          decree_register_done *done, void *argument);
 

@@ -112,7 +112,8 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
     X(PROPOSE, "propose", "pvalues: commands to be ordered, slot and ballot unset")              \
     X(HEARTBEAT, "heartbeat",                                                                    \
       "round; ballot: of the leader that the sender is or hears, with a quorum,"                 \
-      " or bottom; age_ns: since it was heard; count, last: for the host alone")                 \
+      " or bottom; age_ns: since it was heard; slot: some settings of the sender, 0: unknown;"   \
+      " count, last: for the host alone")                                                        \
     X(HEARTBEAT_ACK, "heartbeat_ack", "round: the one answered; ballot: promised")               \
     X(READ, "read", "round: the asker's number")                                                 \
     X(READ_OK, "read_ok",                                                                        \
@@ -264,7 +265,10 @@ struct decree_effects {
     X(DECIDED, "decided")         /* every slot up to slot */             \
     X(CATCHING_UP, "catching_up") /* from node, starting with slot */     \
     X(DROPPED, "dropped")         /* a useless message; node: sender */   \
-    X(CONFIGURED, "configured")   /* count: epoch; from slot */
+    X(CONFIGURED, "configured")   /* count: epoch; from slot */           \
+    /* node is ignored from now on, because its setting is count */       \
+    X(OTHER_PROPOSALS_MAX, "other_proposals_max")                         \
+    X(OTHER_LOG_SLOTS_MAX, "other_log_slots_max")
 
 enum decree_trace_type {
     DECREE_TRACE_NONE = 0,
@@ -288,7 +292,9 @@ struct decree_trace {
 };
 
 /* All limits. They determine the core's memory, which is allocated at open. 0 means the default.
- * proposals_max and log_slots_max must be the same on all members, and must never change. */
+ * proposals_max and log_slots_max must be the same on all members, and must never change: a core
+ * ignores a member whose heartbeats report other ones, and says so in its trace. The other limits and
+ * the times may differ. All members then send heartbeats as often as the fastest one. */
 struct decree_config {
     decree_node_id self;
     const decree_node_id *members; /* all members, including self; copied */
@@ -299,7 +305,7 @@ struct decree_config {
     uint32_t log_slots_max;      /* kept in memory; a power of two from 16; default 65536 */
     uint32_t reads_max;          /* unanswered; a power of two; default 8192 */
     uint32_t message_bytes_max;  /* of values in one message, or one value; default 1 MiB */
-    uint32_t value_bytes_max;    /* of one command; default 2 MiB */
+    uint32_t value_bytes_max;    /* of one command of this node; default 2 MiB */
     uint64_t proposal_bytes_max; /* of this node's undecided proposals; default 64 MiB */
     uint64_t log_bytes_max;      /* of decided values kept for peers; default 16 MiB */
     uint64_t heartbeat_every_ns; /* default 100 ms */

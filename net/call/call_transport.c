@@ -23,7 +23,7 @@ static const char *judge_addresses(struct call_transport *transport,
 
     *ret_fault = CALL_ELSEWHERE;
     if (message->cluster_id != config->cluster_id)
-        return "cluster_id: another cluster, or the same with other settings";
+        return "cluster_id: another cluster, or the same with other settings: its first members, its token or its quorums differ";
     if (message->receiver != config->self)
         return "receiver: meant for another member";
     *ret_fault = CALL_STRANGER;

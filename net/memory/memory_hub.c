@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "codec.h"
+#include "drop_log.h"
 #include "encoded_queue.h"
 
 #define INBOX_BYTES_DEFAULT (64u << 20)
@@ -30,6 +31,7 @@ struct memory_transport {
     struct memory_transport *next;
     struct encoded_queue inbox;
     uint64_t dropped;
+    struct drop_log drops;
     uint32_t absent_count, told_count; /* the sink knows of the first told_count */
     decree_node_id
         absent[DECREE_MEMBERS_MAX]; /* peers without a transport on the hub, when last sent to */
@@ -91,9 +93,11 @@ static void memory_send(struct transport *transport, const struct peer_message *
     struct memory_transport *memory = (struct memory_transport *)transport;
     struct encoded_message *encoded = NULL;
     struct frame *frame;
+    int error;
 
     assert(peer_message_to(message) != memory->config.self);
-    if (encoder_encode(&memory->encoder, message, &frame) == 0) {
+    error = encoder_encode(&memory->encoder, message, &frame);
+    if (error == 0) {
         encoded = encoded_message_new(frame->size);
         if (encoded != NULL)
             frame_copy(frame, encoded->chunk->data);
@@ -101,6 +105,11 @@ static void memory_send(struct transport *transport, const struct peer_message *
     }
     if (encoded == NULL) {
         memory->unsent++;
+        hub_lock(memory->hub);
+        (void)drop_log_note(&memory->drops,
+                            error == DECREE_TOO_LARGE ? DROP_TOO_LARGE : DROP_NO_MEMORY,
+                            peer_message_to(message), 1);
+        hub_unlock(memory->hub);
         return;
     }
     encoded->from = memory->config.self;
@@ -141,6 +150,30 @@ static void hub_note_absent(struct memory_transport *memory, decree_node_id peer
     hub_wake(memory);
 }
 
+static void hub_drop(struct memory_transport *receiver, enum drop_reason reason,
+                     decree_node_id from, uint32_t count)
+{
+    receiver->dropped += count;
+    if (drop_log_note(&receiver->drops, reason, from, count))
+        hub_wake(receiver);
+}
+
+/* Under the hub's lock. Takes the message. */
+static void hub_pass(const struct memory_transport *sender, struct memory_transport *receiver,
+                     struct encoded_message *encoded)
+{
+    if (receiver->config.cluster_id != sender->config.cluster_id) {
+        encoded_message_free(encoded);
+        hub_drop(receiver, DROP_OTHER_CLUSTER, sender->config.self, 1);
+        return;
+    }
+    if (receiver->inbox.first == NULL)
+        hub_wake(receiver);
+    encoded_queue_push(&receiver->inbox, encoded);
+    hub_drop(receiver, DROP_INBOX_FULL, sender->config.self,
+             encoded_queue_trim(&receiver->inbox, receiver->config.inbox_bytes_max));
+}
+
 static void memory_flush(struct transport *transport)
 {
     struct memory_transport *memory = (struct memory_transport *)transport;
@@ -158,10 +191,7 @@ static void memory_flush(struct transport *transport)
             continue;
         }
         hub_forget_absent(memory, encoded->to);
-        if (receiver->inbox.first == NULL)
-            hub_wake(receiver);
-        encoded_queue_push(&receiver->inbox, encoded);
-        receiver->dropped += encoded_queue_trim(&receiver->inbox, receiver->config.inbox_bytes_max);
+        hub_pass(memory, receiver, encoded);
     }
     hub_unlock(memory->hub);
 }
@@ -193,7 +223,8 @@ bool memory_transport_poll(struct transport *transport)
     uint32_t absent_count = 0;
     struct encoded_message *encoded;
     struct encoded_queue inbox;
-    bool any;
+    struct drop_lines drops;
+    bool any, has_drops;
 
     assert(!memory->polling);
     memory->polling = true;
@@ -202,7 +233,10 @@ bool memory_transport_poll(struct transport *transport)
     memory->inbox = (struct encoded_queue){0};
     while (memory->told_count < memory->absent_count)
         absent[absent_count++] = memory->absent[memory->told_count++];
+    has_drops = drop_log_take(&memory->drops, &drops);
     hub_unlock(memory->hub);
+    if (has_drops)
+        drop_lines_write(&drops, memory->config.logger);
     any = inbox.first != NULL || absent_count > 0;
     while ((encoded = encoded_queue_pop(&inbox)) != NULL) {
         memory_deliver(memory, encoded);

@@ -20,12 +20,15 @@
 
 #include <decree/node.h>
 
+#include "logger.h"
 #include "transport.h"
 
 struct memory_config { /* 0 takes the default */
     decree_node_id self;
-    uint64_t inbox_bytes_max; /* default 64 MiB */
-    uint32_t frame_bytes_max; /* of one message; default 64 MiB */
+    uint64_t cluster_id;         /* messages of another cluster are dropped */
+    const struct logger *logger; /* may be NULL; borrowed */
+    uint64_t inbox_bytes_max;    /* default 64 MiB */
+    uint32_t frame_bytes_max;    /* of one message; default 64 MiB */
     /* Called when something arrives in an empty inbox, on any thread and under the hub's lock, so it must not call the
      * hub; uv_async_send() is fine. Not called after close() has returned. */
     void (*wake)(void *context);

@@ -13,10 +13,13 @@
 #include <string.h>
 
 #include "codec.h"
+#include "drop_log.h"
 #include "user_frame.h"
 
-#define INBOX_BYTES_DEFAULT (64u << 20)
+#define INBOX_BYTES_DEFAULT (80u << 20) /* the longest message, in the smallest frames */
 #define FRAME_BYTES_DEFAULT (1u << 20)
+#define FRAME_BYTES_MOST \
+    (32u << 20) /* a batch or a message of this size is not too long for a peer */
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
 #define PEERS_MAX 48u /* at a time: all members, and some strangers */
 
@@ -54,6 +57,7 @@ struct decree_transport {
     struct encoded_queue inbox;
     struct hints unreachable;
     struct decree_transport_counters counters;
+    struct drop_log drops;
 };
 
 static void user_lock(struct decree_transport *user)
@@ -76,6 +80,29 @@ static void user_count(struct decree_transport *user, uint64_t *counter, uint64_
 {
     user_lock(user);
     *counter += amount;
+    user_unlock(user);
+}
+
+static void user_wake(const struct decree_transport *user)
+{
+    if (user->config.wake != NULL)
+        user->config.wake(user->config.wake_context);
+}
+
+/* Under the lock. The loop writes the line. Without a node, frames are only counted. */
+static void user_note_drop(struct decree_transport *user, enum drop_reason reason,
+                           decree_node_id peer, uint64_t frames)
+{
+    if (user->config.self != 0 && drop_log_note(&user->drops, reason, peer, frames))
+        user_wake(user);
+}
+
+static void user_drop(struct decree_transport *user, enum drop_reason reason, decree_node_id peer,
+                      uint64_t frames)
+{
+    user_lock(user);
+    *(reason == DROP_GARBAGE ? &user->counters.garbage : &user->counters.dropped) += frames;
+    user_note_drop(user, reason, peer, frames);
     user_unlock(user);
 }
 
@@ -109,11 +136,17 @@ static void user_send(struct transport *transport, const struct peer_message *me
     decree_node_id to = peer_message_to(message);
     struct outgoing *outgoing;
     struct frame *frame;
+    int error;
 
     assert(to != user->config.self);
     outgoing = user_is_peer(user, to) ? user_outgoing_to(user, to) : NULL;
-    if (outgoing == NULL || encoder_encode(&user->encoder, message, &frame) != 0) {
-        user_count(user, &user->counters.dropped, 1);
+    if (outgoing == NULL) {
+        user_drop(user, user_is_peer(user, to) ? DROP_QUEUE_FULL : DROP_STRANGER, to, 1);
+        return;
+    }
+    error = encoder_encode(&user->encoder, message, &frame);
+    if (error != 0) {
+        user_drop(user, error == DECREE_TOO_LARGE ? DROP_TOO_LARGE : DROP_NO_MEMORY, to, 1);
         return;
     }
     *outgoing->last = frame;
@@ -181,7 +214,7 @@ static void user_send_batch(struct decree_transport *user, struct outgoing *outg
         frame_free(frame);
     }
     if (bytes == NULL)
-        user_count(user, &user->counters.dropped, messages);
+        user_drop(user, DROP_NO_MEMORY, outgoing->to, messages);
     else
         user_count(user, &user->counters.frames_sent,
                    user_send_pieces(user, outgoing->to, bytes, size));
@@ -209,10 +242,29 @@ static bool is_for_us(const struct decree_transport *user, const struct user_fra
            head->cluster_id == config->cluster_id;
 }
 
-static void user_wake(const struct decree_transport *user)
+/* Under the lock. A medium may carry all frames to all nodes, so those for others get no line. */
+static void user_note_foreign(struct decree_transport *user, const struct user_frame_head *head)
 {
-    if (user->config.wake != NULL)
-        user->config.wake(user->config.wake_context);
+    user->counters.foreign++;
+    if (head->to == user->config.self)
+        user_note_drop(
+            user, head->cluster_id != user->config.cluster_id ? DROP_OTHER_CLUSTER : DROP_STRANGER,
+            head->from, 1);
+}
+
+/* Under the lock. Takes the frame. */
+static void user_keep_frame(struct decree_transport *user, struct encoded_message *encoded)
+{
+    decree_node_id from = encoded->from;
+    uint32_t dropped;
+
+    user->counters.frames_received++;
+    if (user->inbox.first == NULL)
+        user_wake(user);
+    encoded_queue_push(&user->inbox, encoded);
+    dropped = encoded_queue_trim(&user->inbox, user->config.inbox_bytes_max);
+    user->counters.dropped += dropped;
+    user_note_drop(user, DROP_INBOX_FULL, from, dropped);
 }
 
 static struct encoded_message *copy_frame(const uint8_t *frame, size_t size,
@@ -236,22 +288,19 @@ void decree_transport_deliver(struct decree_transport *user, const uint8_t *fram
     assert(frame != NULL || size == 0);
     if (!user_frame_read(&head, frame, size, FRAME_BYTES_MAX_DEFAULT) ||
         !user_frame_is_sound(frame, size)) {
-        user_count(user, &user->counters.garbage, 1);
+        user_drop(user, DROP_GARBAGE, 0, 1);
         return;
     }
     encoded = copy_frame(frame, size, &head);
     user_lock(user);
     if (!is_for_us(user, &head)) {
-        user->counters.foreign++;
+        user_note_foreign(user, &head);
         encoded_message_free(encoded);
     } else if (encoded == NULL) {
         user->counters.dropped++;
+        user_note_drop(user, DROP_NO_MEMORY, head.from, 1);
     } else {
-        user->counters.frames_received++;
-        if (user->inbox.first == NULL)
-            user_wake(user);
-        encoded_queue_push(&user->inbox, encoded);
-        user->counters.dropped += encoded_queue_trim(&user->inbox, user->config.inbox_bytes_max);
+        user_keep_frame(user, encoded);
     }
     user_unlock(user);
 }
@@ -293,7 +342,7 @@ static size_t user_take_message(struct decree_transport *user, struct chunk *chu
     if (error == DECREE_CORRUPT)
         return 0;
     if (error != 0) {
-        user_count(user, &user->counters.dropped, 1);
+        user_drop(user, DROP_NO_MEMORY, from, 1);
     } else {
         message = peer_letter_message(&decoded);
         user->sink.message(user->sink.context, &message);
@@ -309,14 +358,14 @@ static void user_take_batch(struct decree_transport *user, struct user_batch *ba
     struct chunk *chunk = user_batch_take(batch, &offset);
 
     if (chunk == NULL) {
-        user_count(user, &user->counters.dropped, 1);
+        user_drop(user, DROP_NO_MEMORY, from, 1);
         return;
     }
     while (size > 0) {
         size_t taken = user_take_message(user, chunk, chunk->data + offset, size, from);
 
         if (taken == 0) {
-            user_count(user, &user->counters.garbage, 1);
+            user_drop(user, DROP_GARBAGE, from, 1);
             break;
         }
         offset += taken;
@@ -342,7 +391,7 @@ static struct incoming *user_incoming_from(struct decree_transport *user, decree
             least = &user->incoming[i];
     }
     if (least->batch.got > 0)
-        user_count(user, &user->counters.dropped, 1);
+        user_drop(user, DROP_PIECES, least->from, 1);
     user_batch_release(&least->batch);
     least->from = from;
     return least;
@@ -361,7 +410,7 @@ static void user_take_frame(struct decree_transport *user, struct encoded_messag
     incoming->used_at = ++user->frames_taken;
     dropped = user_batch_add(&incoming->batch, &head, encoded);
     if (dropped > 0)
-        user_count(user, &user->counters.dropped, dropped);
+        user_drop(user, DROP_PIECES, incoming->from, dropped);
     if (user_batch_is_whole(&incoming->batch))
         user_take_batch(user, &incoming->batch, incoming->from);
 }
@@ -372,7 +421,8 @@ bool user_transport_poll(struct transport *transport)
     struct encoded_message *encoded;
     struct encoded_queue inbox;
     struct hints unreachable;
-    bool any;
+    struct drop_lines drops;
+    bool any, has_drops;
 
     assert(!user->polling);
     user->polling = true;
@@ -381,7 +431,10 @@ bool user_transport_poll(struct transport *transport)
     user->inbox = (struct encoded_queue){0};
     unreachable = user->unreachable;
     user->unreachable.count = 0;
+    has_drops = drop_log_take(&user->drops, &drops);
     user_unlock(user);
+    if (has_drops)
+        drop_lines_write(&drops, user->config.logger);
     any = inbox.first != NULL || unreachable.count != 0;
     while ((encoded = encoded_queue_pop(&inbox)) != NULL)
         user_take_frame(user, encoded);
@@ -400,6 +453,7 @@ static void user_close(struct transport *transport, void (*closed)(void *context
     assert(!user->polling);
     user_lock(user);
     user->config = (struct user_transport_config){0};
+    user->drops = (struct drop_log){.waiting.any = false};
     encoded_queue_release(&user->inbox);
     user->unreachable.count = 0;
     user_unlock(user);
@@ -460,6 +514,8 @@ int decree_transport_new(struct decree_transport **ret_transport,
     user->options = *options;
     if (size_max == 0)
         user->options.frame_bytes_max = FRAME_BYTES_DEFAULT;
+    if (size_max > FRAME_BYTES_MOST)
+        user->options.frame_bytes_max = FRAME_BYTES_MOST;
     *ret_transport = user;
     return 0;
 }

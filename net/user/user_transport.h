@@ -15,13 +15,15 @@
 
 #include <decree/transport.h>
 
+#include "logger.h"
 #include "transport.h"
 
 struct user_transport_config { /* 0 takes the default */
     decree_node_id self;
     uint32_t member_count; /* of the founders, whose ids are 1 to member_count */
     uint64_t cluster_id;
-    uint64_t inbox_bytes_max; /* default 64 MiB */
+    const struct logger *logger; /* may be NULL; borrowed */
+    uint64_t inbox_bytes_max;    /* default 80 MiB */
     /* Called when something arrives in an empty inbox, on any thread and under the transport's lock, so it must not
      * call the transport. Not called after close() has returned. */
     void (*wake)(void *context);

@@ -154,8 +154,8 @@ static void engine_count_sent(struct engine *engine, const struct decree_message
 static void engine_count_received(struct engine *engine, const struct decree_message *message)
 {
     engine->counters.messages_in++;
-    if (message->type == DECREE_HEARTBEAT && message->count > 0)
-        engine->loading_peers |= engine_member_bit(message->from);
+    if (message->type == DECREE_HEARTBEAT)
+        abilities_on_heartbeat(engine, message);
     if (message->type == DECREE_CATCH_UP && message->count > 0)
         engine->asking_again |= engine_member_bit(message->from);
     else if (message->type == DECREE_CATCH_UP)
@@ -232,7 +232,7 @@ static void engine_hand_out_messages(struct engine *engine, const struct decree_
             continue; /* these slots come with the checkpoint */
         if (message.u.paxos->type == DECREE_HEARTBEAT) {
             heartbeat = *message.u.paxos;
-            heartbeat.count = engine_can_load(engine);
+            heartbeat.count = abilities_describe(engine);
             heartbeat.last = engine->members != NULL ? HEARTBEAT_GREETS : 0;
             message.u.paxos = &heartbeat;
         }

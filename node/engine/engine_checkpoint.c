@@ -67,9 +67,8 @@ static bool checkpoint_rests(const struct engine *engine)
            engine->now_ns - engine->command_ns < QUIET_NS;
 }
 
-/* The journal is cut only when all members can catch up by a checkpoint. It remembers the permission, so
- * a member that is down later does not matter. While the machine has a loaded state and the core has not
- * followed, the two do not belong together. */
+/* The journal is cut only when all members can catch up by a checkpoint (engine_abilities.h). While the
+ * machine has a loaded state and the core has not followed, the two do not belong together. */
 static bool checkpoint_is_wanted(struct engine *engine)
 {
     struct journal *journal = engine->journal;
@@ -79,10 +78,11 @@ static bool checkpoint_is_wanted(struct engine *engine)
         engine->applied < engine->machine_slot || engine->now_ns < engine->checkpoint.next_ns ||
         checkpoint_rests(engine))
         return false;
-    if (engine->loading_peers == engine->peers || engine->needs_checkpoint)
+    if (abilities_permit_cut(engine) || engine->needs_checkpoint)
         journal->ops->permit_checkpoints(journal);
     return journal->ops->wants_checkpoint(journal,
-                                          state_is_smaller(engine) || engine->needs_checkpoint);
+                                          state_is_smaller(engine) || engine->needs_checkpoint) &&
+           !abilities_delay_cut(engine);
 }
 
 /* Steps both cores, so that the next take returns the records again that outlive the cut. */

@@ -4,6 +4,7 @@
 #define DECREE_NODE_ENGINE_INSIDE_H
 
 #include "engine.h"
+#include "engine_abilities.h"
 #include "engine_checkpoint.h"
 #include "engine_loader.h"
 #include "engine_members_inside.h"
@@ -61,6 +62,7 @@ struct engine {
     uint32_t loading_peers;   /* members that can load a checkpoint, as a set; this one too */
     uint32_t asking_again;    /* peers that have asked for the same slots before, as a set */
     uint32_t peers;           /* all members */
+    struct engine_abilities abilities;
 
     struct engine_counters counters;
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */

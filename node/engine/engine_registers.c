@@ -244,7 +244,7 @@ int engine_register(struct engine *engine, const struct decree_register_request 
 
     assert(engine->started);
     assert(done != NULL);
-    if (registers == NULL)
+    if (registers == NULL || abilities_lack_registers(engine, request->operation))
         return DECREE_MISUSE;
     if (registers->waiters_free == NO_PLACE)
         return DECREE_FULL;

@@ -24,8 +24,7 @@ void engine_transfer_offer(struct engine *engine, decree_node_id to)
 {
     struct journal *journal = engine->journal;
 
-    if (journal->ops->read_checkpoint != NULL &&
-        (engine->loading_peers & engine_member_bit(to)) != 0)
+    if (journal->ops->read_checkpoint != NULL && abilities_may_offer(engine, to))
         journal->ops->read_checkpoint(journal, to, 0, 0);
 }
 
@@ -148,12 +147,15 @@ static bool transfer_begin(struct engine *engine, const struct decree_message *m
     struct engine_transfer *transfer = &engine->transfer;
     struct journal *journal = engine->journal;
 
-    if (engine->machine.load_begin == NULL || journal->ops->write_checkpoint == NULL ||
-        engine_transfer_is_moving(engine) || transfer->durable)
+    if (engine_transfer_is_moving(engine) || transfer->durable)
         return false;
     engine_transfer_abandon(engine);
     if (engine_loader_peek(engine->paxos, piece->data, piece->size) <= engine->applied)
         return false;
+    if (!engine_can_load(engine)) {
+        abilities_on_useless_offer(engine, message->from);
+        return false;
+    }
     engine_checkpoint_abandon(engine);
     journal->ops->permit_checkpoints(journal); /* the peer has one, so all members know them */
     *transfer = (struct engine_transfer){.from = message->from,

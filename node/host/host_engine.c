@@ -10,7 +10,6 @@
 #define VOLATILE_LOG_BYTES_MAX \
     (64u << 20) /* without a disk, peers can catch up from memory alone */
 #define REGISTER_VALUE_BYTES_MAX (1u << 20)
-#define PEER_VALUE_BYTES_MAX (40u << 20) /* more than the limit of any member's clients */
 /* The key and some numbers, which a register's records and messages have beside the value. */
 #define REGISTER_OVERHEAD_BYTES (DECREE_REGISTER_KEY_BYTES_MAX + 1024u)
 
@@ -23,16 +22,6 @@ static uint32_t smaller(uint32_t a, uint32_t b)
 static uint32_t frame_bytes_max(const struct host_options *options)
 {
     return options->transport == NULL ? 0 : user_transport_frame_bytes_max(options->transport);
-}
-
-/* Members may have different limits for their own clients, for example while an operator changes
- * them one after another. A member must accept larger values from its peers, or the log would
- * stop. */
-static uint32_t peer_value_bytes_max(const struct host_options *options)
-{
-    return frame_bytes_max(options) == 0 && options->value_bytes_max < PEER_VALUE_BYTES_MAX
-               ? PEER_VALUE_BYTES_MAX
-               : options->value_bytes_max;
 }
 
 uint32_t host_register_bytes_max(const struct host_options *options)
@@ -72,7 +61,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .member_count = options->cluster.count,
                  .prepare_quorum = options->prepare_quorum,
                  .vote_quorum = options->vote_quorum,
-                 .value_bytes_max = peer_value_bytes_max(options),
+                 .value_bytes_max = options->value_bytes_max,
                  .message_bytes_max = frame_bytes_max(options),
                  .log_bytes_max = options->data_dir == NULL ? VOLATILE_LOG_BYTES_MAX : 0,
                  .heartbeat_every_ns = options->heartbeat_ms * MS_NS,
@@ -88,6 +77,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                   .on_trouble = host_on_trouble,
                   .on_checkpoint = host_on_checkpoint,
                   .on_checkpoint_refused = host_on_checkpoint_refused,
+                  .on_difference = host_on_difference,
                   .on_transfer_begin = host_on_transfer_begin,
                   .on_transfer = host_on_transfer},
     };

@@ -93,6 +93,7 @@ void host_count_trace(struct host *host, const struct decree_trace *trace);
 
 void host_on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
 void host_on_checkpoint_refused(void *context);
+void host_on_difference(void *context, enum engine_difference difference, decree_node_id id);
 void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes);
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                       int error);

@@ -63,6 +63,12 @@ void host_on_trace(void *context, const struct decree_trace *trace)
         log_debug(host->logger, "message_dropped", "node=%s from=%s", self,
                   host_name_of(host, trace->node));
         break;
+    case DECREE_TRACE_OTHER_PROPOSALS_MAX:
+    case DECREE_TRACE_OTHER_LOG_SLOTS_MAX:
+        log_error(host->logger, "peer_ignored",
+                  "node=%s peer=%s %s=%" PRIu64 " hint=\"run the same build on all members\"", self,
+                  host_name_of(host, trace->node), decree_trace_name(trace->type), trace->count);
+        break;
     case DECREE_TRACE_NONE:
     case DECREE_TRACE_PROMISED:
     case DECREE_TRACE_ACCEPTED:
@@ -99,6 +105,35 @@ void host_on_checkpoint_refused(void *context)
              "node=%s reason=\"the journal grows, because the state machine cannot save its state: "
              "other members may have commands that this release does not know\"",
              host->name);
+}
+
+void host_on_difference(void *context, enum engine_difference difference, decree_node_id id)
+{
+    struct host *host = context;
+    const char *peer = host_name_of(host, id);
+
+    switch (difference) {
+    case ENGINE_PEER_CANNOT_LOAD:
+        log_warn(host->logger, "peer_cannot_load",
+                 "node=%s peer=%s reason=\"the peer has no data_dir, or its machine has no "
+                 "load_begin. No journal gets its first cut meanwhile, and the peer cannot catch "
+                 "up across a cut\"",
+                 host->name, peer);
+        break;
+    case ENGINE_PEER_WITHOUT_REGISTERS:
+        log_warn(host->logger, "peer_without_registers",
+                 "node=%s peer=%s reason=\"the peer has the option without_registers, so the "
+                 "registers need their quorums among the other voters\"",
+                 host->name, peer);
+        break;
+    case ENGINE_NEEDS_LOAD:
+        log_error(host->logger, "cannot_catch_up",
+                  "node=%s peer=%s reason=\"the peer has replaced commands that this node lacks by "
+                  "a saved state. To load it, this node needs a data_dir, and a machine with "
+                  "load_begin and the other functions that save and load\"",
+                  host->name, peer);
+        break;
+    }
 }
 
 void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes)

@@ -13,7 +13,8 @@
 #include "host_inside.h"
 #include "peer_certificates.h"
 
-#define VALUE_MIB_LIMIT 64u /* the size of the largest segment of a journal */
+#define VALUE_MIB_LIMIT 64u              /* the size of the largest segment of a journal */
+#define SENT_VALUE_BYTES_MAX (63u << 20) /* fits into a message of every transport */
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
 #define HEARTBEAT_MS_DEFAULT 100u
 #define ELECTION_MS_DEFAULT 1000u
@@ -73,6 +74,11 @@ static void complete_options(struct host_options *options)
         options->election_ms = ELECTION_MS_DEFAULT;
     if (options->value_bytes_max == 0)
         options->value_bytes_max = VALUE_BYTES_MAX_DEFAULT;
+    if (options->value_bytes_max > SENT_VALUE_BYTES_MAX &&
+        (options->data_dir == NULL || options->value_bytes_max < VALUE_MIB_LIMIT << 20) &&
+        (options->cluster.count > 1 || options->cluster.members[0].port != 0 ||
+         options->hub != NULL || options->transport != NULL))
+        options->value_bytes_max = SENT_VALUE_BYTES_MAX;
     if (options->network == 0)
         options->network = PEER_NETWORK_TCP;
     if (options->members.id != 0) /* a founder of the same name is another member */

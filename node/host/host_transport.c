@@ -121,11 +121,15 @@ static int open_transport(struct host *host, const struct host_start *start, cha
 {
     const struct host_options *options = &start->options;
     struct transport_sink sink = {host, on_message, on_unreachable};
-    struct memory_config memory = {
-        .self = host->self, .wake = host_common_wake, .wake_context = &host->common};
+    struct memory_config memory = {.self = host->self,
+                                   .cluster_id = start->standing.roster.wire_id,
+                                   .logger = options->logger,
+                                   .wake = host_common_wake,
+                                   .wake_context = &host->common};
     struct user_transport_config user = {.self = host->self,
                                          .member_count = options->cluster.count,
                                          .cluster_id = start->standing.roster.wire_id,
+                                         .logger = options->logger,
                                          .wake = host_common_wake,
                                          .wake_context = &host->common};
     int error;

@@ -40,10 +40,8 @@ bool sim_checkpoint_wanted(struct journal *port, bool is_smaller)
 {
     const struct sim_journal *journal = journal_of(port);
 
-    return journal->options->checkpoint_bytes != 0 &&
-           disk_journal_permits_checkpoints(journal->journal) &&
-           (is_smaller ||
-            disk_journal_grown_bytes(journal->journal) > journal->options->checkpoint_bytes);
+    return journal->checkpoint_bytes != 0 && disk_journal_permits_checkpoints(journal->journal) &&
+           (is_smaller || disk_journal_grown_bytes(journal->journal) > journal->checkpoint_bytes);
 }
 
 /* ---- writing ---- */
@@ -118,8 +116,7 @@ static void on_finish(void *context, uint64_t life, void *memory)
                  : DECREE_CLOSED;
     disk_journal_appended_again(journal->journal, checkpoint->again_bytes);
     for (decree_lsn lsn = header.first_lsn;
-         result == 0 && disk_journal_cut(journal->journal, lsn, journal->options->tail_bytes) > 0;
-         lsn = 0)
+         result == 0 && disk_journal_cut(journal->journal, lsn, journal->tail_bytes) > 0; lsn = 0)
         continue;
     report(journal, header.bytes, result, &error);
 }

@@ -13,6 +13,13 @@ static void cluster_deliver(void *context, unsigned from, unsigned to, const uin
     sim_node_receive(sim_cluster_node(context, to), from, bytes, size);
 }
 
+/* Such a founder starts after a failure of all power, or when the faults end. */
+static bool cluster_is_late(const struct sim_cluster *cluster, unsigned id)
+{
+    return cluster->options->late_founder != 0 && cluster->options->roster != 0 && id >= 3 &&
+           id == cluster->roster.founders;
+}
+
 void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
                       const struct sim_options *options, struct verdict *verdict,
                       struct sim_trace *trace)
@@ -40,7 +47,8 @@ void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
     for (unsigned id = 1; id <= cluster->node_count; id++)
         sim_node_init(&cluster->nodes[id], cluster, id);
     for (unsigned id = 1; id <= cluster->node_count; id++)
-        sim_node_restart(&cluster->nodes[id]);
+        if (!cluster_is_late(cluster, id))
+            sim_node_restart(&cluster->nodes[id]);
 }
 
 void sim_cluster_release(struct sim_cluster *cluster)

@@ -65,6 +65,7 @@ struct sim_node {
     uint64_t turn_events[SIM_TURN_EVENTS_MAX]; /* times of events for turns, the earliest last */
     unsigned turn_event_count;
     unsigned restless_turns; /* in a row, after which the next one was due at once */
+    unsigned slowness;       /* multiplies its heartbeat and election timeout; 0: not */
     uint64_t boot_ns, clock_offset_ns;
     int64_t clock_skew;                        /* per million */
     struct sim_packet *waiting, **waiting_end; /* arrived while frozen */

@@ -35,7 +35,8 @@ struct sim_journal {
     struct disk_journal *journal;
     const struct journal_sink *sink;
     struct sim_journal_owner owner;
-    const struct sim_options *options; /* sync_time and idle_time */
+    const struct sim_options *options;     /* sync_time and idle_time */
+    uint64_t checkpoint_bytes, tail_bytes; /* as the knobs; see sim_settings.h */
     struct prng prng;
     uint64_t life; /* grows with every opening and closing: events of before are void */
     uint64_t stalled_until_ns;

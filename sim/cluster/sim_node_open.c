@@ -7,6 +7,7 @@
 
 #include "random_range.h"
 #include "salvage.h"
+#include "sim_settings.h"
 #include "sim_witness.h"
 
 #define REGISTER_REQUESTS_MAX 512u
@@ -79,6 +80,7 @@ static void node_open_engine(struct sim_node *node, const struct engine_members_
 
     for (unsigned i = 0; i < node->cluster->node_count; i++)
         members[i] = i + 1;
+    sim_settings_of_cores(node, &config.core, &registers);
     error = engine_open(&node->engine, &config);
     assert(error == 0);
     (void)error;
@@ -119,6 +121,7 @@ static int node_open_journal(struct sim_node *node, struct store_error *ret_erro
     };
 
     snprintf(name, sizeof(name), "n%u", node->id);
+    sim_settings_of_journal(node, &options);
     return sim_journal_open(&node->journal, &options, ret_error);
 }
 

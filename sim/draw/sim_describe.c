@@ -121,6 +121,8 @@ void sim_describe_trace(char *text, size_t size, const struct decree_trace *trac
         snprintf(text, size, "MEMBERS #%" PRIu64 " from %" PRIu64, trace->count, trace->slot);
         return;
     case DECREE_TRACE_DROPPED:
+    case DECREE_TRACE_OTHER_PROPOSALS_MAX:
+    case DECREE_TRACE_OTHER_LOG_SLOTS_MAX:
         snprintf(text, size, "%s n%u", name, trace->node);
         return;
     case DECREE_TRACE_NONE:

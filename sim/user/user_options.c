@@ -106,6 +106,7 @@ static void knobs_set_load(struct sim_options *knobs, const struct decree_sim_op
     if (options->clients != 0)
         knobs->clients = options->clients;
     knobs->register_clients = knobs->broadcast = 0;
+    knobs->unequal = knobs->late_founder = 0; /* they concern no machine */
     knobs->operations = options->requests;
     knobs->think = knobs->heartbeat / 4;
     knobs->reads = options->query != NULL ? knobs->reads / 2 : 0;

@@ -85,6 +85,10 @@ void golden_print_trace(struct golden_text *text, decree_node_id node,
     case DECREE_TRACE_CONFIGURED:
         golden_text_add(text, " #%" PRIu64 " from slot %" PRIu64, trace->count, trace->slot);
         break;
+    case DECREE_TRACE_OTHER_PROPOSALS_MAX:
+    case DECREE_TRACE_OTHER_LOG_SLOTS_MAX:
+        golden_text_add(text, " %" PRIu64 " at %u", trace->count, trace->node);
+        break;
     case DECREE_TRACE_NONE:
         break;
     }

@@ -29,6 +29,7 @@ golden_scripts = [
   'members_frozen_leader',
   'members_join_and_leave',
   'members_leader_leaves_and_dies',
+  'members_leader_stays',
   'members_promoted_unaware',
   'members_removed_while_away',
   'members_same_voters',

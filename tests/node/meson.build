@@ -25,3 +25,5 @@ test('host_members', executable('test_node_host_members', 'test_host_members.c',
   dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180, priority: 1)
 test('node_tls', executable('test_node_node_tls', 'test_node_tls.c', 'member_bed.c', include_directories: '..',
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 180)
+test('node_settings', executable('test_node_node_settings', 'test_node_settings.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 360)

@@ -128,7 +128,7 @@ static void test_runs_have_no_holes_no_zero_no_strange_commands(void **state)
         sane((struct decree_message){.type = DECREE_P1B, .from = 2, .to = 1})); /* a refusal */
 }
 
-static void test_values_are_bounded(void **state)
+static void test_proposals_need_a_name_and_have_any_size(void **state)
 {
     struct decree_message propose = good(DECREE_PROPOSE);
     struct decree_value *large = decree_value_copy("12345678", 8);
@@ -139,7 +139,7 @@ static void test_values_are_bounded(void **state)
     decree_value_unref(large);
     large = decree_value_copy("123456789", 9);
     run[0].command.value = large;
-    assert_false(sane(propose));
+    assert_true(sane(propose)); /* its origin has a higher limit */
     decree_value_unref(large);
     propose = good(DECREE_PROPOSE);
     run[0].command.sequence = 0;
@@ -255,7 +255,7 @@ int main(void)
         cmocka_unit_test(test_every_type_is_sane_and_not_from_or_to_the_wrong_node),
         cmocka_unit_test(test_a_ballot_is_asked_for_by_its_owner),
         cmocka_unit_test(test_runs_have_no_holes_no_zero_no_strange_commands),
-        cmocka_unit_test(test_values_are_bounded),
+        cmocka_unit_test(test_proposals_need_a_name_and_have_any_size),
         cmocka_unit_test(test_any_message_is_survived),
     };
 

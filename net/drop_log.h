@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* drop_log.h -- tells the operator which frames a transport has dropped, and why.
+ *
+ * The first drop for a reason gets a line at once. Further ones are counted, and get one line in ten seconds.
+ * A transport that notes drops on several threads has a lock for the log, and writes the lines outside of it.
+ */
+#ifndef DECREE_NET_DROP_LOG_H
+#define DECREE_NET_DROP_LOG_H
+
+#include "logger.h"
+
+enum drop_reason {
+    DROP_GARBAGE = 1,
+    DROP_OTHER_CLUSTER,
+    DROP_STRANGER,
+    DROP_PIECES,
+    DROP_INBOX_FULL,
+    DROP_QUEUE_FULL,
+    DROP_TOO_LARGE,
+    DROP_NO_MEMORY,
+    DROP_REASONS
+};
+
+struct drop_count {
+    uint64_t frames;     /* since the last line */
+    decree_node_id peer; /* of the last one; 0: unknown */
+};
+
+struct drop_lines { /* by reason */
+    bool any;
+    struct drop_count counts[DROP_REASONS];
+};
+
+struct drop_log { /* begins as zero */
+    struct drop_lines waiting;
+    uint64_t next_ns[DROP_REASONS]; /* the earliest time of the next line */
+};
+
+/* Returns true if these are the first frames since the last line for the reason. frames may be 0. */
+bool drop_log_note(struct drop_log *log, enum drop_reason reason, decree_node_id peer,
+                   uint64_t frames);
+
+/* Moves the lines that are due to ret_lines. Returns false if there are none. */
+bool drop_log_take(struct drop_log *log, struct drop_lines *ret_lines);
+
+/* logger may be NULL. */
+void drop_lines_write(const struct drop_lines *lines, const struct logger *logger);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* peer_settings.h -- the three settings of a core that concern its peers. Each heartbeat reports them.
+ *
+ *     proposals_max       decides which commands count as performed, so members that differ could apply
+ *                         different ones. A member ignores a peer with another value, and traces that.
+ *     log_slots_max       is the room for a peer's votes, so phase 1 could never end. Likewise.
+ *     heartbeat_every_ns  may differ: all members send heartbeats as often as the fastest one. So the election
+ *                         timeout of each member is longer than the pauses of any leader.
+ *
+ * All other limits of struct decree_config bound only what a node does itself. In particular a node takes
+ * values of any size from its peers, because a command that it refused would stop the log.
+ *
+ * The field slot of a heartbeat has the settings, from release 0.3.0 on. 0 stands for unknown ones.
+ *
+ *     bits 0 to 4     the binary logarithm of proposals_max
+ *     bits 5 to 9     that of log_slots_max
+ *     bits 10 to 41   the time between heartbeats in milliseconds, rounded up
+ *     higher bits     0; ignored
+ */
+#ifndef DECREE_PAXOS_PEER_SETTINGS_H
+#define DECREE_PAXOS_PEER_SETTINGS_H
+
+#include "outbox.h"
+
+struct peer_settings { /* of the members that differ from this node; mostly none */
+    uint32_t count;
+    struct {
+        decree_node_id id;
+        uint64_t packed;
+    } others[DECREE_MEMBERS_MAX];
+};
+
+/* For the field slot of a heartbeat. */
+uint64_t peer_settings_pack(const struct decree_config *config);
+
+/* Notes the settings in a sane message. Returns false if its sender must be ignored. */
+bool peer_settings_admit(struct peer_settings *settings, const struct decree_message *message,
+                         struct outbox *outbox);
+
+/* The time until the next round of heartbeats. */
+uint64_t peer_settings_heartbeat_ns(const struct peer_settings *settings,
+                                    const struct outbox *outbox);
+
+#endif
