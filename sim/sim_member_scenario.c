@@ -261,14 +261,19 @@ void scenario_script_follower_removed(struct sim_run *run)
     script_expect_leader(run, leader);
 }
 
-void scenario_prepare_late_founder(struct sim_options *options)
+void scenario_prepare_cuts(struct sim_options *options)
 {
     scenario_prepare_six(options);
     options->nodes = 4;
-    options->late_founder = 1;
     options->value_bytes = 1000;
     options->log_bytes_max = 4096;
     options->tail_bytes = 0;
+}
+
+void scenario_prepare_late_founder(struct sim_options *options)
+{
+    scenario_prepare_cuts(options);
+    options->late_founder = 1;
 }
 
 /* Runs until each node of the set has written a further checkpoint of its own. */
@@ -290,12 +295,10 @@ static void script_expect_cuts(struct sim_run *run, unsigned set)
     }
 }
 
-/* Node 3 begins with a checkpoint. Node 4 joins while node 3 is down, so it never hears that one. */
 void scenario_script_late_founder(struct sim_run *run)
 {
     struct sim_cluster *cluster = &run->cluster;
     unsigned first = NODE(1) | NODE(2);
-    struct roster_change change;
 
     script_serve(run, first);
     script_expect_cuts(run, first);
@@ -306,12 +309,20 @@ void scenario_script_late_founder(struct sim_run *run)
     script_serve(run, FIRST_THREE);
     script_drain(run, FIRST_THREE);
     sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
-    sim_node_crash(&cluster->nodes[3], false);
+}
+
+/* Node 4 joins before the first cut, so it loads no checkpoint. It never hears node 3. */
+void scenario_script_unheard_member(struct sim_run *run)
+{
+    struct roster_change change;
+
+    sim_run_for(run, 4 * run->options.election);
+    sim_node_crash(&run->cluster.nodes[3], false);
     admin_draft_set(FIRST_THREE | NODE(4), (struct roster_quorums){0, 0}, &change);
     script_change(run, 1, &change, ROSTER_ACCEPTED);
     if (run->world.stopped)
         return;
-    script_serve(run, first | NODE(4));
+    script_serve(run, NODE(1) | NODE(2) | NODE(4));
     script_expect_cuts(run, NODE(4));
 }
 
@@ -327,6 +338,7 @@ void scenario_script_slow_heartbeats(struct sim_run *run)
     script_serve(run, NODE(2) | NODE(3));
     sim_run_for(run, 6 * run->options.election); /* its first greetings may take that long */
     liveness_hand_over(&run->workload, FIRST_THREE, 1, script_limit(run));
+    workload_stop(&run->workload); /* reads cause heartbeats too */
     adopted = run->cluster.ballots.adopted;
     sim_run_for(run, 10 * run->options.election);
     sim_run_expect(run, run->cluster.ballots.adopted == adopted, "that node 1 stays the leader");

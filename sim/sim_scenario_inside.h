@@ -25,6 +25,8 @@ void scenario_script_recovery(struct sim_run *run);
 void scenario_script_last_member(struct sim_run *run);
 void scenario_prepare_follower_removed(struct sim_options *options);
 void scenario_script_follower_removed(struct sim_run *run);
+void scenario_prepare_cuts(struct sim_options *options);
+void scenario_script_unheard_member(struct sim_run *run);
 void scenario_prepare_late_founder(struct sim_options *options);
 void scenario_script_late_founder(struct sim_run *run);
 void scenario_script_slow_heartbeats(struct sim_run *run);
