@@ -99,10 +99,14 @@ inline replay_leader()
         may_propose(N, C)
         propose(N, C)
     on(announce)
-        in_own_ballot
-        may_announce(N)
-        observed(S <= node[N].decided, "a leader announces only slots that it has decided")
-        announce(N)
+        if
+        :: node[N].own == B ->
+            may_announce(N)
+            observed(S <= node[N].decided, "a leader announces only slots that it has decided")
+            announce(N)
+        :: else -> /* the model keeps all announcements, so a copy is no step */
+            observed(S <= announced[B], "a node that has left a ballot only repeats what it has announced in it")
+        fi
     on(keep_ballot)
         in_own_ballot
         may_keep_ballot(N)
