@@ -7,7 +7,7 @@
 
 #include "round.h"
 
-static void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
+void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
 {
     register_outbox_begin(&registers->outbox);
     if (now_ns > registers->now_ns)
@@ -93,6 +93,11 @@ void registers_allow_runs(struct decree_registers *registers, bool allowed)
     registers->runs_allowed = allowed;
 }
 
+void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
+{
+    registers->upgraded = upgraded;
+}
+
 /* A copy appends no records for state that the node has, so salvaged state must be durable too. */
 bool registers_have_moved(const struct decree_registers *registers)
 {
@@ -160,9 +165,4 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     registers->move.due_ns = 0;   /* this node may be the source that it lacks */
     round_restart_all(registers); /* so that its acceptor is asked at once */
     registers_end_step(registers);
-}
-
-uint64_t registers_incarnation(const struct decree_registers *registers)
-{
-    return registers->incarnation;
 }

@@ -29,6 +29,10 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
  * answered here. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);
 
+/* The same for a change of members, which does not wait for room: changes are made one at a time, so the wait would
+ * end in a time-out. */
+int kept_call_offered_change(struct grpc_call *call, int error);
+
 /* Keeps the call, and has done called when the store shows all that was decided before. Returns
  * what the handler has to return: 0, or FULL. */
 int kept_call_read(struct grpc_call *call, decree_done *done);
@@ -42,6 +46,10 @@ bool kept_call_resume(struct grpc_call *call, int error);
 /* How long a call of a register may still wait for a quorum. The time ends a little before the
  * client's deadline, so that the client gets the text above. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
+
+/* The same for a call that is given to the registers now. Without a deadline of the client's, the time for which
+ * flow control has held the request back does not count. */
+uint64_t kept_call_register_ms(const struct grpc_call *call);
 
 /* etcd's error for an error of the backend. */
 enum etcd_error etcd_error_of_backend(int error);

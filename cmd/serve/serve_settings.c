@@ -18,6 +18,7 @@
 #include "etcd_urls.h"
 #include "founders_file.h"
 #include "peer_listener.h"
+#include "serve_checks.h"
 #include "serve_limits.h"
 
 #define SPIN_US_DEFAULT 250u
@@ -474,6 +475,8 @@ static int serve_settings_read_times(struct reading *reading)
 
 static int read_limits(struct reading *reading)
 {
+    if (serve_checks_read(reading->settings, reading->etcd, reading->sentence) != 0)
+        return DECREE_INVALID;
     return serve_limits_read(reading->settings, reading->etcd, reading->sentence);
 }
 
@@ -582,6 +585,8 @@ int serve_settings_read(struct serve_settings *ret_settings,
     options->journal_bytes = arguments->journal_bytes;
     options->cached_writes = arguments->cached_writes;
     options->spin_us = serve_settings_spin_us(arguments);
+    if (serve_limits_read_memory(options, arguments->memory_limit, sentence) != 0)
+        return DECREE_INVALID;
     if (arguments->is_offline)
         return 0;
     return serve_security_read(&ret_settings->security, options, &arguments->security,

@@ -6,6 +6,7 @@
 #include "engine.h"
 #include "engine_abilities.h"
 #include "engine_checkpoint.h"
+#include "engine_compare_inside.h"
 #include "engine_loader.h"
 #include "engine_members_inside.h"
 #include "engine_registers.h"
@@ -37,7 +38,10 @@ struct engine {
     decree_lsn persisted, persisted_seen; /* journal's lsns: as reported; as of the last turn */
     decree_lsn persisted_stepped;         /* core's lsn: reported to the core as durable */
     decree_lsn sync_asked;                /* core's lsn: the journal was asked to sync up to it */
+    decree_lsn sync_wanted;               /* core's lsn: the engine itself waits for it */
+    decree_lsn awaited;                   /* journal's lsn: the last that a sync was asked for */
     decree_slot applied;
+    uint64_t vote_bytes_max;
     bool started, busy; /* busy: effects are borrowed, the core must not be stepped */
     bool stepped;       /* since the last take */
     bool full_reported; /* a request was refused, and none was accepted since */
@@ -49,6 +53,7 @@ struct engine {
 
     struct engine_registers *registers;    /* NULL: no registers */
     struct engine_members *members;        /* NULL: they cannot change */
+    struct engine_compare *compare;        /* NULL: it does not compare */
     bool has_checkpoint, needs_checkpoint; /* needs: a newcomer waits for the first one */
     struct engine_checkpoint checkpoint;
     uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */

@@ -21,6 +21,7 @@
 
 #include "cluster_spec.h"
 #include "engine.h"
+#include "engine_compare.h"
 #include "failpoints.h"
 #include "host_members.h"
 #include "logger.h"
@@ -29,6 +30,14 @@
 #include "tls_context.h"
 
 struct host;
+struct spill_heap;
+
+struct host_memory {                    /* bounds; 0 and NULL take the defaults */
+    uint64_t proposal_bytes, log_bytes; /* as in decree_config */
+    uint64_t vote_bytes;                /* as in engine_config */
+    uint64_t link_bytes;                /* of the messages that wait for one peer */
+    struct spill_heap *salvage; /* borrowed; its files take the votes of a damaged journal */
+};
 
 struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct cluster_spec cluster;
@@ -43,6 +52,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */
     struct decree_machine machine;
+    struct engine_checks checks; /* of the machine; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;
@@ -51,13 +61,13 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
-    bool cached_writes;            /* the journal uses the page cache, and only its thread writes */
+    bool cached_writes; /* the journal uses the page cache, and only its thread writes */
+    struct host_memory memory;
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
     const struct logger *logger;   /* borrowed; may be NULL */
-    /* A sync failed; called on the journal's thread. Nothing is written from then on: the owner
-     * closes the host, and may open it again, which reads back what is surely on disk. NULL: the
-     * process ends, with 74. */
+    /* The journal has failed; called on its thread, for an owner that ends its process at once. May be NULL.
+     * If it returns, the host ends with ENGINE_FATE_FAILED. */
     void (*journal_failed)(void *context, const char *sentence);
     void *journal_failed_context;
     /* Called about once a second while the data directory is read; text: what is being done, and how far
@@ -103,9 +113,13 @@ void host_unconnected_members(const struct host *host, char *ret_text, size_t si
  * Returns false otherwise. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* The fate, a complaint of the journal, or the state of a repair; NULL when all is well. Borrowed
- * until the next turn. */
+/* The fate, a complaint of the journal, a dispute, or the state of a repair; NULL when all is well.
+ * Borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
+
+/* See engine_compare.h. */
+struct engine_comparison host_comparison(const struct host *host);
+bool host_is_disputed(const struct host *host);
 
 /* Begins to close: no more turns; the disk gets what is queued; everything open completes with
  * LOST; then closed(context) is called, from the loop, and the host is gone. Not from a

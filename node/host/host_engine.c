@@ -63,7 +63,9 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .vote_quorum = options->vote_quorum,
                  .value_bytes_max = options->value_bytes_max,
                  .message_bytes_max = frame_bytes_max(options),
-                 .log_bytes_max = options->data_dir == NULL ? VOLATILE_LOG_BYTES_MAX : 0,
+                 .log_bytes_max = options->data_dir == NULL ? VOLATILE_LOG_BYTES_MAX
+                                                            : options->memory.log_bytes,
+                 .proposal_bytes_max = options->memory.proposal_bytes,
                  .heartbeat_every_ns = options->heartbeat_ms * MS_NS,
                  .suspect_after_ns = options->election_ms * MS_NS,
                  .scout_on_demand = options->scout_on_demand,
@@ -71,6 +73,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .context = host},
         .registers = options->without_registers ? NULL : &registers,
         .members = changing,
+        .vote_bytes_max = options->memory.vote_bytes,
         .machine = options->machine,
         .hooks = {.context = host,
                   .on_decision = options->failpoints != NULL ? host_on_decision : NULL,
@@ -102,10 +105,12 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? random_seed() | 1
                                             : disk_journal_folder_id(host->common.disk),
+        .numbers = engine_numbers_draw(random_seed()),
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->machine_slot,
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
+        .compares = true,
         .on_event = host_on_event,
         .may_promote = options->members.may_promote != NULL ? host_may_promote : NULL,
         .context = host,
@@ -119,5 +124,6 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
     if (error != 0)
         return sentence_fail(error_text, error, "cannot set up the core: %s",
                              decree_error_text(error));
+    engine_set_checks(host->engine, &options->checks);
     return 0;
 }

@@ -7,10 +7,10 @@
 
 #include <decree/error.h>
 
-/* Also used, rarely, for a change at a version that was compacted while it was under way. */
-#define LOST_CHANGE_TEXT     \
-    KEPT_CALL_NO_QUORUM_TEXT \
-    ", or the version was compacted meanwhile; the change may or may not have been performed"
+/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
+ * requests may wait longer, because flow control bounds their number. */
+#define FULL_WAIT_MS 1000u
+#define LARGE_BYTES 65536u
 
 static const struct register_error {
     int error;
@@ -19,17 +19,29 @@ static const struct register_error {
 } ERRORS[] = {
     {DECREE_NOT_FOUND, GRPC_NOT_FOUND, "this version does not exist"},
     {DECREE_COMPACTED, GRPC_OUT_OF_RANGE, "this version is compacted and cannot be read"},
+    {DECREE_CORRUPT, GRPC_DATA_LOSS,
+     "the value of this version was damaged at all members, and is lost; set a new version"},
+    {DECREE_VERSION, GRPC_FAILED_PRECONDITION,
+     "a member is not known to run release 0.3.0 or a later one; upgrade or start all members"},
     {DECREE_CONFLICT, GRPC_ALREADY_EXISTS, "this version already has another value"},
     {DECREE_INVALID, GRPC_INVALID_ARGUMENT,
      "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
     {DECREE_TOO_LARGE, GRPC_INVALID_ARGUMENT, "the value is too large"},
     {DECREE_NOMEM, GRPC_RESOURCE_EXHAUSTED, "out of memory"},
-    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
+    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED,
+     "too many requests; nothing was done, so try again later"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
     {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
+
+/* The other errors are decisions of the registers. */
+static bool leaves_outcome_unknown(int error)
+{
+    return error == DECREE_LOST || error == DECREE_CLOSED || error == DECREE_NOMEM ||
+           error == DECREE_FULL;
+}
 
 void register_fail(struct grpc_call *call, int error, bool may_be_done)
 {
@@ -38,8 +50,51 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
     assert(error < 0);
     while (row->error != 0 && row->error != error)
         row++;
-    grpc_fail(call, row->status,
-              error == DECREE_LOST && may_be_done ? LOST_CHANGE_TEXT : row->text);
+    if (error == DECREE_FULL)
+        grpc_log_refused(call, "too many calls of registers are open");
+    if (!may_be_done || !leaves_outcome_unknown(error))
+        grpc_fail(call, row->status, row->text);
+    else if (error == DECREE_LOST)
+        grpc_fail_unknown(call,
+                          KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
+    else
+        grpc_fail_unknown(call, error == DECREE_FULL ? "too many requests" : row->text);
+}
+
+static bool has_no_space_alarm(const struct kv *kv)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (alarms[i].type == ALARM_NOSPACE)
+            return true;
+    return false;
+}
+
+bool register_has_space(struct grpc_call *call, size_t size)
+{
+    struct backend *backend = call_backend(call);
+
+    if (!has_no_space_alarm(call_kv(call)) && backend->ops->room(backend, size))
+        return true;
+    etcd_fail(call, ETCD_NO_SPACE);
+    return false;
+}
+
+/* A call that the registers take keeps at least half of its client's time. */
+static bool may_wait_for_room(const struct grpc_call *call)
+{
+    uint64_t age_ms = grpc_age_ms(call);
+
+    return (age_ms < FULL_WAIT_MS || call->stream.in.size >= LARGE_BYTES) &&
+           (!call->has_timeout || age_ms < call->timeout_ms / 2);
+}
+
+void register_refuse_if_late(struct grpc_call *call)
+{
+    if (grpc_is_awaited(call) && !may_wait_for_room(call))
+        register_fail(call, DECREE_FULL, false);
 }
 
 int register_offered(struct grpc_call *call, int error)
@@ -48,7 +103,9 @@ int register_offered(struct grpc_call *call, int error)
     case KEPT_CALL_WAITS:
         return 0;
     case KEPT_CALL_FULL:
-        return DECREE_FULL;
+        if (may_wait_for_room(call))
+            return DECREE_FULL;
+        break;
     case KEPT_CALL_REFUSED:
         break;
     }

@@ -29,10 +29,14 @@ test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args:
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',
     'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
-    'wiped_disk', 'wiped_alone', 'foreign_folder', 'old_folder', 'removed_returns', 'all_others_replaced', 'recovery',
+    'wiped_disk', 'wiped_alone', 'foreign_folder', 'removed_returns', 'all_others_replaced', 'recovery',
     'last_member', 'repair_waits', 'stale_roster',
     'follower_removed', 'late_founder', 'unheard_member', 'slow_heartbeats']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..3'], suite: unsanitized, timeout: 120)
+endforeach
+
+foreach name : ['old_folder', 'late_witness', 'no_witness']
+  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..24'], suite: unsanitized, timeout: 300)
 endforeach
 
 foreach wire : ['1', '2']
@@ -42,6 +46,8 @@ endforeach
 # Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
 test('sim-repairs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--nodes', '3', '--founders', '0',
   '--damage', '100ms', '--change', '0', '--wipe', '0', '--register-clients', '8', '--value-bytes', '3000', '--operations', '200',
+  '--checkpoint-bytes', '16k'])
+test('sim-divergence-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--diverge', '300ms',
   '--checkpoint-bytes', '16k'])
 # All subsets of damaged pairs: three records at three nodes, two at four and at five.
 foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
