@@ -265,7 +265,7 @@ int engine_register(struct engine *engine, const struct decree_register_request 
 
     assert(engine->started);
     assert(done != NULL);
-    if (registers == NULL)
+    if (registers == NULL || abilities_lack_registers(engine, request->operation))
         return DECREE_MISUSE;
     if (request->operation == DECREE_REGISTER_DELETE && !engine_registers_are_upgraded(engine))
         return DECREE_VERSION;
