@@ -48,8 +48,8 @@
     X(register_history, "/decree.v1.Register/History", Decree__V1__RegisterHistory,                \
       decree__v1__register_history_response, REPEAT)                                               \
     X(register_compact, "/decree.v1.Register/Compact", Decree__V1__RegisterCompact,                \
-      decree__v1__register_compact_response, REPEAT) \
-    X(register_delete, "/decree.v1.Register/Delete", Decree__V1__RegisterDelete, \
+      decree__v1__register_compact_response, REPEAT)                                               \
+    X(register_delete, "/decree.v1.Register/Delete", Decree__V1__RegisterDelete,                   \
       decree__v1__register_delete_response, ONCE)
 
 #define CLIENT_CALL(name, path, type, response, repeatable)                                     \

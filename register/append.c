@@ -192,7 +192,8 @@ void append_begin(struct decree_registers *registers, struct operation *operatio
     if (operation->tried != 0 && operation->tried <= cell->hold_latest) {
         operation->step = STEP_LOOK;
         round_query(registers, cell, &operation->round, operation->tried);
-    } else if (cell->holds && append_may_follow(operation, cell->hold_deleted ? 0 : cell->hold_latest)) {
+    } else if (cell->holds &&
+               append_may_follow(operation, cell->hold_deleted ? 0 : cell->hold_latest)) {
         append_propose(registers, operation);
     } else if (cell->holds && operation->fresh) {
         append_conflict(registers, operation);
@@ -222,8 +223,10 @@ static struct round_vote append_find_chosen(const struct operation *operation,
     known = operation->in_run ? cell_find(operation->cell, operation->tried) : NULL;
     if (known == NULL || !known->decided)
         return (struct round_vote){.value = NULL};
-    return (struct round_vote){
-        .version = known->version, .ballot = known->voted, .mark = known->mark, .value = known->value};
+    return (struct round_vote){.version = known->version,
+                               .ballot = known->voted,
+                               .mark = known->mark,
+                               .value = known->value};
 }
 
 /* The value has lost where it was tried. It waits before the appends that were not tried. */
@@ -246,7 +249,8 @@ static void append_try_elsewhere(struct decree_registers *registers, struct oper
 static bool append_is_in_doubt(const struct operation *operation, const struct round_vote *chosen)
 {
     if (append_is_own(operation, chosen))
-        return !ballot_is_bottom(operation->held) && !ballot_equal(chosen->ballot, operation->held) &&
+        return !ballot_is_bottom(operation->held) &&
+               !ballot_equal(chosen->ballot, operation->held) &&
                operation->cell->hold_named > operation->tried;
     return mark_is(chosen->mark, MARK_LOSS) ||
            (chosen->mark.node == 0 && operation_has_bytes(operation, chosen->value));
@@ -352,7 +356,8 @@ static void append_on_sealed(struct decree_registers *registers, struct operatio
 static void append_on_proposed(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *best = &operation->round.best;
-    bool may_be_overtaken = operation->in_run || (!operation->fresh && append_is_own(operation, best));
+    bool may_be_overtaken = operation->in_run ||
+                            (!operation->fresh && append_is_own(operation, best));
 
     if (may_be_overtaken && !ballot_equal(best->ballot, operation->round.ballot)) {
         operation->cell->holds = false;

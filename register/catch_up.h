@@ -16,7 +16,7 @@
  * when the last vote of a quorum is given, and that vote is listed afterwards. So the get finds the value. When a
  * peer has confirmed all lists of a source, it has each chosen version that the source has, or a compaction.
  *
- * BYTES. Lists travel as notes between engines (greeting.h), which earlier releases ignore. Commit FIRSTCOMMIT is
+ * BYTES. Lists travel as notes between engines (greeting.h), which earlier releases ignore. Commit aa5aff4a is
  * the first that sends them. All numbers are varints:
  *
  *     CATCH_UP_NOTE
@@ -44,13 +44,13 @@ struct catch_up_stretch { /* consecutive versions of a key */
     struct decree_ballot chosen_in; /* bottom: they are undecided */
 };
 
-struct catch_up_outgoing { /* this node is the source */
-    bool scans;            /* all versions are being listed: ... */
-    struct cell *cell;     /* ... a cursor, which is at ... */
-    uint64_t version;      /* ... this version, with ... */
-    uint64_t scan_left;    /* ... about so many to go */
-    uint64_t position;     /* the first change that is not listed yet */
-    bool has_more;         /* the last list has announced another one */
+struct catch_up_outgoing {     /* this node is the source */
+    bool scans;                /* all versions are being listed: ... */
+    struct cell *cell;         /* ... a cursor, which is at ... */
+    uint64_t version;          /* ... this version, with ... */
+    uint64_t scan_left;        /* ... about so many to go */
+    uint64_t position;         /* the first change that is not listed yet */
+    bool has_more;             /* the last list has announced another one */
     struct decree_value *list; /* NULL: all lists are confirmed */
     uint64_t number, listed;   /* of that list; listed: versions */
     uint64_t due_ns;           /* of its next sending */
@@ -58,7 +58,7 @@ struct catch_up_outgoing { /* this node is the source */
     uint64_t since_ns; /* when the peer last had nothing to confirm */
 };
 
-struct catch_up_incoming { /* the peer is the source */
+struct catch_up_incoming {     /* the peer is the source */
     struct decree_value *list; /* its stretches; NULL: all lists are dealt with */
     uint64_t number, listed, later;
     uint64_t since_ns; /* when the first of the lists came that follow each other */
@@ -89,7 +89,6 @@ struct catch_up { /* all zero: nothing has begun */
     uint64_t record;            /* ... the second one waits until this record is durable */
     uint64_t due_ns;
     uint32_t fetch_count;
-    uint64_t fetched; /* versions, in this run */
 };
 
 struct catch_up_progress {
@@ -103,14 +102,16 @@ struct catch_up_progress {
 void catch_up_tick(struct decree_registers *registers, uint64_t now_ns);
 
 /* Returns a note that is due for a member, with a reference for the caller; NULL: none. */
-struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to, uint64_t run);
+struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
+                                        uint64_t run);
 
 /* Like a step. Input is untrusted; invalid notes are ignored. */
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
                       const struct decree_value *note, uint64_t now_ns);
 
 /* Of a peer: by this node's lists. Of this node: by the lists of its peers. */
-struct catch_up_progress catch_up_progress(const struct decree_registers *registers, decree_node_id member);
+struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
+                                           decree_node_id member);
 
 /* ---- inside the core ---- */
 
@@ -118,7 +119,8 @@ void catch_up_release(struct catch_up *catch_up);
 
 /* catch_up_fetch.c: takes in a list behind its type; does a bounded amount of work, and returns false if none
  * was due; returns when work is due, UINT64_MAX: never; drops the list of a peer. */
-void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer, struct reader *reader);
+void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer,
+                      struct reader *reader);
 bool catch_up_fetch(struct decree_registers *registers);
 uint64_t catch_up_fetch_at(const struct decree_registers *registers);
 void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer);

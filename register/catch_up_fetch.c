@@ -25,7 +25,8 @@ static bool list_read_stretch(struct reader *reader, struct catch_up_stretch *st
     node = read_varint(reader);
     stretch->chosen_in.node = (uint32_t)node;
     return !reader->failed && node <= UINT32_MAX && stretch->version > 0 &&
-           stretch->version <= REGISTER_VERSION_SANE_MAX && stretch->count <= CATCH_UP_LIST_VERSIONS_MAX;
+           stretch->version <= REGISTER_VERSION_SANE_MAX &&
+           stretch->count <= CATCH_UP_LIST_VERSIONS_MAX;
 }
 
 /* Returns false if the rest of a list is invalid. */
@@ -48,7 +49,8 @@ static uint32_t list_bit(const struct catch_up *catch_up, const struct catch_up_
     return 1u << (uint32_t)(peer - catch_up->peers);
 }
 
-void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer, struct reader *reader)
+void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer,
+                      struct reader *reader)
 {
     struct catch_up *catch_up = &registers->catch_up;
     struct catch_up_incoming *in = &peer->in;
@@ -91,7 +93,8 @@ static bool fetch_is_needless(const struct cell *cell, uint64_t version)
     const struct cell_version *known = cell_find(cell, version);
 
     return version < cell->first ||
-           (known != NULL && known->decided && (version == cell->first || !mark_is(known->mark, MARK_DELETION)));
+           (known != NULL && known->decided &&
+            (version == cell->first || !mark_is(known->mark, MARK_DELETION)));
 }
 
 void catch_up_on_outcome(struct decree_registers *registers, struct operation *operation,
@@ -103,7 +106,6 @@ void catch_up_on_outcome(struct decree_registers *registers, struct operation *o
         fetch_is_needless(operation->cell, operation->version)) {
         assert(registers->catch_up.fetch_count > 0);
         registers->catch_up.fetch_count--;
-        registers->catch_up.fetched += outcome == ROUND_CHOSEN;
         registers->open--;
         operation_free(registers, operation);
     } else if (outcome == ROUND_RESUMED) {
@@ -124,7 +126,8 @@ static int fetch_version(struct decree_registers *registers, struct cell *cell, 
                                               .ballot = chosen_in};
     struct operation *operation;
 
-    if (!ballot_is_bottom(chosen_in) && register_acceptor_on_message(&registers->acceptor, cell, &decided) != 0)
+    if (!ballot_is_bottom(chosen_in) &&
+        register_acceptor_on_message(&registers->acceptor, cell, &decided) != 0)
         return DECREE_NOMEM;
     if (fetch_is_needless(cell, version))
         return 0;
@@ -151,7 +154,8 @@ static int fetch_stretch(struct decree_registers *registers, struct cell *cell,
         if (catch_up->fetch_count == CATCH_UP_FETCHES_MAX)
             return DECREE_FULL;
         if (!register_outbox_reserve(&registers->outbox) ||
-            fetch_version(registers, cell, stretch->version + catch_up->passed, stretch->chosen_in) != 0)
+            fetch_version(registers, cell, stretch->version + catch_up->passed,
+                          stretch->chosen_in) != 0)
             return DECREE_NOMEM;
     }
     return 0;
@@ -212,7 +216,8 @@ uint64_t catch_up_fetch_at(const struct decree_registers *registers)
     bool waits = catch_up->peer == NULL
                      ? catch_up->waiting == 0
                      : registers->outbox.persisted < catch_up->record ||
-                           catch_up->fetch_count >= (fetch_has_passed(catch_up) ? 1 : CATCH_UP_FETCHES_MAX);
+                           catch_up->fetch_count >=
+                               (fetch_has_passed(catch_up) ? 1 : CATCH_UP_FETCHES_MAX);
 
     if (waits)
         return UINT64_MAX;
@@ -245,7 +250,8 @@ bool catch_up_fetch(struct decree_registers *registers)
             fetch_begin_list(catch_up);
         else if (fetch_has_passed(catch_up))
             fetch_end_pass(registers);
-        else if (!register_outbox_has_room(&registers->outbox) || fetch_pass(registers) == DECREE_NOMEM)
+        else if (!register_outbox_has_room(&registers->outbox) ||
+                 fetch_pass(registers) == DECREE_NOMEM)
             catch_up->due_ns = registers->now_ns + registers->retry_after_ns;
     }
     return has_worked;

@@ -42,13 +42,15 @@ static uint32_t peer_index(const struct catch_up *catch_up, decree_node_id id)
 }
 
 /* Returns NULL unless the node is another member. A peer that has restarted may have lost any version. */
-static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_node_id id, uint64_t run)
+static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_node_id id,
+                                     uint64_t run)
 {
     struct catch_up *catch_up = &registers->catch_up;
     uint32_t index = peer_index(catch_up, id);
     struct catch_up_peer *peer;
 
-    if (!registers->speaks || id == registers->outbox.self || !membership_has(&registers->outbox.members, id))
+    if (!registers->speaks || id == registers->outbox.self ||
+        !membership_has(&registers->outbox.members, id))
         return NULL;
     if (index == DECREE_MEMBERS_MAX)
         index = peer_index(catch_up, 0);
@@ -83,7 +85,8 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
 
         if (peer->id != 0 && !membership_has(&registers->outbox.members, peer->id))
             peer_forget(registers, peer);
-        if (peer->id != 0 && peer->out.position >= registers->changes.first && peer->out.position < needed)
+        if (peer->id != 0 && peer->out.position >= registers->changes.first &&
+            peer->out.position < needed)
             needed = peer->out.position;
     }
     changes_drop(&registers->changes, needed);
@@ -109,7 +112,8 @@ struct draft { /* of a list */
 static bool draft_is_full(const struct draft *draft)
 {
     return draft->steps == CATCH_UP_LIST_VERSIONS_MAX ||
-           (draft->listed > 0 && (size_t)(draft->writer.at - draft->bytes) + draft->open.key.size >= draft->bytes_max);
+           (draft->listed > 0 &&
+            (size_t)(draft->writer.at - draft->bytes) + draft->open.key.size >= draft->bytes_max);
 }
 
 static void draft_close_stretch(struct draft *draft)
@@ -130,7 +134,8 @@ static void draft_close_stretch(struct draft *draft)
 }
 
 /* version may be NULL. A cell with a vote is not freed while the draft is made. */
-static void draft_add(struct draft *draft, const struct cell *cell, const struct cell_version *version)
+static void draft_add(struct draft *draft, const struct cell *cell,
+                      const struct cell_version *version)
 {
     struct catch_up_stretch *open = &draft->open;
     struct decree_ballot chosen_in = {0};
@@ -152,7 +157,8 @@ static void draft_add(struct draft *draft, const struct cell *cell, const struct
     draft->listed++;
 }
 
-static void draft_scan(struct decree_registers *registers, struct catch_up_outgoing *out, struct draft *draft)
+static void draft_scan(struct decree_registers *registers, struct catch_up_outgoing *out,
+                       struct draft *draft)
 {
     const struct cell_version *version = cell_from(out->cell, out->version);
 
@@ -167,7 +173,8 @@ static void draft_scan(struct decree_registers *registers, struct catch_up_outgo
     out->scans = out->cell != NULL;
 }
 
-static void draft_change(struct decree_registers *registers, struct catch_up_outgoing *out, struct draft *draft)
+static void draft_change(struct decree_registers *registers, struct catch_up_outgoing *out,
+                         struct draft *draft)
 {
     const struct change *change = changes_at(&registers->changes, out->position++);
     const struct cell *cell = registers_find_cell(
@@ -211,7 +218,8 @@ static void list_make(struct decree_registers *registers, struct catch_up_outgoi
     writer_init(&draft.writer, draft.bytes + HEAD_BYTES_MAX, sizeof(draft.bytes) - HEAD_BYTES_MAX);
     while (out->scans && !draft_is_full(&draft))
         draft_scan(registers, out, &draft);
-    while (out->position >= registers->changes.first && out->position < ripe && !draft_is_full(&draft))
+    while (out->position >= registers->changes.first && out->position < ripe &&
+           !draft_is_full(&draft))
         draft_change(registers, out, &draft);
     later = list_left(out, ripe);
     if (draft.listed == 0 && later == 0 && !out->has_more)
@@ -241,7 +249,8 @@ static struct decree_value *note_done(struct catch_up_incoming *in)
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
 }
 
-struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to, uint64_t run)
+struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
+                                        uint64_t run)
 {
     struct catch_up_peer *peer = peer_of(registers, to, run);
     struct catch_up_outgoing *out;
@@ -265,7 +274,8 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
     return decree_value_ref(out->list);
 }
 
-static void note_on_done(struct decree_registers *registers, struct catch_up_outgoing *out, struct reader *reader)
+static void note_on_done(struct decree_registers *registers, struct catch_up_outgoing *out,
+                         struct reader *reader)
 {
     if (read_varint(reader) != out->number || !reader_done(reader) || out->list == NULL)
         return;
@@ -316,7 +326,8 @@ static struct catch_up_progress progress_of_self(const struct decree_registers *
     return progress;
 }
 
-struct catch_up_progress catch_up_progress(const struct decree_registers *registers, decree_node_id member)
+struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
+                                           decree_node_id member)
 {
     uint32_t index = peer_index(&registers->catch_up, member);
     const struct catch_up_outgoing *out;
@@ -328,6 +339,6 @@ struct catch_up_progress catch_up_progress(const struct decree_registers *regist
         return (struct catch_up_progress){.behind = registers->cells.count};
     out = &registers->catch_up.peers[index].out;
     behind = list_left(out, registers->changes.end) + (out->list != NULL ? out->listed : 0);
-    return (struct catch_up_progress){.behind = behind,
-                                      .is_late = behind > 0 && progress_is_old(registers, out->since_ns)};
+    return (struct catch_up_progress){
+        .behind = behind, .is_late = behind > 0 && progress_is_old(registers, out->since_ns)};
 }

@@ -161,7 +161,8 @@ static void history_on_chosen(struct decree_registers *registers, struct operati
         return;
     }
     if (operation->step != STEP_FIRST && mark_is(best->mark, MARK_LOSS)) {
-        operation_finish(registers, operation, operation->found_count > 0 ? 0 : DECREE_CORRUPT, NULL);
+        operation_finish(registers, operation, operation->found_count > 0 ? 0 : DECREE_CORRUPT,
+                         NULL);
         return;
     }
     if (operation->step == STEP_FIRST) {

@@ -3,7 +3,7 @@
  *
  * BYTES. The kind is bits 61 to 63 of the sequence, so it reaches every message, record and copy that has
  * the mark. Votes of the kinds after MARK_NAMED have an empty value. Release 0.2.0 would take them for
- * values, so they need registers_set_upgraded(). Commit FIRSTCOMMIT is the first that writes kinds.
+ * values, so they need registers_set_upgraded(). Commit aa5aff4a is the first that writes kinds.
  *
  * BLANKS. A seal and a skip are blanks: votes for no value. A proposer may send one where it could send any
  * value, that is, when its prepare has shown that no lower ballot can choose at the version. A blank passes

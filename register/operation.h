@@ -39,9 +39,9 @@ enum operation_step {
     STEP_PEEK,      /* append: does the key exist? */
     STEP_LOOK,      /* append: was the tried value chosen? history: one version after the other;
                      * set of a version: which is the latest? */
-    STEP_SEAL,      /* append: a prepare and a blank for the tried version; set of a version: a blank */
-    STEP_PROPOSE,   /* its own value */
-    STEP_LAST       /* forget: acceptors drop the old versions; resolution: the latest one */
+    STEP_SEAL, /* append: a prepare and a blank for the tried version; set of a version: a blank */
+    STEP_PROPOSE, /* its own value */
+    STEP_LAST     /* forget: acceptors drop the old versions; resolution: the latest one */
 };
 
 struct operation {
@@ -57,8 +57,9 @@ struct operation {
     uint32_t limit;
     struct decree_value *value;
     struct decree_register_mark mark;
-    uint64_t tried;         /* append: the version where value was proposed; 0: none */
-    struct decree_ballot held; /* append: it was tried in this ballot, which is older than the request; or bottom */
+    uint64_t tried; /* append: the version where value was proposed; 0: none */
+    struct decree_ballot
+        held; /* append: it was tried in this ballot, which is older than the request; or bottom */
     bool in_run;            /* append: it was tried with others; resolution: a vote follows */
     bool fetches;           /* a get without askers, for catch_up.h */
     bool peeked;            /* append: the key was found to exist */

@@ -22,7 +22,8 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                              .number = asked->number,
                                              .version = shown,
                                              .first = cell->first,
-                                             .next = version != 0 ? cell_next(cell, version) : cell->named,
+                                             .next = version != 0 ? cell_next(cell, version)
+                                                                  : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
     /* An outsider knows no blanks. It may ignore a skip, but must not complete a vote below a seal. */
@@ -249,9 +250,11 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
         error = register_decide_vote(acceptor, cell, version, message);
     else
         error = register_learn_value(acceptor, cell, message);
-    if (error == 0)
-        register_keep_few(acceptor, cell);
-    return error;
+    if (error != 0)
+        return error;
+    *acceptor->losses += mark_is(cell_find(cell, message->version)->mark, MARK_LOSS);
+    register_keep_few(acceptor, cell);
+    return 0;
 }
 
 /* An accept also reports in which ballot the version below was chosen. If memory runs out, this

@@ -28,7 +28,7 @@
 /* --- cells --- */
 
 static struct cell *registers_find_hashed(const struct decree_registers *registers,
-                                        struct decree_register_key key, uint64_t hash)
+                                          struct decree_register_key key, uint64_t hash)
 {
     size_t place = hash_table_begin(&registers->cells, hash);
     struct cell *cell;
@@ -39,9 +39,11 @@ static struct cell *registers_find_hashed(const struct decree_registers *registe
     return cell;
 }
 
-struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key)
+struct cell *registers_find_cell(const struct decree_registers *registers,
+                                 struct decree_register_key key)
 {
-    return registers_find_hashed(registers, key, checksum(key.data, key.size, registers->hash_seed));
+    return registers_find_hashed(registers, key,
+                                 checksum(key.data, key.size, registers->hash_seed));
 }
 
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key)
@@ -251,7 +253,8 @@ static int registers_check_request(const struct decree_registers *registers,
 {
     bool writes = request->operation == DECREE_REGISTER_SET ||
                   request->operation == DECREE_REGISTER_CAS;
-    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count + registers->catch_up.fetch_count;
+    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count +
+                           registers->catch_up.fetch_count;
 
     if (request->operation < DECREE_REGISTER_SET || request->operation > DECREE_REGISTER_DELETE ||
         writes != (request->value != NULL))
@@ -551,7 +554,9 @@ int decree_registers_open(struct decree_registers **ret_registers,
     registers->outbox.self = config->self;
     copy_init(&registers->move, false);
     copy_init(&registers->repair, true);
-    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox, .changes = &registers->changes,
+    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox,
+                                                     .changes = &registers->changes,
+                                                     .losses = &registers->losses,
                                                      .keep_versions = config->keep_versions};
     registers->retry_after_ns = config->retry_after_ns == 0 ? RETRY_AFTER_NS
                                                             : config->retry_after_ns;

@@ -72,15 +72,16 @@ struct decree_registers {
     uint64_t rewritten; /* the last record of the last slice */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot; /* boot: the record of the incarnation */
-    bool speaks;                /* that record is durable, so rounds may begin */
-    uint64_t round_serial;      /* of the last round */
-    uint64_t sequence;          /* of the last mark */
-    uint32_t open;              /* requests without an answer, and resolutions */
-    uint32_t announce_timers;   /* that are set */
-    bool runs_allowed;          /* all members know runs */
-    bool upgraded;              /* all members know the kinds of marks */
+    uint64_t incarnation, boot;    /* boot: the record of the incarnation */
+    bool speaks;                   /* that record is durable, so rounds may begin */
+    uint64_t round_serial;         /* of the last round */
+    uint64_t sequence;             /* of the last mark */
+    uint32_t open;                 /* requests without an answer, and resolutions */
+    uint32_t announce_timers;      /* that are set */
+    bool runs_allowed;             /* all members know runs */
+    bool upgraded;                 /* all members know the kinds of marks */
     struct decree_value *no_value; /* empty, for votes of such kinds */
+    uint64_t losses;               /* see register_acceptor.h */
     struct changes changes;
     struct catch_up catch_up;
 
@@ -107,7 +108,8 @@ static inline uint64_t registers_new_number(struct decree_registers *registers)
 }
 
 /* Returns the cell of a key, or NULL. */
-struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key);
+struct cell *registers_find_cell(const struct decree_registers *registers,
+                                 struct decree_register_key key);
 /* The same, but adds a missing one; NULL if memory runs out. */
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key);
 /* Frees the cell if it is empty. */

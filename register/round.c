@@ -576,7 +576,8 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
         return round_end(registers, round, ROUND_COMPACTED);
     if (round->version != 0 && mark_is_blank(versions[last].vote.mark))
         round_vote_set(&round->best, &versions[last].vote);
-    if (!round_vote_is_filled(&versions[last].vote)) /* a base is chosen, so it never counts as empty */
+    if (!round_vote_is_filled(
+            &versions[last].vote)) /* a base is chosen, so it never counts as empty */
         return round_end(registers, round,
                          round->version != 0 || run->first == 1 ? ROUND_NOTHING : ROUND_REFUSED);
     if (versions[last].vote.decided) {

@@ -43,9 +43,9 @@ enum round_phase {
 
 enum round_outcome {
     ROUND_GOES_ON = 1,
-    ROUND_NOTHING,   /* no vote was found, or a blank, which is then in best: no value was chosen before
+    ROUND_NOTHING, /* no vote was found, or a blank, which is then in best: no value was chosen before
                       * the round began, and after a prepare none can be in a lower ballot */
-    ROUND_BLANK,     /* a vote quorum has the proposed blank */
+    ROUND_BLANK,   /* a vote quorum has the proposed blank */
     ROUND_CHOSEN,    /* best is chosen */
     ROUND_REFUSED,   /* an acceptor has promised a higher ballot */
     ROUND_COMPACTED, /* an acceptor has dropped the version */
@@ -81,7 +81,8 @@ struct round {
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
     uint64_t first;  /* the highest first version that was reported */
     uint64_t next;   /* the lowest next version that was reported; 0: none */
-    uint64_t named;  /* of a question for the latest version: the highest named one that was reported */
+    uint64_t
+        named; /* of a question for the latest version: the highest named one that was reported */
     struct decree_ballot
         below; /* accept: the ballot that the version below was chosen in, or bottom */
     uint64_t began_ns;

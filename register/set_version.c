@@ -17,7 +17,8 @@
 void set_begin(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;
-    uint64_t known = cell->chosen > operation->seen.version ? cell->chosen : operation->seen.version;
+    uint64_t known = cell->chosen > operation->seen.version ? cell->chosen
+                                                            : operation->seen.version;
     bool may_jump = registers->upgraded && operation->version > known + 1;
 
     operation->step = may_jump ? STEP_LOOK : STEP_FIRST;
@@ -61,15 +62,18 @@ static void set_on_chosen(struct decree_registers *registers, struct operation *
     if (error != 0)
         operation_finish(registers, operation, error, NULL);
     else
-        operation_finish(registers, operation, operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
+        operation_finish(registers, operation,
+                         operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
 }
 
 /* Until the set proposes its value, another outcome than the expected one means that a rival has gone on. */
-static enum round_outcome set_outcome_of_jump(struct operation *operation, enum round_outcome outcome)
+static enum round_outcome set_outcome_of_jump(struct operation *operation,
+                                              enum round_outcome outcome)
 {
     bool jumps = operation->step == STEP_LOOK || operation->step == STEP_SEAL;
 
-    if (!(jumps && outcome == ROUND_COMPACTED) && !(operation->step == STEP_SEAL && outcome == ROUND_CHOSEN))
+    if (!(jumps && outcome == ROUND_COMPACTED) &&
+        !(operation->step == STEP_SEAL && outcome == ROUND_CHOSEN))
         return outcome;
     operation->round.refusals++;
     return ROUND_REFUSED;

@@ -43,7 +43,8 @@ static int failure(const struct ask *ask, enum grpc_status code)
 {
     const struct register_arguments *arguments = ask->arguments;
 
-    if (code != GRPC_NOT_FOUND && code != GRPC_OUT_OF_RANGE && code != GRPC_ALREADY_EXISTS && code != GRPC_DATA_LOSS)
+    if (code != GRPC_NOT_FOUND && code != GRPC_OUT_OF_RANGE && code != GRPC_ALREADY_EXISTS &&
+        code != GRPC_DATA_LOSS)
         return client_failure(ask->client, code);
     fprintf(stderr, "%s: ", arguments->command);
     if (arguments->has_version)

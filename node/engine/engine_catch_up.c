@@ -17,12 +17,22 @@ static bool catch_up_includes(const struct engine *engine, const struct engine_p
            peer->state == PEER_RECOGNISED && (peer->greeting.flags & flags) == flags;
 }
 
+static void catch_up_report_losses(struct engine *engine)
+{
+    uint64_t count = engine_register_core(engine)->losses - engine->members->losses_reported;
+
+    engine->members->losses_reported += count;
+    if (count > 0)
+        members_report(engine, ENGINE_EVENT_VERSIONS_LOST, 0, count);
+}
+
 void engine_catch_up_turn(struct engine *engine)
 {
     struct engine_members *members = engine->members;
 
     if (engine->registers == NULL)
         return;
+    catch_up_report_losses(engine);
     catch_up_tick(engine_register_core(engine), engine->now_ns);
     for (uint32_t i = 0; i < members->peer_count; i++) {
         const struct engine_peer *peer = &members->peers[i];
@@ -30,7 +40,8 @@ void engine_catch_up_turn(struct engine *engine)
 
         if (!catch_up_includes(engine, peer) || !engine_progress(engine, peer->id).heard)
             continue;
-        while ((note = catch_up_next_note(engine_register_core(engine), peer->id, peer->greeting.mark.run)) != NULL) {
+        while ((note = catch_up_next_note(engine_register_core(engine), peer->id,
+                                          peer->greeting.mark.run)) != NULL) {
             engine_send_note(engine, peer->id, note);
             decree_value_unref(note);
         }
@@ -47,7 +58,8 @@ bool engine_catch_up_receive(struct engine *engine, const struct decree_message 
         return false;
     if (!catch_up_includes(engine, peer))
         return true;
-    catch_up_on_note(engine_register_core(engine), peer->id, peer->greeting.mark.run, note, engine->now_ns);
+    catch_up_on_note(engine_register_core(engine), peer->id, peer->greeting.mark.run, note,
+                     engine->now_ns);
     engine_registers_note_step(engine);
     return true;
 }
@@ -63,5 +75,7 @@ struct engine_progress engine_catch_up_progress(const struct engine *engine, dec
     registers = catch_up_progress(engine_register_core(engine), member);
     progress.registers_behind = registers.behind;
     progress.registers_are_late = registers.is_late;
+    if (member == engine->self)
+        progress.registers_lost = engine_register_core(engine)->losses;
     return progress;
 }

@@ -40,10 +40,11 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
     ENGINE_EVENT_REPAIR_WAITS,     /* for peer, or for a leader; repeated from time to time */
     ENGINE_EVENT_REPAIR_FAILS,     /* no member has a copy of slot; likewise */
-    ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
-    ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
-    ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
-    ENGINE_EVENT_FATE              /* see engine_fate(); peer has shown it, if it is not 0 */
+    ENGINE_EVENT_VERSIONS_LOST, /* no member has a copy of versions of registers; slot: their number */
+    ENGINE_EVENT_REPAIRED,      /* from the records of all members; applied up to slot */
+    ENGINE_EVENT_RENEWED,       /* the node was a learner until the others had moved on */
+    ENGINE_EVENT_RECOVERED,     /* the new cluster is durable; see engine_recovery() */
+    ENGINE_EVENT_FATE           /* see engine_fate(); peer has shown it, if it is not 0 */
 };
 
 struct engine_event {
@@ -102,6 +103,7 @@ struct engine_progress { /* of a member, as this node sees it */
     bool emptied;  /* it has come with another folder, and must be replaced */
     decree_slot applied;
     uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
+    uint64_t registers_lost;   /* of this node: versions that this run has learned to be lost */
     bool registers_are_late;   /* these are more than the writes of the last moments */
 };
 

@@ -71,6 +71,8 @@ struct engine_members {
     bool has_led;        /* in this run, before the first roster */
     bool registers_wait; /* they have no members until a peer has accepted this folder */
 
+    uint64_t losses_reported; /* versions of registers */
+
     struct engine_follow follow;
     struct engine_repair *repair; /* NULL unless the node is in doubt or recovering */
     struct engine_recovery recovery;

@@ -194,6 +194,13 @@ void host_on_event(void *context, const struct engine_event *event)
     case ENGINE_EVENT_REPAIR_FAILS:
         note_repair_fails(host, event->slot);
         break;
+    case ENGINE_EVENT_VERSIONS_LOST:
+        log_error(host->logger, "register_versions_lost",
+                  "node=%s versions=%" PRIu64
+                  " reason=\"their values were damaged at all members; requests for"
+                  " them fail until they are compacted or deleted\"",
+                  host->name, event->slot);
+        break;
     case ENGINE_EVENT_REPAIRED:
         note_repaired(host, event->slot, "from the records of all members");
         break;

@@ -59,9 +59,12 @@ void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *r
 void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
 {
     const struct roster *roster = host_roster(host);
+    struct engine_progress own = host_progress(host, host->self);
     uint64_t received, bytes;
 
     *ret_metrics = (struct host_metrics){.votes = host->votes,
+                                         .registers_behind = own.registers_behind,
+                                         .registers_lost = own.registers_lost,
                                          .leader_changes = host->leader_changes,
                                          .status = host->status,
                                          .turn_ns = host->turn_ns,

@@ -22,10 +22,12 @@ struct host_metrics {
     uint64_t traces[HOST_TRACES]; /* number of events, by decree_trace_type */
     uint64_t votes;               /* slots in which the acceptor has voted */
     uint64_t leader_changes;      /* new leaders that this node noticed, itself included */
-    struct histogram turn_ns;     /* durations of turns that did something */
-    bool receiving;               /* a checkpoint from a peer */
-    bool repairing;               /* it has lost records, and does not vote */
-    bool has_journal;             /* else journal is not set */
+    uint64_t registers_behind;    /* versions; see struct engine_progress */
+    uint64_t registers_lost;
+    struct histogram turn_ns; /* durations of turns that did something */
+    bool receiving;           /* a checkpoint from a peer */
+    bool repairing;           /* it has lost records, and does not vote */
+    bool has_journal;         /* else journal is not set */
     struct journal_metrics journal;
     uint32_t member_count;
     uint64_t public_ids[DECREE_MEMBERS_MAX];          /* in the order of host_roster() */

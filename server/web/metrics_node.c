@@ -73,6 +73,10 @@
       "Total number of linearizable reads requested at this member.")                                 \
     X(decree_register_requests_total, counter, node->engine.register_requests,                        \
       "Total number of requests to registers.")                                                       \
+    X(decree_register_versions_behind, gauge, node->registers_behind,                                 \
+      "Current number of versions of registers that this member has yet to compare with a peer.")     \
+    X(decree_register_versions_lost_total, counter, node->registers_lost,                             \
+      "Total number of versions of registers that were found damaged at all members.")                \
     X(decree_messages_dropped_total, counter,                                                         \
       node->status.dropped_messages + node->engine.messages_refused,                                  \
       "Total number of messages from peers dropped because they were useless or the queue was full.") \

@@ -100,24 +100,27 @@ void register_history_forgot(struct register_history *history, uint64_t returned
     history->forgotten_at = returned;
 }
 
-void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest, uint64_t version)
+void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest,
+                             uint64_t version)
 {
     if (version < highest)
         verdict_fail(history->verdict, "register-linearizability", now_ns,
-                     "key %" PRIu64 " version %" PRIu64 " counts as the latest, but version %" PRIu64
-                     " was seen before the call",
+                     "key %" PRIu64 " version %" PRIu64
+                     " counts as the latest, but version %" PRIu64 " was seen before the call",
                      history->key, version, highest);
 }
 
 void register_history_deletes(struct register_history *history, uint64_t called)
 {
-    history->deletions = realloc(history->deletions, (history->deletion_count + 1) * sizeof(*history->deletions));
+    history->deletions = realloc(history->deletions,
+                                 (history->deletion_count + 1) * sizeof(*history->deletions));
     assert(history->deletions != NULL);
     history->deletions[history->deletion_count++] = (struct register_deletion){called, UINT64_MAX};
     history->deletes_open++;
 }
 
-void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned, uint64_t version)
+void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned,
+                              uint64_t version)
 {
     assert(history->deletes_open > 0);
     history->deletes_open--;
@@ -130,7 +133,8 @@ void register_history_deleted(struct register_history *history, uint64_t called,
     register_history_forgot(history, returned, version + 1);
 }
 
-void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned, uint64_t highest)
+void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned,
+                             uint64_t highest)
 {
     if (history->deletion_count == 0)
         register_history_missed(history, called, 0);
@@ -138,16 +142,18 @@ void register_history_absent(struct register_history *history, uint64_t called, 
         register_history_forgot(history, returned, highest + 1);
 }
 
-void register_history_check_absent(const struct register_history *history, uint64_t now_ns, uint64_t returned,
-                                   uint64_t highest)
+void register_history_check_absent(const struct register_history *history, uint64_t now_ns,
+                                   uint64_t returned, uint64_t highest)
 {
     bool is_explained = highest == 0;
 
     for (size_t i = 0; i < history->deletion_count; i++)
-        is_explained |= history->deletions[i].called < returned && history->deletions[i].version >= highest;
+        is_explained |= history->deletions[i].called < returned &&
+                        history->deletions[i].version >= highest;
     if (!is_explained)
         verdict_fail(history->verdict, "register-linearizability", now_ns,
-                     "key %" PRIu64 " was absent after version %" PRIu64 " was seen, and nobody has deleted that",
+                     "key %" PRIu64 " was absent after version %" PRIu64
+                     " was seen, and nobody has deleted that",
                      history->key, highest);
 }
 

@@ -45,7 +45,7 @@ struct register_history { /* of one key */
     struct register_deletion {
         uint64_t called;
         uint64_t version; /* UINT64_MAX: unknown; 0: it has had no effect */
-    } *deletions;
+    } * deletions;
     size_t deletion_count;
 };
 
@@ -65,14 +65,17 @@ void register_history_compacted(struct register_history *history, uint64_t now_n
 uint64_t register_history_forgets(struct register_history *history, uint64_t version);
 void register_history_forgot(struct register_history *history, uint64_t returned, uint64_t first);
 /* An append or a read of the latest has shown this version; highest: as it was at the call. */
-void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest, uint64_t version);
+void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest,
+                             uint64_t version);
 /* A delete was called; and it has ended at a version, or with 0 without an effect. */
 void register_history_deletes(struct register_history *history, uint64_t called);
-void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned, uint64_t version);
+void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned,
+                              uint64_t version);
 /* Somebody has found the key absent; highest: as it was at the call. Once at the return, and once at the end. */
-void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned, uint64_t highest);
-void register_history_check_absent(const struct register_history *history, uint64_t now_ns, uint64_t returned,
-                                   uint64_t highest);
+void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned,
+                             uint64_t highest);
+void register_history_check_absent(const struct register_history *history, uint64_t now_ns,
+                                   uint64_t returned, uint64_t highest);
 /* At the end, of each set: returned 0: nobody knows its outcome; refused: it must not have landed. */
 void register_history_set(struct register_history *history, uint64_t now_ns, uint64_t called,
                           uint64_t returned, uint64_t token, bool refused);

@@ -26,7 +26,8 @@ static bool key_has_jumps(const struct sim_options *options, uint64_t key)
 
 static bool is_append(const struct decree_register_request *request)
 {
-    return request->operation == DECREE_REGISTER_CAS || request->operation == DECREE_REGISTER_DELETE ||
+    return request->operation == DECREE_REGISTER_CAS ||
+           request->operation == DECREE_REGISTER_DELETE ||
            (request->operation == DECREE_REGISTER_SET && request->version == 0);
 }
 
@@ -44,7 +45,8 @@ void register_clients_init(struct register_clients *clients, struct sim_cluster 
         clients->client[id] = (struct register_client){.clients = clients, .id = id};
     clients->key_count = options->keys < REGISTER_KEYS_MAX ? options->keys : REGISTER_KEYS_MAX;
     for (uint64_t key = 0; key < clients->key_count; key++) {
-        register_history_init(&clients->histories[key], cluster->verdict, key, key % 3 == 2 || key_has_jumps(options, key));
+        register_history_init(&clients->histories[key], cluster->verdict, key,
+                              key % 3 == 2 || key_has_jumps(options, key));
         if (options->keep_versions > 0)
             clients->histories[key].may_forget = UINT64_MAX;
     }
@@ -103,7 +105,8 @@ static void note_versions(struct register_clients *clients, const struct registe
         bool deletes = call->request.operation == DECREE_REGISTER_DELETE;
 
         register_history_saw(&clients->histories[call->key], now_of(clients), call->called,
-                             call->returned, version, deletes ? call->token : token_of(answer->versions[i].value),
+                             call->returned, version,
+                             deletes ? call->token : token_of(answer->versions[i].value),
                              version == latest_shown(call, answer));
     }
 }
@@ -126,9 +129,12 @@ static void judge_answer(struct register_clients *clients, const struct register
                   request->operation == DECREE_REGISTER_CAS;
     bool one = answer->version_count == 1;
 
-    expect(clients, call, answer->error != DECREE_CORRUPT, "no loss of a version that has a whole copy");
-    for (uint32_t i = 0; i < answer->version_count && request->operation != DECREE_REGISTER_DELETE; i++)
-        expect(clients, call, token_of(answer->versions[i].value) != 0, "only values that somebody has set");
+    expect(clients, call, answer->error != DECREE_CORRUPT,
+           "no loss of a version that has a whole copy");
+    for (uint32_t i = 0; i < answer->version_count && request->operation != DECREE_REGISTER_DELETE;
+         i++)
+        expect(clients, call, token_of(answer->versions[i].value) != 0,
+               "only values that somebody has set");
     if (writes && answer->error == 0)
         expect(clients, call, one && token_of(answer->versions[0].value) == call->token,
                "a set to answer with what it has set");
@@ -136,8 +142,10 @@ static void judge_answer(struct register_clients *clients, const struct register
         expect(clients, call, answer->versions[0].version == request->version,
                "a set of a version to answer for that version");
     if (request->operation == DECREE_REGISTER_CAS && answer->error == 0)
-        expect(clients, call, one && (answer->versions[0].version == request->expected + 1 ||
-                 (request->expected == 0 && clients->histories[call->key].deletion_count > 0)),
+        expect(clients, call,
+               one &&
+                   (answer->versions[0].version == request->expected + 1 ||
+                    (request->expected == 0 && clients->histories[call->key].deletion_count > 0)),
                "a compare-and-set to land behind what it expected");
     if (request->operation == DECREE_REGISTER_CAS && answer->error == DECREE_CONFLICT)
         expect(clients, call, (one ? answer->versions[0].version : 0) != request->expected,
@@ -151,11 +159,13 @@ static void judge_answer(struct register_clients *clients, const struct register
                "a history in order");
 }
 
-static bool shows_absence(const struct decree_register_request *request, const struct decree_register_answer *answer)
+static bool shows_absence(const struct decree_register_request *request,
+                          const struct decree_register_answer *answer)
 {
     if (request->operation == DECREE_REGISTER_CAS)
         return answer->error == 0 ? request->expected == 0 : answer->version_count == 0;
-    return answer->error == DECREE_NOT_FOUND && (request->operation != DECREE_REGISTER_GET || request->version == 0);
+    return answer->error == DECREE_NOT_FOUND &&
+           (request->operation != DECREE_REGISTER_GET || request->version == 0);
 }
 
 static void note_answer(struct register_clients *clients, struct register_call *call,
@@ -172,11 +182,14 @@ static void note_answer(struct register_clients *clients, struct register_call *
     call->done = answer->error == 0;
     call->absent = shows_absence(&call->request, answer);
     if (call->done && is_append(&call->request))
-        register_history_latest(history, now_of(clients), call->highest, answer->versions[0].version);
+        register_history_latest(history, now_of(clients), call->highest,
+                                answer->versions[0].version);
     if (latest_shown(call, answer) != 0)
-        register_history_latest(history, now_of(clients), call->highest, latest_shown(call, answer));
+        register_history_latest(history, now_of(clients), call->highest,
+                                latest_shown(call, answer));
     if (operation == DECREE_REGISTER_DELETE)
-        register_history_deleted(history, call->called, call->returned, call->done ? answer->versions[0].version : 0);
+        register_history_deleted(history, call->called, call->returned,
+                                 call->done ? answer->versions[0].version : 0);
     if (call->absent)
         register_history_absent(history, call->called, call->returned, call->highest);
     else if (answer->error == DECREE_NOT_FOUND)
@@ -344,11 +357,13 @@ static void draw_mix(struct register_clients *clients, struct register_call *cal
     struct decree_register_request *request = &call->request;
     uint64_t highest = clients->histories[call->key].highest;
 
-    if (!is_append(request) || prng_below(&clients->mix_prng, RANDOM_MILLION) >= options->register_mix)
+    if (!is_append(request) ||
+        prng_below(&clients->mix_prng, RANDOM_MILLION) >= options->register_mix)
         return;
     if (key_has_jumps(options, call->key) && prng_below(&clients->mix_prng, 8) != 0) {
         request->operation = DECREE_REGISTER_SET;
-        request->version = random_between(&clients->mix_prng, highest > 2 ? highest - 2 : 1, highest + 4);
+        request->version = random_between(&clients->mix_prng, highest > 2 ? highest - 2 : 1,
+                                          highest + 4);
     } else if (prng_below(&clients->mix_prng, 2) == 0) {
         request->operation = DECREE_REGISTER_DELETE;
     } else {
@@ -590,7 +605,8 @@ void register_clients_check(struct register_clients *clients)
             register_history_set(&clients->histories[call->key], now_of(clients), call->called,
                                  call->done ? call->returned : 0, call->token, call->refused);
         if (call->absent)
-            register_history_check_absent(&clients->histories[call->key], now_of(clients), call->returned, call->highest);
+            register_history_check_absent(&clients->histories[call->key], now_of(clients),
+                                          call->returned, call->highest);
     }
     for (uint64_t key = 0; key < clients->key_count; key++)
         register_history_check(&clients->histories[key], now_of(clients));

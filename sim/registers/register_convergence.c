@@ -31,26 +31,31 @@ static bool nobody_is_behind(struct sim_cluster *cluster)
     return true;
 }
 
-static void check_key(struct sim_cluster *cluster, unsigned id, const struct register_history *history)
+static void check_key(struct sim_cluster *cluster, unsigned id,
+                      const struct register_history *history)
 {
     char name[16];
-    struct decree_register_key key = {(const uint8_t *)name,
-                                      (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
-    const struct cell *cell = registers_find_cell(engine_register_core(sim_cluster_node(cluster, id)->engine), key);
+    struct decree_register_key key = {
+        (const uint8_t *)name, (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
+    const struct cell *cell = registers_find_cell(
+        engine_register_core(sim_cluster_node(cluster, id)->engine), key);
     uint64_t first = cell == NULL ? 1 : cell->first;
 
     for (uint64_t version = first; version <= history->highest; version++) {
         const struct cell_version *known = cell == NULL ? NULL : cell_find(cell, version);
-        bool may_be_gone = version < history->highest && (version < history->may_forget || history->deletes_open > 0);
+        bool may_be_gone = version < history->highest &&
+                           (version < history->may_forget || history->deletes_open > 0);
 
         if (history->versions[version].token != 0 && !may_be_gone && !cell_version_is_filled(known))
             verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
-                         "node %u is not shown as behind, but lacks version %" PRIu64 " of key %" PRIu64,
+                         "node %u is not shown as behind, but lacks version %" PRIu64
+                         " of key %" PRIu64,
                          id, version, history->key);
     }
     if (first + 1 < history->forgotten)
         verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
-                     "node %u keeps version %" PRIu64 " of key %" PRIu64 ", which is deleted or forgotten",
+                     "node %u keeps version %" PRIu64 " of key %" PRIu64
+                     ", which is deleted or forgotten",
                      id, first, history->key);
 }
 
@@ -64,7 +69,8 @@ void register_convergence_await(struct register_clients *clients)
     for (unsigned i = 0; !world->stopped && !nobody_is_behind(cluster); i++) {
         if (i == RETRIES_MAX) {
             verdict_fail(cluster->verdict, "register-convergence", world->now_ns,
-                         "expected within %u retransmission intervals that no member is behind", RETRIES_MAX);
+                         "expected within %u retransmission intervals that no member is behind",
+                         RETRIES_MAX);
             world_stop(world);
             return;
         }

@@ -58,6 +58,9 @@ class Registers:
     def compact(self, key, version, timeout=20):
         self.call("Compact", timeout, key=key, version=version)
 
+    def delete(self, key, timeout=20):
+        return self.call("Delete", timeout, key=key).deleted
+
 
 class NoQuorum(Exception):
     def __init__(self, highest):

@@ -11,7 +11,7 @@ from nodes import DECREE
 
 SOURCE = os.environ["DECREE_SOURCE"]
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
-PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact"],
+PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact", "del"],
          "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
          "alarm": ["list", "disarm"], "check": ["perf", "datascale"],
          "cert": ["init", "member", "client", "revoke", "rotate"],

@@ -72,6 +72,7 @@ def test_registers(on_hub):
     with pytest.raises(decree.CompactedError):
         b.get(b"k\0", version=1)
     assert (c.get(b"k\0"), c.get(b"k"), b.history(b"k\0")) == (Version(3, b"3"), None, [Version(3, b"3")])
+    assert (b.delete(b"k\0"), c.get(b"k\0"), c.delete_async(b"k\0").result()) == (True, None, False)
 
 
 def test_members_come_and_go(on_hub):

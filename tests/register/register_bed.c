@@ -266,6 +266,8 @@ int bed_start(struct bed *bed, decree_node_id id)
     error = decree_registers_open(&node->registers, &config);
     if (error == 0)
         registers_allow_runs(node->registers, bed->runs);
+    if (error == 0)
+        registers_set_upgraded(node->registers, bed->upgraded);
     if (error == 0 && node->known.now.count > 0)
         registers_set_members(node->registers, &node->known, bed->now_ns);
     if (error == 0 && node->damaged != NULL)

@@ -229,21 +229,24 @@ static void test_cells_stay_small(void **state)
 
 static void test_cells_count_the_bytes_of_their_votes(void **state)
 {
-    uint64_t kept_bytes = 0, one;
+    uint64_t kept_bytes = 0, empty, one;
     struct cell *cell = cell_new(bed_key("k"), 1, &kept_bytes);
 
     (void)state;
+    empty = kept_bytes;
+    assert_true(empty >= sizeof(*cell));
     vote(cell, 1);
-    one = kept_bytes;
-    assert_true(one > 0);
+    one = kept_bytes - empty;
+    assert_true(one >= sizeof(struct cell_version) + sizeof(struct decree_value));
     vote(cell, 1);
     vote(cell, 3);
     vote(cell, 4);
+    assert_int_equal(kept_bytes, empty + 3 * one);
     assert_non_null(cell_make(cell, 2)); /* a promise alone */
-    assert_int_equal(kept_bytes, 3 * one);
+    assert_true(kept_bytes > empty + 3 * one);
     cell_decide(cell, cell_find(cell, 3));
     cell_compact(cell, 3);
-    assert_int_equal(kept_bytes, 2 * one);
+    assert_int_equal(kept_bytes, empty + 2 * one);
     cell_free(cell);
     assert_int_equal(kept_bytes, 0);
 }

@@ -236,6 +236,44 @@ static void test_seeds_have_runs_that_other_nodes_complete(void **state)
     assert_true(completed >= 20);
 }
 
+static void test_an_append_below_an_earlier_version_is_found(void **state)
+{
+    (void)state;
+    register_history_latest(&history, 0, 5, 6);
+    assert_false(verdict.failed);
+    register_history_latest(&history, 0, 5, 2);
+    assert_judged("register-linearizability");
+}
+
+static void did_delete(uint64_t called, uint64_t returned, uint64_t version, uint64_t token)
+{
+    register_history_deletes(&history, called);
+    did_set(called, returned, version, token);
+    register_history_deleted(&history, called, returned, version);
+}
+
+static void test_a_deleted_version_must_not_come_back(void **state)
+{
+    (void)state;
+    did_set(1, 2, 1, 100);
+    did_delete(3, 4, 2, 101);
+    assert_false(verdict.failed);
+    did_get(5, 6, 1, 100);
+    assert_judged("register-forget");
+}
+
+static void test_a_delete_explains_no_absence_after_a_later_set(void **state)
+{
+    (void)state;
+    did_set(1, 2, 1, 100);
+    did_delete(3, 4, 2, 101);
+    register_history_check_absent(&history, 0, 6, 2);
+    assert_false(verdict.failed);
+    did_set(7, 8, 3, 102);
+    register_history_check_absent(&history, 0, 10, 3);
+    assert_judged("register-linearizability");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +288,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_hole_is_found, begin, end),
         cmocka_unit_test_setup_teardown(test_what_is_forgotten_must_not_come_back, begin, end),
         cmocka_unit_test_setup_teardown(test_what_nobody_forgot_must_not_be_compacted, begin, end),
+        cmocka_unit_test_setup_teardown(test_an_append_below_an_earlier_version_is_found, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(test_a_deleted_version_must_not_come_back, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_delete_explains_no_absence_after_a_later_set, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(test_ballots_used_again_are_found, begin, end),
         cmocka_unit_test_setup_teardown(test_a_seed_gives_the_run_again, begin, end),
         cmocka_unit_test_setup_teardown(test_seeds_have_runs_that_other_nodes_complete, begin, end),

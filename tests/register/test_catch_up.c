@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: MIT */
+/* test_catch_up.c -- what a catch-up costs, and bad notes; the simulator checks that it converges. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "register_bed.h"
+#include "registers_core.h"
+
+#define KEYS 1000u
+#define RUN 1u
+
+/* Carries the notes of one tick. Returns their bytes. */
+static size_t carry_notes(struct bed *bed)
+{
+    size_t bytes = 0;
+
+    for (decree_node_id from = 1; from <= 3; from++) {
+        struct decree_registers *source = bed->nodes[from].registers;
+
+        catch_up_tick(source, bed->now_ns);
+        for (decree_node_id to = 1; to <= 3; to++) {
+            struct decree_value *note;
+
+            while (!bed->links[from][to].cut &&
+                   (note = catch_up_next_note(source, to, RUN)) != NULL) {
+                bytes += note->size;
+                catch_up_on_note(bed->nodes[to].registers, from, RUN, note, bed->now_ns);
+                decree_value_unref(note);
+                bed_wake(bed, to);
+            }
+        }
+    }
+    return bytes;
+}
+
+static size_t run_ticks(struct bed *bed)
+{
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < 40; i++) {
+        bytes += carry_notes(bed);
+        bed_run(bed, 100 * BED_MS);
+    }
+    return bytes;
+}
+
+static int open_bed(void **state)
+{
+    static const struct decree_registers_config config = {.seed = 1};
+    struct bed *bed = malloc(sizeof(*bed));
+
+    assert_non_null(bed);
+    bed_init(bed, 3, &config);
+    bed_start_all(bed);
+    *state = bed;
+    assert_int_equal(run_ticks(bed), 0);
+    return 0;
+}
+
+static int close_bed(void **state)
+{
+    bed_release(*state);
+    free(*state);
+    return 0;
+}
+
+static void set_without_node_3(struct bed *bed, unsigned count)
+{
+    bed->links[1][3].cut = true;
+    for (unsigned i = 0; i < count; i++) {
+        char key[16];
+
+        snprintf(key, sizeof(key), "k%u", i);
+        bed->nodes[1].answer_count = 0;
+        assert_non_null(bed_await(bed, 1, bed_set(bed, 1, key, "value", 0)));
+    }
+    bed_run(bed, 100 * BED_MS);
+    bed->links[1][3].cut = false;
+}
+
+static void assert_caught_up(const struct bed *bed)
+{
+    const struct decree_registers *first = bed->nodes[1].registers,
+                                  *third = bed->nodes[3].registers;
+
+    assert_int_equal(catch_up_progress(first, 3).behind, 0);
+    assert_int_equal(catch_up_progress(third, 3).behind, 0);
+    assert_int_equal(registers_kept_bytes(third), registers_kept_bytes(first));
+    assert_null(first->changes.ring);
+}
+
+static void test_the_cost_follows_the_changes(void **state)
+{
+    struct bed *bed = *state;
+
+    set_without_node_3(bed, KEYS);
+    assert_int_equal(catch_up_progress(bed->nodes[1].registers, 3).behind, KEYS);
+    assert_true(run_ticks(bed) > KEYS);
+    assert_caught_up(bed);
+    assert_int_equal(run_ticks(bed), 0);
+    set_without_node_3(bed, 1);
+    assert_in_range(run_ticks(bed), 1, 400);
+    assert_caught_up(bed);
+}
+
+static void test_dropped_changes_are_found_by_a_scan(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->nodes[1].registers->changes.room_max = bed->nodes[2].registers->changes.room_max = 16;
+    set_without_node_3(bed, 100);
+    (void)run_ticks(bed);
+    assert_caught_up(bed);
+}
+
+static void test_garbage_makes_a_node_learn_nothing(void **state)
+{
+    struct bed *bed = *state;
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (uint64_t run = 2; run < 3000; run++) {
+        uint8_t bytes[24] = {CATCH_UP_NOTE, CATCH_UP_LIST};
+        struct decree_value note = {
+            .refs = 1, .data = bytes, .size = (uint32_t)prng_below(&prng, sizeof(bytes))};
+
+        for (size_t i = 2; i < sizeof(bytes); i++)
+            bytes[i] = (uint8_t)prng_below(&prng, prng_below(&prng, 8) == 0 ? 256 : 3);
+        catch_up_on_note(bed->nodes[1].registers, 2, run, &note, bed->now_ns);
+        bed_wake(bed, 1);
+        bed_drain(bed);
+    }
+    assert_int_equal(registers_kept_bytes(bed->nodes[1].registers), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_the_cost_follows_the_changes, open_bed, close_bed),
+        cmocka_unit_test_setup_teardown(test_dropped_changes_are_found_by_a_scan, open_bed,
+                                        close_bed),
+        cmocka_unit_test_setup_teardown(test_garbage_makes_a_node_learn_nothing, open_bed,
+                                        close_bed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

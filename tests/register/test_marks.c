@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: MIT */
+/* test_marks.c -- appends beside named versions, absent keys, deletions and losses; see register/mark.h. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "register_bed.h"
+#include "registers_core.h"
+
+static int open_bed(void **state)
+{
+    static const struct decree_registers_config config = {.seed = 1};
+    struct bed *bed = malloc(sizeof(*bed));
+
+    assert_non_null(bed);
+    bed_init(bed, 3, &config);
+    bed->runs = bed->upgraded = true;
+    bed_start_all(bed);
+    *state = bed;
+    return 0;
+}
+
+static int close_bed(void **state)
+{
+    bed_release(*state);
+    free(*state);
+    return 0;
+}
+
+/* Waits for the answer, and lets its last messages arrive. */
+static const struct bed_answer *expect(struct bed *bed, decree_node_id id, uint64_t name, int error)
+{
+    const struct bed_answer *answer = bed_await(bed, id, name);
+
+    assert_non_null(answer);
+    assert_int_equal(answer->error, error);
+    bed_run(bed, 50 * BED_MS);
+    return answer;
+}
+
+static void isolate(struct bed *bed, decree_node_id id)
+{
+    for (decree_node_id from = 1; from <= 3; from++)
+        for (decree_node_id to = 1; to <= 3; to++)
+            bed->links[from][to].cut = from == id || to == id;
+}
+
+static uint64_t delete_key(struct bed *bed, decree_node_id id)
+{
+    struct decree_register_request request = {.operation = DECREE_REGISTER_DELETE,
+                                              .key = bed_key("k")};
+
+    assert_int_equal(bed_request(bed, id, &request), 0);
+    return request.name;
+}
+
+static unsigned count_in_history(struct bed *bed, decree_node_id id, const char *value)
+{
+    const struct bed_answer *answer = expect(bed, id, bed_history(bed, id, "k", 0, 0), 0);
+    unsigned count = 0;
+
+    for (uint32_t i = 0; i < answer->version_count; i++)
+        count += strcmp(answer->values[i], value) == 0;
+    return count;
+}
+
+/* A proposer outside has this value chosen by nodes 2 and 3. */
+static void set_from_outside(struct bed *bed, uint64_t version, const char *text)
+{
+    struct decree_register_message message = {
+        .type = DECREE_REGISTER_ACCEPT,
+        .key = bed_key("k"),
+        .version = version,
+        .number = 1,
+        .ballot = {UINT64_C(1) << 50, DECREE_REGISTER_OUTSIDER | 1},
+        .value = decree_value_copy(text, (uint32_t)strlen(text))};
+
+    for (message.to = 2; message.to <= 3; message.to++) {
+        bed_send(bed, &message);
+        bed_deliver(bed, 0, message.to, 0);
+        bed_persist(bed, message.to, 0);
+    }
+    decree_value_unref(message.value);
+}
+
+/* Node 1 holds the key, and has missed the named version. Its own vote must not be completed. */
+static void test_an_append_lands_above_a_named_version_that_its_node_has_missed(void **state)
+{
+    struct bed *bed = *state;
+
+    expect(bed, 1, bed_set(bed, 1, "k", "first", 0), 0);
+    isolate(bed, 1);
+    expect(bed, 2, bed_set(bed, 2, "k", "named", 6), 0);
+    isolate(bed, 3);
+    assert_int_equal(expect(bed, 1, bed_set(bed, 1, "k", "once", 0), 0)->versions[0], 7);
+    isolate(bed, 2);
+    assert_int_equal(count_in_history(bed, 3, "once"), 1);
+    expect(bed, 3, bed_set(bed, 3, "k", "late", 2), 0); /* the gap stays open */
+}
+
+static void test_a_node_that_has_seen_a_jump_gives_up_its_ballot(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t name;
+
+    expect(bed, 1, bed_set(bed, 1, "k", "first", 0), 0);
+    expect(bed, 2, bed_set(bed, 2, "k", "named", 6), 0);
+    name = bed_set(bed, 1, "k", "once", 0);
+    assert_int_equal(bed->links[1][3].messages[0].type, DECREE_REGISTER_PREPARE);
+    assert_int_equal(expect(bed, 1, name, 0)->versions[0], 7);
+}
+
+/* Node 1 gets the outsider's version, but no blank. It has tried version 2, and only node 1 has voted. */
+static uint64_t try_below_an_outsider(struct bed *bed)
+{
+    expect(bed, 1, bed_set(bed, 1, "k", "first", 0), 0);
+    set_from_outside(bed, 6, "6");
+    bed->nodes[1].hangs = true;
+    return bed_set(bed, 1, "k", "once", 0);
+}
+
+static void test_a_vote_in_a_hole_is_sealed_before_the_append_goes_on(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_int_equal(expect(bed, 1, try_below_an_outsider(bed), 0)->versions[0], 7);
+    bed->nodes[1].hangs = false;
+    isolate(bed, 2);
+    assert_int_equal(count_in_history(bed, 3, "once"), 1);
+}
+
+static void test_without_blanks_an_append_does_not_leave_a_hole(void **state)
+{
+    struct bed *bed = *state;
+
+    registers_set_upgraded(bed->nodes[1].registers, false);
+    expect(bed, 1, try_below_an_outsider(bed), DECREE_LOST);
+    bed->nodes[1].hangs = false;
+    isolate(bed, 2);
+    assert_true(count_in_history(bed, 3, "once") <= 1);
+}
+
+static void test_an_append_that_is_completed_below_an_outsider_is_not_acknowledged(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t name = try_below_an_outsider(bed);
+
+    bed->nodes[1].hangs = false;
+    isolate(bed, 3);
+    expect(bed, 1, name, DECREE_LOST);
+    assert_int_equal(count_in_history(bed, 2, "once"), 1);
+}
+
+static void test_an_outsider_may_have_completed_the_append(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t name;
+
+    expect(bed, 1, bed_set(bed, 1, "k", "first", 0), 0);
+    name = bed_set(bed, 1, "k", "7", 0);
+    set_from_outside(bed, 2, "7");
+    expect(bed, 1, name, DECREE_LOST);
+    assert_int_equal(count_in_history(bed, 2, "7"), 1);
+}
+
+static void test_absent_keys_leave_nothing(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t records = bed->nodes[1].journal_count;
+
+    expect(bed, 1, bed_get(bed, 1, "k", 0), DECREE_NOT_FOUND);
+    expect(bed, 1, bed_get(bed, 1, "k", 3), DECREE_NOT_FOUND);
+    expect(bed, 1, bed_history(bed, 1, "k", 0, 0), DECREE_NOT_FOUND);
+    expect(bed, 1, bed_forget(bed, 1, "k", 3), DECREE_NOT_FOUND);
+    expect(bed, 1, bed_cas(bed, 1, "k", 3, "v"), DECREE_CONFLICT);
+    expect(bed, 1, delete_key(bed, 1), DECREE_NOT_FOUND);
+    for (decree_node_id id = 1; id <= 3; id++) {
+        assert_int_equal(registers_kept_bytes(bed->nodes[id].registers), 0);
+        assert_int_equal(bed->nodes[id].journal_count, records);
+    }
+}
+
+static void test_a_compare_finds_a_key_that_its_node_has_missed(void **state)
+{
+    struct bed *bed = *state;
+
+    isolate(bed, 1);
+    expect(bed, 2, bed_set(bed, 2, "k", "a", 0), 0);
+    isolate(bed, 3);
+    assert_int_equal(expect(bed, 1, bed_cas(bed, 1, "k", 1, "b"), 0)->versions[0], 2);
+}
+
+static void test_an_absent_node_does_not_bring_a_deleted_key_back(void **state)
+{
+    struct bed *bed = *state;
+
+    expect(bed, 3, bed_set(bed, 3, "k", "a", 0), 0);
+    expect(bed, 3, bed_set(bed, 3, "k", "b", 0), 0);
+    isolate(bed, 3);
+    assert_int_equal(expect(bed, 1, delete_key(bed, 1), 0)->versions[0], 3);
+    bed_crash(bed, 2);
+    assert_int_equal(bed_start(bed, 2), 0);
+    isolate(bed, 1);
+    expect(bed, 3, bed_get(bed, 3, "k", 1), DECREE_COMPACTED);
+    assert_int_equal(expect(bed, 3, bed_cas(bed, 3, "k", 2, "c"), DECREE_CONFLICT)->version_count,
+                     0);
+    expect(bed, 3, bed_get(bed, 3, "k", 0), DECREE_NOT_FOUND);
+    expect(bed, 3, bed_history(bed, 3, "k", 0, 0), DECREE_NOT_FOUND);
+    expect(bed, 3, delete_key(bed, 3), DECREE_NOT_FOUND);
+    assert_int_equal(expect(bed, 3, bed_cas(bed, 3, "k", 0, "d"), 0)->versions[0], 4);
+    assert_int_equal(expect(bed, 2, bed_history(bed, 2, "k", 0, 0), 0)->version_count, 1);
+}
+
+static void lose_everywhere(struct bed *bed, uint64_t version)
+{
+    for (decree_node_id id = 1; id <= 3; id++) {
+        const struct bed_node *node = &bed->nodes[id];
+        struct register_record record;
+
+        bed_persist(bed, id, 0);
+        bed_crash(bed, id);
+        bed_doubt(bed, id);
+        for (uint64_t i = 0; i < node->damaged_count; i++)
+            if (register_record_decode(node->damaged[i].value, &record) && record.value_size > 0 &&
+                record.version == version)
+                bed_lose(bed, id, i + 1);
+        assert_int_equal(bed_start(bed, id), 0);
+    }
+}
+
+/* Node 1 has no record of the decision, and counts again before the others have begun. */
+static void test_a_version_that_is_damaged_everywhere_gets_no_second_value(void **state)
+{
+    struct bed *bed = *state;
+
+    expect(bed, 1, bed_set(bed, 1, "k", "a", 0), 0);
+    expect(bed, 1, bed_set(bed, 1, "k", "b", 0), 0);
+    lose_everywhere(bed, 2);
+    for (decree_node_id id = 1; id <= 3; id++) {
+        bed_begin_repair(bed, id);
+        bed_run(bed, 2000 * BED_MS);
+        assert_true(registers_are_repaired(bed->nodes[id].registers));
+        assert_int_equal(bed->nodes[id].registers->losses, 1);
+        bed_end_doubt(bed, id);
+    }
+    expect(bed, 1, bed_get(bed, 1, "k", 0), DECREE_CORRUPT);
+    expect(bed, 2, bed_set(bed, 2, "k", "second", 2), DECREE_CORRUPT);
+    expect(bed, 2, bed_cas(bed, 2, "k", 1, "second"), DECREE_CORRUPT);
+    assert_int_equal(expect(bed, 3, bed_set(bed, 3, "k", "c", 0), 0)->versions[0], 3);
+    assert_int_equal(expect(bed, 3, bed_history(bed, 3, "k", 0, 0), 0)->version_count, 1);
+    expect(bed, 3, bed_history(bed, 3, "k", 2, 0), DECREE_CORRUPT);
+    assert_string_equal(expect(bed, 3, bed_history(bed, 3, "k", 3, 0), 0)->values[0], "c");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_bed, close_bed)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_an_append_lands_above_a_named_version_that_its_node_has_missed),
+        TEST(test_a_node_that_has_seen_a_jump_gives_up_its_ballot),
+        TEST(test_a_vote_in_a_hole_is_sealed_before_the_append_goes_on),
+        TEST(test_without_blanks_an_append_does_not_leave_a_hole),
+        TEST(test_an_append_that_is_completed_below_an_outsider_is_not_acknowledged),
+        TEST(test_an_outsider_may_have_completed_the_append),
+        TEST(test_absent_keys_leave_nothing),
+        TEST(test_a_compare_finds_a_key_that_its_node_has_missed),
+        TEST(test_an_absent_node_does_not_bring_a_deleted_key_back),
+        TEST(test_a_version_that_is_damaged_everywhere_gets_no_second_value),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
