@@ -5,6 +5,7 @@
  */
 #include <assert.h>
 
+#include "floor.h"
 #include "registers_core.h"
 
 #define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a request */
@@ -74,6 +75,7 @@ static int pull_adopt_record(struct decree_registers *registers,
     if (cell == NULL)
         return DECREE_NOMEM;
     error = register_acceptor_adopt(&registers->acceptor, cell, record);
+    floor_count(registers, cell);
     registers_tidy_cell(registers, cell);
     return error;
 }

@@ -15,6 +15,7 @@
 
 #include "ballot.h"
 #include "checksum.h"
+#include "floor.h"
 #include "operation.h"
 
 #define REQUESTS_MAX 4096u
@@ -139,7 +140,9 @@ static int registers_to_acceptor(struct decree_registers *registers,
     cell = registers_cell(registers, message->key);
     if (cell == NULL)
         return DECREE_NOMEM;
+    floor_apply(registers, cell, message);
     error = register_acceptor_on_message(&registers->acceptor, cell, message);
+    floor_count(registers, cell);
     registers_tidy_cell(registers, cell);
     return error;
 }
@@ -296,9 +299,13 @@ int registers_restore_record(struct decree_registers *registers,
 {
     if (register_record_has_key(record->kind)) {
         struct cell *cell = registers_cell(registers, record->key);
+        int error;
 
-        return cell == NULL ? DECREE_NOMEM
-                            : register_acceptor_restore(&registers->acceptor, cell, record);
+        if (cell == NULL)
+            return DECREE_NOMEM;
+        error = register_acceptor_restore(&registers->acceptor, cell, record);
+        floor_count(registers, cell);
+        return error;
     }
     if (record->kind == REGISTER_SALVAGE) {
         registers->acceptor.was_cut = true;
@@ -461,6 +468,7 @@ void registers_end_step(struct decree_registers *registers)
         registers_settle(registers);
     if (catch_up_fetch(registers))
         registers_settle(registers);
+    floor_sweep(registers);
 }
 
 static uint64_t registers_wake_at(const struct decree_registers *registers)

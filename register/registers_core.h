@@ -3,6 +3,7 @@
  *
  *     registers.c           the border: step, take, and the way of each message
  *     register_acceptor.c   the acceptor: promises, votes, decisions, compaction
+ *       floor.c             one promise in the place of many for absent keys
  *     operation.c           the proposer's operations: order, deadlines, answers
  *       append.c            set, compare-and-set and delete: the next version
  *       set_version.c       set of a given version
@@ -82,6 +83,7 @@ struct decree_registers {
     bool upgraded;                 /* all members know the kinds of marks */
     struct decree_value *no_value; /* empty, for votes of such kinds */
     uint64_t losses;               /* see register_acceptor.h */
+    uint64_t floor_counted;        /* cells, since the last sweep; see floor.h */
     struct changes changes;
     struct catch_up catch_up;
 

@@ -68,8 +68,12 @@ static void trial_on_register(void *argument, const struct decree_register_answe
         return;
     trial->open--;
     trial_token(0, token);
-    if (answer->error == DECREE_NOT_FOUND && (trial->lost & 1) != 0)
-        return; /* registers have no slots whose gap would show the loss */
+    if ((trial->lost & 1) != 0) {
+        sim_run_expect(trial->run, answer->error == DECREE_CORRUPT,
+                       "that the loss of the register is reported, not the answer %s",
+                       decree_error_name(answer->error));
+        return;
+    }
     sim_run_expect(trial->run,
                    answer->error == 0 && answer->version_count == 1 &&
                        answer->versions[0].value->size == sizeof(token) &&

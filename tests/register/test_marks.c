@@ -4,11 +4,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "floor.h"
 #include "register_bed.h"
 #include "registers_core.h"
 
@@ -185,6 +187,54 @@ static void test_absent_keys_leave_nothing(void **state)
     }
 }
 
+/* Returns the type of node 1's answer to an outsider. */
+static enum decree_register_message_type prepare_from_outside(struct bed *bed, unsigned number,
+                                                              uint64_t round)
+{
+    struct decree_register_message message = {.type = DECREE_REGISTER_PREPARE,
+                                              .to = 1,
+                                              .version = 1,
+                                              .number = 1,
+                                              .ballot = {round, DECREE_REGISTER_OUTSIDER | 1}};
+    char key[16];
+
+    snprintf(key, sizeof(key), "k%u", number);
+    message.key = bed_key(key);
+    bed_send(bed, &message);
+    bed_deliver(bed, 0, 1, 0);
+    bed_persist(bed, 1, 0);
+    assert_int_equal(bed->links[1][0].count, 1);
+    message.type = bed->links[1][0].messages[0].type;
+    bed_drop(bed, 1, 0, 0);
+    return message.type;
+}
+
+static void test_promises_for_absent_keys_are_freed_and_kept(void **state)
+{
+    struct decree_register_event rewrite = {.type = DECREE_REGISTER_EVENT_REWRITE};
+    struct bed *bed = *state;
+    const struct bed_node *node = &bed->nodes[1];
+    uint64_t first;
+
+    for (unsigned number = 0; number < 5 * FLOOR_CELLS_MIN; number++)
+        assert_int_equal(prepare_from_outside(bed, number, 5), DECREE_REGISTER_PROMISE);
+    assert_true(node->registers->cells.count < 2 * FLOOR_CELLS_MIN);
+    assert_int_equal(prepare_from_outside(bed, 0, 4), DECREE_REGISTER_REFUSED);
+    first = node->journal_count + 1;
+    assert_int_equal(bed_step(bed, 1, &rewrite), 0);
+    do
+        bed_persist(bed, 1, 0);
+    while (decree_registers_is_rewriting(node->registers));
+    bed_persist(bed, 1, 0);
+    bed_crash(bed, 1);
+    bed_cut(bed, 1, first);
+    assert_int_equal(bed_start(bed, 1), 0);
+    assert_true(node->journal_count < 2 * FLOOR_CELLS_MIN);
+    assert_int_equal(prepare_from_outside(bed, 1, 4), DECREE_REGISTER_REFUSED);
+    assert_int_equal(prepare_from_outside(bed, 1, 6), DECREE_REGISTER_PROMISE);
+    assert_int_equal(expect(bed, 1, bed_set(bed, 1, "k2", "v", 0), 0)->rounds, 2);
+}
+
 static void test_a_compare_finds_a_key_that_its_node_has_missed(void **state)
 {
     struct bed *bed = *state;
@@ -269,6 +319,7 @@ int main(void)
         TEST(test_an_append_that_is_completed_below_an_outsider_is_not_acknowledged),
         TEST(test_an_outsider_may_have_completed_the_append),
         TEST(test_absent_keys_leave_nothing),
+        TEST(test_promises_for_absent_keys_are_freed_and_kept),
         TEST(test_a_compare_finds_a_key_that_its_node_has_missed),
         TEST(test_an_absent_node_does_not_bring_a_deleted_key_back),
         TEST(test_a_version_that_is_damaged_everywhere_gets_no_second_value),

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* floor.h -- one promise for all keys, in the place of many promises for keys without a vote.
+ *
+ * An outsider reads with a prepare, so each of its gets of an absent key leaves a promise. An acceptor must keep its
+ * promises, but it may always refuse more. So from time to time it promises the highest of these ballots for every key,
+ * and frees their cells. An outsider with a lower ballot is refused once, and tries again above the floor.
+ *
+ * The floor is the ordinary promise of the key FLOOR_KEY, so journals, rewrites and copies carry it. Its record
+ * follows those that it replaces. No cell is freed while a copy reads this node, because the copy may have passed
+ * that key already. Nor is one freed before all members know the floor, because any of them may copy it.
+ *
+ * Only rounds below FLOOR_ROUNDS count. The ballots of members are higher, so the floor never refuses them.
+ */
+#ifndef DECREE_REGISTER_FLOOR_H
+#define DECREE_REGISTER_FLOOR_H
+
+#include "cell.h"
+
+#define FLOOR_KEY "\0floor of promises"
+#define FLOOR_ROUNDS (UINT64_C(1) << 24)
+#define FLOOR_CELLS_MIN 1024u /* fewer promises are kept as they are */
+
+struct decree_registers;
+
+/* Before the acceptor takes in a message: raises the promise of its cell to the floor, if that can matter. */
+void floor_apply(struct decree_registers *registers, struct cell *cell,
+                 const struct decree_register_message *message);
+
+/* After a message or a restored record: counts the cell if the floor could replace it. */
+void floor_count(struct decree_registers *registers, const struct cell *cell);
+
+/* At the end of a step: frees the counted cells, if they are many. */
+void floor_sweep(struct decree_registers *registers);
+
+#endif
