@@ -491,6 +491,21 @@ struct decree_registers *engine_register_core(const struct engine *engine)
     return engine->registers->core;
 }
 
+uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell == NULL ? 1 : cell->first;
+}
+
+bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
+                           uint64_t version)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell != NULL && cell_version_is_filled(cell_find(cell, version));
+}
+
 void engine_wake_cores(struct engine *engine)
 {
     engine->wake_at_ns = engine->now_ns;

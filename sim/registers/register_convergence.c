@@ -4,11 +4,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "engine_cores.h"
 #include "engine_members.h"
-#include "registers_core.h"
 
 #define RETRIES_MAX 400u
 
@@ -37,16 +35,15 @@ static void check_key(struct sim_cluster *cluster, unsigned id,
     char name[16];
     struct decree_register_key key = {
         (const uint8_t *)name, (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
-    const struct cell *cell = registers_find_cell(
-        engine_register_core(sim_cluster_node(cluster, id)->engine), key);
-    uint64_t first = cell == NULL ? 1 : cell->first;
+    const struct engine *engine = sim_cluster_node(cluster, id)->engine;
+    uint64_t first = engine_register_first(engine, key);
 
     for (uint64_t version = first; version <= history->highest; version++) {
-        const struct cell_version *known = cell == NULL ? NULL : cell_find(cell, version);
         bool may_be_gone = version < history->highest &&
                            (version < history->may_forget || history->deletes_open > 0);
 
-        if (history->versions[version].token != 0 && !may_be_gone && !cell_version_is_filled(known))
+        if (history->versions[version].token != 0 && !may_be_gone &&
+            !engine_register_keeps(engine, key, version))
             verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
                          "node %u is not shown as behind, but lacks version %" PRIu64
                          " of key %" PRIu64,

@@ -59,10 +59,10 @@ foreach range : ['41..270', '271..500']
 endforeach
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
 foreach seed : ['60019960', '60027071', '60039009', '70026872', '60035383']
-  test('register-seed-' + seed, simulate, args: ['--registers', '--seed', seed], suite: unsanitized, timeout: 180)
+  test('register-seed-' + seed, simulate, args: ['--registers', '--register-mix', '0', '--seed', seed], suite: unsanitized, timeout: 180)
 endforeach
 test('register-seed-with-tiny-pages', simulate, args: ['--registers', '--seed', '871', '--nodes', '5', '--keys', '1', '--keep-versions', '0',
-  '--register-burst', '60%', '--roster', '1', '--founders', '1', '--change', '1s'], suite: unsanitized, timeout: 180)
+  '--register-burst', '60%', '--register-mix', '0', '--roster', '1', '--founders', '1', '--change', '1s'], suite: unsanitized, timeout: 180)
 test('register-scenario-killed_in_turn', simulate, args: ['--registers', '--scenario', 'killed_in_turn', '--seeds', '1..4'],
   suite: unsanitized, timeout: 120)
 foreach wire : ['1', '2']
