@@ -97,6 +97,7 @@ struct sim_options {
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
     bool founders_have_quorums;          /* else fewer founders than nodes have majorities */
+    bool without_catch_up;               /* see struct engine_members_config */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD

@@ -146,6 +146,7 @@ static void calm_options(const struct lab_setup *setup, struct sim_options *opti
     options->roster = 1;
     options->founders = setup->founders;
     options->founders_have_quorums = true;
+    options->without_catch_up = true;
     options->prepare_quorum = setup->prepare_quorum;
     options->vote_quorum = setup->vote_quorum;
     options->heartbeat = CALM_HEARTBEAT_NS;

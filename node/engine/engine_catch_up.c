@@ -13,8 +13,9 @@ static bool catch_up_includes(const struct engine *engine, const struct engine_p
 {
     const uint64_t flags = GREETING_RELEASE_3 | GREETING_REGISTERS;
 
-    return engine->registers != NULL && peers_is_partner(engine->members, peer) &&
-           peer->state == PEER_RECOGNISED && (peer->greeting.flags & flags) == flags;
+    return engine->registers != NULL && !engine->members->config.without_catch_up &&
+           peers_is_partner(engine->members, peer) && peer->state == PEER_RECOGNISED &&
+           (peer->greeting.flags & flags) == flags;
 }
 
 static void catch_up_report_losses(struct engine *engine)

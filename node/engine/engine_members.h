@@ -66,6 +66,8 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool lacks_base;
     /* A single founder, which has no peer to recognise, uses no slot for a roster before its first change. */
     bool saves_slots;
+    /* For the lab, where only the player begins requests: this node lists no versions of registers for its peers. */
+    bool without_catch_up;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     /* Asked at the leader: a joining member gets its vote only when this returns true. May be NULL. */

@@ -158,11 +158,13 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
                             decree_slot machine_slot, struct store_error *ret_error)
 {
     struct roster_contact contact = sim_member_contact(node->id);
-    struct engine_members_config config = {.standing = standing,
-                                           .contact = &contact,
-                                           .machine_slot = machine_slot,
-                                           .on_event = sim_member_on_event,
-                                           .context = node};
+    struct engine_members_config config = {
+        .standing = standing,
+        .contact = &contact,
+        .machine_slot = machine_slot,
+        .without_catch_up = node->cluster->options->without_catch_up,
+        .on_event = sim_member_on_event,
+        .context = node};
     struct salvage_summary summary;
     int error = node_open_journal(node, ret_error);
 
