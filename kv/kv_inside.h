@@ -22,9 +22,19 @@
 #include "kv.h"
 #include "lease.h"
 #include "member_list.h"
+#include "slab_sums.h"
 #include "store.h"
 
 #define KV_STEP_BYTES ((size_t)1 << 20) /* of keys and values that a slice of reading visits */
+
+struct kv_scrub {
+    const char *rot;    /* NULL: none was found */
+    uint32_t slab, end; /* of the pass; equal between two */
+    struct slab_walk walk;
+    size_t indexed,
+        wasted_count; /* in the slab: records found in the index; its waste at the beginning */
+    int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
+};
 
 struct kv {
     struct allocator allocator;
@@ -39,10 +49,9 @@ struct kv {
     int64_t trimmed;   /* main; compaction has cleaned the index of older records */
     uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
     bool trim_begun;
-    uint32_t swept;       /* after trimming: slabs that were checked for waste */
-    uint32_t pins;        /* readers that need all records to stay in place */
-    uint32_t record_pins; /* of these, readers that let slabs move to files */
-    size_t leases_freed;  /* by kv_free_some(): places */
+    uint32_t swept;      /* after trimming: slabs that were checked for waste */
+    uint32_t pins;       /* readers that need all records to stay in place */
+    size_t leases_freed; /* by kv_free_some(): places */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -50,6 +59,7 @@ struct kv {
     struct members members;
     struct accounts accounts;
     struct kv_counters counters;
+    struct kv_scrub scrub;
     /* Of the last command: */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
@@ -114,6 +124,20 @@ void kv_keep_pair(struct kv *kv, const struct kv_pair *pair);
 
 /* The revision that the current command's next op sees. */
 int64_t kv_revision_within(const struct kv *kv);
+
+/* ---- kv_scrub.c ---- */
+
+/* Before a slab is rewritten. Returns false if the copy would give rotten records a new checksum. */
+bool kv_may_copy_slab(struct kv *kv, uint32_t number);
+
+struct slabs_check { /* all zero: at the first slab */
+    uint32_t slab;
+    struct slab_walk walk;
+};
+
+/* Checks the slabs of a pinned store before `end`, as far as the work (scrub.h) goes. Returns false if the store is
+ * rotten. */
+bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end, uint64_t work);
 
 /* ---- span.c ---- */
 
@@ -180,11 +204,6 @@ uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int6
 
 /* Whether the key's record at this position can be read after a compaction to this revision. */
 bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, int64_t compacted);
-
-/* As kv_pin(), for images, which take long: slabs may move to files meanwhile, as positions stay
- * valid. Otherwise all that is written until the end would stay in memory. */
-void kv_pin_records(const struct kv *kv);
-void kv_unpin_records(const struct kv *kv);
 
 /* Between commands: may move a full slab to a file, which makes bytes borrowed from it invalid. */
 void kv_move_slab(struct kv *kv);

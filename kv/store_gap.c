@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "slab_sums.h"
 #include "store.h"
 
 #define GAP_BYTES_MIN (UINT32_C(16) << 10)
@@ -38,6 +39,7 @@ static void resize_slab(struct store *store, struct slab *slab, uint64_t size)
 {
     assert(size <= UINT32_MAX);
     slab->bytes = allocator_resize(store->allocator, slab->bytes, slab->size, (size_t)size);
+    store->memory_bytes += size - slab->size;
     slab->size = (uint32_t)size;
 }
 
@@ -56,6 +58,7 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
         resize_slab(store, slab, needed > doubled ? needed : doubled);
     }
     slab->used = (uint32_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes);
+    slab_sum_record(slab, offset);
     slab->record_count++;
     store->record_count++;
     store->record_bytes += slab->used - offset;

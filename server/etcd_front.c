@@ -21,6 +21,7 @@
 #include "reflection.pb-c.h"
 #include "reflection_v1alpha.pb-c.h"
 #include "register.pb-c.h"
+#include "register_load.h"
 #include "request_inflate.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
@@ -62,6 +63,7 @@ struct etcd_front {
     void *closed_context;
     struct auth_state auth;
     struct rights rights;
+    struct register_load register_load;
 };
 
 static const ProtobufCServiceDescriptor *const SERVICES[] = {
@@ -242,6 +244,7 @@ static void start_services(struct etcd_front *front, uv_loop_t *loop,
     services->members_observers = &front->members_observers;
     services->shared_flags = options->shared_flags;
     services->rights = &front->rights;
+    services->register_load = &front->register_load;
     front->web.auth = &front->auth;
     auth_state_start(&front->auth);
     front->rights.public_member_list = options->auth.public_member_list;
@@ -307,6 +310,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     }
     front->logger = options->logger;
     grpc.http1 = front->web.http1;
+    grpc.stream_unsent_bytes_max = front->web.limits.unsent_bytes_max;
     grpc.message_bytes_max = (uint32_t)(front->services.request_bytes_max + MESSAGE_OVERHEAD_BYTES);
     error = grpc_open(&front->grpc, loop, &grpc);
     if (error != 0) {

@@ -16,6 +16,8 @@ enum etcd_error etcd_error_of_backend(int error)
         return ETCD_NO_MEMORY;
     if (error == BACKEND_NO_SPACE)
         return ETCD_NO_SPACE;
+    if (error == BACKEND_MEMORY_FULL)
+        return ETCD_MEMORY_FULL;
     return ETCD_STOPPED;
 }
 
@@ -46,6 +48,15 @@ int kept_call_offered(struct grpc_call *call, int error)
     return 0;
 }
 
+int kept_call_offered_change(struct grpc_call *call, int error)
+{
+    if (kept_call_offered(call, error) == 0)
+        return 0;
+    grpc_log_refused(call, "too many changes of members are open");
+    etcd_fail(call, ETCD_NO_MEMORY); /* etcd's "too many requests" */
+    return 0;
+}
+
 int kept_call_read(struct grpc_call *call, decree_done *done)
 {
     struct backend *backend = call_backend(call);
@@ -71,4 +82,10 @@ uint64_t kept_call_quorum_ms(const struct grpc_call *call)
 
     timeout_ms -= timeout_ms / 8;
     return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
+}
+
+uint64_t kept_call_register_ms(const struct grpc_call *call)
+{
+    return call->has_timeout ? kept_call_quorum_ms(call)
+                             : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
 }

@@ -26,6 +26,7 @@
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
+#include "failed_journal.h"
 #include "failpoint_port.h"
 #include "kv_auth.h"
 #include "kv_backend.h"
@@ -35,12 +36,14 @@
 #include "machines.h"
 #include "notify.h"
 #include "publisher.h"
+#include "repair_limit.h"
 #include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "snapshot_file.h"
 #include "spinner.h"
 #include "start_report.h"
+#include "store_checks.h"
 
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
@@ -55,9 +58,11 @@ struct member {
     struct loop_part part; /* awake while compaction has left memory to be freed */
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
+    struct member_memory memory;
     struct kv_backend backend;
     struct log_backend log_backend;
     struct machines machines;
+    struct store_checks checks;
     struct host *host;
     struct etcd_front *front;
     struct auto_compactor compactor;
@@ -230,13 +235,22 @@ static void on_member_fate(void *context, enum engine_fate fate, const char *tex
 
     member->fate = fate;
     (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
-    if (fate != ENGINE_FATE_OUTDATED)
+    if (!repair_mends(fate))
         notify_service_manager(member, "STOPPING=1");
     if (!member->stopping)
         stop_member(member);
 }
 
 /* ---- starting ---- */
+
+/* The state beside the store. */
+static uint64_t member_other_bytes(const struct member *member)
+{
+    struct ordered_log_stats log;
+
+    ordered_log_stats(member->log_backend.items, &log);
+    return log.memory_bytes;
+}
 
 /* Returns true if there is more to do at once. */
 static bool member_tidy(struct member *member)
@@ -248,7 +262,9 @@ static bool member_tidy(struct member *member)
     if (member_has_front(member))
         etcd_front_notify_watches(member->front);
     kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
+    member->memory.other_bytes = member_other_bytes(member);
     has_more = kv_backend_tidy(&member->backend);
+    has_more = store_checks_turn(&member->checks) || has_more;
     check_in_ms = kv_stores_check_in_ms(stores);
     if (check_in_ms != 0)
         loop_part_set_timer(&member->part, check_in_ms, 0);
@@ -365,6 +381,15 @@ static struct host_member_options member_roster_options(struct member *member)
     return members;
 }
 
+static struct host_memory member_node_memory(const struct member_memory *memory)
+{
+    return (struct host_memory){.proposal_bytes = memory->budget.proposals,
+                                .vote_bytes = memory->budget.votes,
+                                .log_bytes = memory->budget.log,
+                                .link_bytes = memory->budget.link,
+                                .salvage = memory->stores};
+}
+
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -380,6 +405,8 @@ static int member_open_node(struct member *member, char *error_text)
         .listen_port = options->peers.list[0].port,
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
+        .checks = store_checks_init(&member->checks, &member->backend, &member->log_backend,
+                                    &options->checks),
         .prepare_quorum = options->prepare_quorum,
         .vote_quorum = options->vote_quorum,
         .heartbeat_ms = options->heartbeat_ms,
@@ -387,6 +414,8 @@ static int member_open_node(struct member *member, char *error_text)
         .register_versions = options->register_versions,
         .journal_bytes = options->journal_bytes,
         .cached_writes = options->cached_writes,
+        .journal_failed = failed_journal_exit,
+        .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
         .logger = options->logger,
         .loading = on_member_loading,
@@ -403,13 +432,44 @@ static int member_open_node(struct member *member, char *error_text)
     return 0;
 }
 
+static int member_listen(struct member *member, char *error_text)
+{
+    const struct serve_options *options = member->options;
+    char urls[SERVE_URLS_BYTES];
+    int error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
+                             error_text);
+
+    if (error != 0)
+        return error;
+    serve_client_urls(options, member->ports, urls);
+    error = kv_backend_set_client_urls(&member->backend, urls);
+    return sentence_explain(error_text, error);
+}
+
+/* The member may meet its fate meanwhile. */
+static int member_listen_when_checked(struct member *member, char *error_text)
+{
+    while (!member->front_is_closing && !host_comparison(member->host).is_checked)
+        uv_run(&member->loop, UV_RUN_ONCE);
+    if (member->front_is_closing)
+        return 0;
+    log_info(member->options->logger, "initial_check", "node=%s agreed_slot=%" PRIu64,
+             cluster_spec_name(&member->options->cluster, member->options->self),
+             host_comparison(member->host).agreed);
+    return member_listen(member, error_text);
+}
+
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
+    const struct memory_budget *budget = &member->memory.budget;
     uint32_t election_ms = member_rules(options).election_ms;
     struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
                                   .header_bytes_max = options->header_bytes_max,
                                   .header_count_max = options->header_count_max,
+                                  .request_bytes_max = (size_t)budget->requests,
+                                  .answer_bytes_max = (size_t)budget->answers,
+                                  .connection_answer_bytes_max = (size_t)budget->connection_answers,
                                   .request_ms = options->request_ms};
     struct etcd_front_options front = {
         .backend = &member->backend.base,
@@ -431,18 +491,9 @@ static int open_front(struct member *member, char *error_text)
         .data_dir = options->data_dir,
         .auth = options->auth,
     };
-    char urls[SERVE_URLS_BYTES];
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
-    if (error != 0)
-        return error;
-    error = serve_listen(member->front, options, member->tls.clients.context, member->ports,
-                         error_text);
-    if (error != 0)
-        return error;
-    serve_client_urls(options, member->ports, urls);
-    error = kv_backend_set_client_urls(&member->backend, urls);
-    return sentence_explain(error_text, error);
+    return error != 0 || options->checks.at_start ? error : member_listen(member, error_text);
 }
 
 static int open_log(struct member *member, char *error_text)
@@ -474,6 +525,7 @@ static int open_failpoints(struct member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
+    member->backend.failpoints = member->failpoints;
     log_warn(
         options->logger, "failpoints_on",
         "node=%s reason=\"every program on this host can stop this member, without a certificate or a login\"",
@@ -541,7 +593,11 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
-    return error == 0 ? open_compactor(member, error_text) : error;
+    if (error == 0)
+        error = open_compactor(member, error_text);
+    if (error == 0 && member->options->checks.at_start)
+        error = member_listen_when_checked(member, error_text);
+    return error;
 }
 
 static int member_run(struct member *member, char *error_text)
@@ -551,7 +607,7 @@ static int member_run(struct member *member, char *error_text)
 
     if (error != 0) {
         stop_member(member);
-    } else {
+    } else if (!member->stopping) {
         publisher_open(&member->publisher, &member->loop, &member->backend.base,
                        cluster_spec_name(&member->options->cluster, member->options->self),
                        member->backend.client_urls, member->backend.client_url_count,
@@ -603,7 +659,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 {
     const struct serve_options *options = member->options;
     struct decree_machine store;
-    int error = kv_backend_init(&member->backend, options->data_dir, options->logger);
+    int error = kv_backend_init(&member->backend, options->data_dir, &member->memory);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -631,6 +687,10 @@ static int open_store(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
+    if (member_memory_init(&member->memory, &options->memory_limit, options->request_bytes_max,
+                           options->data_dir, options->logger) != 0)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    member_memory_log(&member->memory);
     error = snapshot_base_find(options->data_dir, options->cluster_token, member->token, &restored,
                                error_text);
     return error == 0 ? init_machines(member, restored, error_text) : error;
@@ -658,7 +718,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
         error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
-        *is_outdated = member->fate == ENGINE_FATE_OUTDATED && !member->has_signal;
+        *is_outdated = repair_mends(member->fate) && !member->has_signal;
     } else {
         (void)start_report_end(&member->start_report);
         stop_member(member);
@@ -669,6 +729,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     failpoints_free(member->failpoints);
     kv_backend_release(&member->backend);
     log_backend_release(&member->log_backend);
+    member_memory_release(&member->memory);
     serve_tls_release(&member->tls);
     uv_loop_close(&member->loop);
 out:
@@ -678,12 +739,18 @@ out:
 
 int serve_run(const struct serve_options *options, char *error_text)
 {
-    bool is_outdated = false;
-    int error = serve_once(options, &is_outdated, error_text);
+    struct repair_limit limit = {.count = 0};
 
-    if (!is_outdated)
-        return error;
-    log_info(options->logger, "restarting", "node=%s reason=\"the start repairs the data folder\"",
-             cluster_spec_name(&options->cluster, options->self));
-    return serve_once(options, &is_outdated, error_text);
+    for (;;) {
+        bool is_outdated = false;
+        int error = serve_once(options, &is_outdated, error_text);
+
+        if (!is_outdated)
+            return error;
+        if (!repair_limit_allows(&limit))
+            return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
+        log_info(options->logger, "restarting",
+                 "node=%s reason=\"the start repairs the data folder\"",
+                 cluster_spec_name(&options->cluster, options->self));
+    }
 }

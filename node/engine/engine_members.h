@@ -4,6 +4,7 @@
  *
  *     engine_members.c   the roster, and which messages may pass
  *     engine_greet.c     greetings: two nodes work together only when each has recognised the other
+ *     engine_marks.c     an old copy of a folder is exposed
  *     engine_change.c    changes that operators ask for, and the leader's steps that complete them
  *     engine_follow.c    a newcomer fetches the log from peers that its core does not know yet
  *     engine_repair.c    a node that has lost records becomes a voter again
@@ -11,6 +12,7 @@
  * The start differs from that in engine.h:
  *
  *     1. Read the standing from the file "members", or make a new one. engine_open().
+ *        If its files are wrong: salvage_set_all_aside(), write it with STANDING_FILES_ASIDE, and begin again.
  *     2. If it has a doubt: salvage_read() into engine_salvage(), then engine_salvage_end().
  *     3. Load and restore. On CORRUPT, if standing_can_repair() or the node is recovering: standing_doubt(),
  *        write the standing as binding, salvage_set_aside(), and begin again with a new engine.
@@ -29,7 +31,10 @@ enum engine_fate { /* why a node takes no further part; its owner should close i
                    ENGINE_FATE_EMPTIED, /* the member had another folder; this one is unused, and can be erased */
                    ENGINE_FATE_FOREIGN, /* the folder has data that are not this member's in this cluster */
                    ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
-                   ENGINE_FATE_OUTDATED /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_OUTDATED, /* a peer knows of later records; the next start repairs the node */
+                   ENGINE_FATE_DIVERGED, /* it differs from a majority (engine_compare.h); likewise */
+                   ENGINE_FATE_ROTTEN,   /* its state in memory has changed by itself; likewise */
+                   ENGINE_FATE_FAILED /* a sync has failed, or memory has run out; only a host finds this */
 };
 
 enum engine_event_type {
@@ -40,11 +45,14 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
     ENGINE_EVENT_REPAIR_WAITS,     /* for peer, or for a leader; repeated from time to time */
     ENGINE_EVENT_REPAIR_FAILS,     /* no member has a copy of slot; likewise */
-    ENGINE_EVENT_VERSIONS_LOST, /* no member has a copy of versions of registers; slot: their number */
-    ENGINE_EVENT_REPAIRED,      /* from the records of all members; applied up to slot */
-    ENGINE_EVENT_RENEWED,       /* the node was a learner until the others had moved on */
-    ENGINE_EVENT_RECOVERED,     /* the new cluster is durable; see engine_recovery() */
-    ENGINE_EVENT_FATE           /* see engine_fate(); peer has shown it, if it is not 0 */
+    ENGINE_EVENT_VERSIONS_LOST,    /* of registers, at all members; slot: their number */
+    ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
+    ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
+    ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
+    ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
+    ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
+    ENGINE_EVENT_DISPUTE_ENDS,
+    ENGINE_EVENT_FATE /* see engine_fate(); peer has shown it, if it is not 0 */
 };
 
 struct engine_event {
@@ -53,10 +61,21 @@ struct engine_event {
     decree_slot slot;
 };
 
+struct
+    engine_numbers { /* that a start leaves out, against old copies of its folder; may all be 0 */
+    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^62 */
+    uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
+    uint64_t requests;  /* of the registers; below 2^40 */
+    uint64_t ballots;   /* below 2^16 */
+};
+
+struct engine_numbers engine_numbers_draw(uint64_t seed);
+
 struct engine_members_config { /* copied; it replaces self, members and quorums of both cores */
     const struct standing *standing;
     const struct roster_contact *contact; /* of this node, from its settings */
     uint64_t folder;                      /* disk_journal_folder_id() */
+    struct engine_numbers numbers;        /* drawn anew for each start */
     /* The node keeps nothing. Its folder is a random number, so a next run counts as an emptied folder. */
     bool is_volatile;
     /* The machine has applied the slots up to this one already, before damage ended a first attempt. */
@@ -68,6 +87,7 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool saves_slots;
     /* For the lab, where only the player begins requests: this node lists no versions of registers for its peers. */
     bool without_catch_up;
+    bool compares; /* see engine_compare.h */
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     /* Asked at the leader: a joining member gets its vote only when this returns true. May be NULL. */
@@ -110,6 +130,14 @@ struct engine_progress { /* of a member, as this node sees it */
 };
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
+
+struct engine_witness { /* the latest state of a member that this node has seen */
+    uint64_t incarnation;
+    decree_lsn lsn;
+    bool is_durable; /* this node knows it after a restart too */
+};
+
+struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
 
 /* Returns false if a member may run a release that skips the commands of users, and so would diverge.
  * *ret_name is then that member's name, or NULL if the cluster only lacks its identity, which locks out

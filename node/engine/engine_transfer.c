@@ -10,6 +10,7 @@
 #include <assert.h>
 
 #include "engine_inside.h"
+#include "numbers.h"
 
 #define RETRY_NS UINT64_C(1000000000)    /* without a piece: ask again */
 #define MOVING_NS UINT64_C(3000000000)   /* without a piece: also take another peer's checkpoint */
@@ -24,7 +25,7 @@ void engine_transfer_offer(struct engine *engine, decree_node_id to)
 {
     struct journal *journal = engine->journal;
 
-    if (journal->ops->read_checkpoint != NULL &&
+    if (journal->ops->read_checkpoint != NULL && compare_may_offer(engine) &&
         (engine->loading_peers & engine_member_bit(to)) != 0)
         journal->ops->read_checkpoint(journal, to, 0, 0);
 }
@@ -226,6 +227,8 @@ static void transfer_accept(struct engine *engine)
         engine_transfer_abandon(engine); /* the missing slots have come otherwise */
         return;
     }
+    paxos_look_for_twin(engine->paxos, engine->loader.saved, engine->loader.saved_size);
+    marks_check_twin(engine);
     error = engine->loader.slot <= engine->machine_slot
                 ? 0
                 : engine_loader_accept(&engine->loader, &engine->machine);
@@ -262,6 +265,7 @@ static void transfer_complete(struct engine *engine)
         engine->applied = slot;
         engine->has_checkpoint = true;
         members_on_load(engine);
+        compare_on_load(engine);
         engine_lose_dropped(engine);
     }
     if (engine->hooks.on_transfer != NULL)

@@ -10,7 +10,6 @@
 #include "grpc_parse.h"
 #include "utf8.h"
 
-#define EXPECTED_TIMES 4u /* see grpc_expect_rest() */
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
@@ -74,6 +73,19 @@ void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text
         grpc_stream_end(call, status, text);
     else
         fail_as(call, "200", status, text);
+}
+
+void grpc_fail_unknown(struct grpc_call *call, const char *reason)
+{
+    char text[GRPC_ERROR_TEXT_BYTES_MAX];
+
+    (void)snprintf(text, sizeof(text), "%s; " GRPC_OUTCOME_UNKNOWN_TEXT, reason);
+    grpc_fail(call, GRPC_UNKNOWN, text);
+}
+
+void grpc_log_refused(const struct grpc_call *call, const char *reason)
+{
+    http2_log_refused(call->server->http2, grpc_call_peer(call), reason);
 }
 
 void grpc_fail_malformed(struct grpc_call *call)
@@ -141,6 +153,9 @@ static void grpc_on_begin(struct http2_stream *stream)
     call->is_grpc = false;
     call->bad_timeout = false;
     call->has_timeout = false;
+    call->is_taken = false;
+    call->was_full = false;
+    call->is_once_only = false;
     call->requires_leader = false;
     call->is_own = false;
     call->has_admission = false;
@@ -270,7 +285,7 @@ static void grpc_on_head(struct http2_stream *stream)
     else if (call->has_timeout && call->timeout_ms == 0)
         grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     else if (call->has_timeout)
-        grpc_deadline_arm(call, call->timeout_ms, false);
+        grpc_deadline_arm_for_client(call);
     if (call->method != NULL && call->method->stream != NULL && !stream->answered)
         http2_take_parts(stream);
 }
@@ -295,28 +310,17 @@ bool grpc_check_prefix(struct grpc_call *call, size_t at)
     return !call->stream.answered;
 }
 
-/* Makes room for the rest of a message, so that its beginning is not moved again and again. The length is
- * only the client's word, so the room is in proportion to the bytes that have come. */
-static void grpc_expect_rest(struct byte_buffer *in)
-{
-    size_t rest = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(in->data) - in->size;
-
-    if (rest > 0 && rest <= EXPECTED_TIMES * in->size)
-        (void)byte_buffer_reserve(in, rest); /* a failure ends the call at its next bytes */
-}
-
 static void grpc_on_body(struct http2_stream *stream)
 {
     struct grpc_call *call = call_of(stream);
 
     if (stream->in.size < GRPC_PREFIX_BYTES || !grpc_check_prefix(call, 0))
         return;
+    stream->expected_bytes = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(stream->in.data);
     if (stream->in_parts)
         grpc_stream_on_body(call);
-    else if (stream->in.size - GRPC_PREFIX_BYTES > grpc_prefix_length(stream->in.data))
+    else if (stream->in.size > stream->expected_bytes)
         grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
-    else
-        grpc_expect_rest(&stream->in);
 }
 
 /* The server's own time limit begins when the whole request has come. */
@@ -354,7 +358,6 @@ static int grpc_on_request(struct http2_stream *stream)
     struct grpc_call *call = call_of(stream);
     struct grpc_server *server = call->server;
     size_t size = stream->in.size;
-    int error;
 
     assert(!stream->answered);
     if (stream->in_parts) {
@@ -372,11 +375,8 @@ static int grpc_on_request(struct http2_stream *stream)
     }
     if (!server->options.admit(call) || (stream->in.data[0] == 1 && !grpc_inflate_request(call)))
         return 0;
-    error = call->method->handle(call, stream->in.data + GRPC_PREFIX_BYTES,
-                                 stream->in.size - GRPC_PREFIX_BYTES);
-    arena_reset(&server->arena);
-    assert(error == 0 || error == DECREE_FULL);
-    return error;
+    return grpc_handle_message(call, stream->in.data + GRPC_PREFIX_BYTES,
+                               stream->in.size - GRPC_PREFIX_BYTES);
 }
 
 static void grpc_on_stream_closed(struct http2_stream *stream)
@@ -385,7 +385,7 @@ static void grpc_on_stream_closed(struct http2_stream *stream)
 
     grpc_count_handled(call, GRPC_CANCELLED);
     deadline_disarm(&call->server->wheel, &call->deadline);
-    if (stream->in_parts)
+    if (stream->in_parts || call->ending != NULL)
         grpc_stream_closed(call);
     if (call->has_token || call->has_admission)
         grpc_dismiss(call);

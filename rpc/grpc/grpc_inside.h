@@ -33,6 +33,7 @@ struct grpc_local {
     struct list_link link; /* in one of the server's three lists, until its end is reported */
     grpc_local_done *done; /* of a call that is no stream */
     const struct grpc_local_events *events; /* of a stream */
+    grpc_local_piece *piece;
     void *context;
     struct byte_buffer *answer; /* of grpc_local_request */
     enum grpc_status status;    /* of the answer */
@@ -65,6 +66,7 @@ struct grpc_server {
     struct list_link locals_open;    /* local calls under way */
     struct list_link locals_stalled; /* ... that the handler has had no room for */
     struct list_link locals_ready;   /* ... with something to report; they keep the loop awake */
+    uint64_t moved_ms;               /* when a handler last took a call that had to wait */
     struct arena arena;
     struct grpc_token *spare_tokens;
     uint32_t spare_token_count;
@@ -97,10 +99,14 @@ void grpc_count_sent(struct grpc_call *call, size_t size);
 /* grpc_deadline.c */
 void grpc_deadlines_check(void *context); /* of the loop part */
 void grpc_deadline_arm(struct grpc_call *call, uint64_t timeout_ms, bool own);
+void grpc_deadline_arm_for_client(struct grpc_call *call);
+/* Gives a message to the call's handler. Returns 0 or FULL. */
+int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
 
 /* grpc_encoding.c: false means that the call was answered with an error. */
 bool grpc_encoding_check(struct grpc_call *call);
-bool grpc_inflate_request(struct grpc_call *call); /* replaces the one message in stream.in */
+/* Replaces the one message in stream.in. Also false if the call waits for room, and is offered again. */
+bool grpc_inflate_request(struct grpc_call *call);
 /* Writes the message at this place of stream.in to an empty buffer, with a prefix. */
 bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *plain);
 

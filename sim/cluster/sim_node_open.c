@@ -10,6 +10,8 @@
 #include "sim_witness.h"
 
 #define REGISTER_REQUESTS_MAX 512u
+#define NEAR_THE_END 64u
+#define REQUESTS_END (UINT64_C(1) << 40)
 #define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
 
@@ -62,6 +64,12 @@ static struct decree_machine node_machine(struct sim_node *node)
     return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
 }
 
+/* The nodes have unequal limits, and every third has none. */
+static uint64_t node_vote_bytes_max(const struct sim_node *node)
+{
+    return node->cluster->options->vote_bytes_max * (node->id % 3);
+}
+
 static void node_open_engine(struct sim_node *node, const struct engine_members_config *roster)
 {
     decree_node_id members[SIM_NODES_MAX] = {0};
@@ -69,6 +77,7 @@ static void node_open_engine(struct sim_node *node, const struct engine_members_
     struct engine_config config = {.core = core_config(node, members),
                                    .registers = &registers,
                                    .members = roster,
+                                   .vote_bytes_max = node_vote_bytes_max(node),
                                    .machine = node_machine(node),
                                    .hooks = {.context = node,
                                              .on_decision = sim_witness_decision,
@@ -98,7 +107,7 @@ static int node_load(void *context, const uint8_t *data, size_t size, uint64_t b
     struct sim_node *node = context;
 
     assert(size <= bytes);
-    return engine_load(node->engine, data, size);
+    return sim_tally_load_piece(node, data, size);
 }
 
 static int node_load_end(void *context)
@@ -154,6 +163,25 @@ static int node_salvage(void *context, const struct decree_record *record)
     return engine_salvage(((struct sim_node *)context)->engine, record);
 }
 
+/* Small numbers are easier to read in a trace, so they are random only where copies can occur. */
+static struct engine_numbers node_numbers(const struct sim_node *node,
+                                          const struct standing *standing)
+{
+    const struct sim_options *options = node->cluster->options;
+    struct engine_numbers drawn = engine_numbers_draw(
+        world_seed(node->cluster->world, "numbers", node->id * 100000 + node->life));
+    struct engine_numbers numbers = {.sequences = 0};
+
+    if (options->old_copy != 0)
+        numbers = drawn;
+    if (options->counters != 0 && standing->roster.identity != 0 &&
+        node->member.folder == SIM_FOLDER_WHOLE && drawn.ballots % 2 == 0) {
+        numbers.rounds = UINT32_MAX - drawn.rounds % NEAR_THE_END;
+        numbers.requests = REQUESTS_END - 1 - drawn.requests % NEAR_THE_END;
+    }
+    return numbers;
+}
+
 static int node_read_folder(struct sim_node *node, const struct standing *standing,
                             decree_slot machine_slot, struct store_error *ret_error)
 {
@@ -161,10 +189,13 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
     struct engine_members_config config = {
         .standing = standing,
         .contact = &contact,
+        .numbers = node_numbers(node, standing),
         .machine_slot = machine_slot,
         .without_catch_up = node->cluster->options->without_catch_up,
+        .compares = node->cluster->options->compare != 0,
         .on_event = sim_member_on_event,
         .context = node};
+    struct engine_checks checks = sim_tally_checks(node);
     struct salvage_summary summary;
     int error = node_open_journal(node, ret_error);
 
@@ -172,6 +203,7 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
         return error;
     config.folder = disk_journal_folder_id(node->journal.journal);
     node_open_engine(node, &config);
+    engine_set_checks(node->engine, &checks);
     if (standing->doubt != 0) {
         error = salvage_read(node->journal.journal, node_salvage, node, &summary, ret_error);
         if (error != 0)
@@ -217,6 +249,34 @@ static int node_begin_repair(struct sim_node *node, struct standing *standing,
     return node_read_folder(node, standing, machine_slot, ret_error);
 }
 
+/* The power may fail after any step. */
+static int node_set_divergence_aside(struct sim_node *node, struct standing *standing,
+                                     struct store_error *ret_error)
+{
+    struct journal_members members = {.binding = true};
+    int error = node_open_journal(node, ret_error);
+
+    if (error != 0)
+        return error;
+    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
+    if (node->power_lost)
+        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
+    standing->diverged = STANDING_FILES_ASIDE;
+    members.contents = standing_encode(standing);
+    assert(members.contents != NULL);
+    error = salvage_set_all_aside(node->journal.journal, ret_error);
+    if (error == 0)
+        error = sim_journal_write_members(&node->journal, &members, ret_error);
+    decree_value_unref(members.contents);
+    if (error == 0 && node->power_lost)
+        return store_error_set(ret_error, DECREE_IO, 0, "the power has failed");
+    if (error != 0)
+        return error;
+    node_close(node);
+    disk_restart(node->disk);
+    return 0;
+}
+
 static int node_prepare(struct sim_node *node, struct store_error *ret_error)
 {
     struct journal_members members;
@@ -237,6 +297,8 @@ static int node_open_member(struct sim_node *node, struct store_error *ret_error
     struct standing standing;
     int error = sim_member_standing(node, &standing, ret_error);
 
+    if (error == 0 && standing.diverged == STANDING_FILES_WRONG && !standing.recovering)
+        error = node_set_divergence_aside(node, &standing, ret_error);
     if (error != 0)
         return error;
     error = node_read_folder(node, &standing, 0, ret_error);
@@ -247,7 +309,7 @@ static int node_open_member(struct sim_node *node, struct store_error *ret_error
         return error;
     member->in_doubt = standing.doubt != 0;
     if (member->folder == SIM_FOLDER_DAMAGED ||
-        (member->folder == SIM_FOLDER_OUTDATED && member->in_doubt))
+        (member->folder == SIM_FOLDER_OUTDATED && standing.doubt > member->copy_incarnation))
         member->folder = SIM_FOLDER_WHOLE;
     return 0;
 }
