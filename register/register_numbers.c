@@ -38,6 +38,7 @@ void registers_skip_numbers(struct decree_registers *registers, uint64_t sequenc
                             uint64_t requests)
 {
     assert(!registers->started);
+    assert(sequences >> (MARK_KIND_SHIFT - 1) == 0);
     assert(requests >> NUMBER_SERIAL_BITS == 0);
     registers->sequence = sequences;
     registers->round_serial = requests;

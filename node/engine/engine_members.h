@@ -63,7 +63,7 @@ struct engine_event {
 
 struct
     engine_numbers { /* that a start leaves out, against old copies of its folder; may all be 0 */
-    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^62 */
+    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^60 */
     uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
     uint64_t requests;  /* of the registers; below 2^40 */
     uint64_t ballots;   /* below 2^16 */
