@@ -15,6 +15,7 @@
 
 #include "ballot.h"
 #include "checksum.h"
+#include "floor.h"
 #include "operation.h"
 
 #define REQUESTS_MAX 4096u
@@ -28,7 +29,7 @@
 /* --- cells --- */
 
 static struct cell *registers_find_hashed(const struct decree_registers *registers,
-                                        struct decree_register_key key, uint64_t hash)
+                                          struct decree_register_key key, uint64_t hash)
 {
     size_t place = hash_table_begin(&registers->cells, hash);
     struct cell *cell;
@@ -39,9 +40,11 @@ static struct cell *registers_find_hashed(const struct decree_registers *registe
     return cell;
 }
 
-struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key)
+struct cell *registers_find_cell(const struct decree_registers *registers,
+                                 struct decree_register_key key)
 {
-    return registers_find_hashed(registers, key, checksum(key.data, key.size, registers->hash_seed));
+    return registers_find_hashed(registers, key,
+                                 checksum(key.data, key.size, registers->hash_seed));
 }
 
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key)
@@ -137,7 +140,9 @@ static int registers_to_acceptor(struct decree_registers *registers,
     cell = registers_cell(registers, message->key);
     if (cell == NULL)
         return DECREE_NOMEM;
+    floor_apply(registers, cell, message);
     error = register_acceptor_on_message(&registers->acceptor, cell, message);
+    floor_count(registers, cell);
     registers_tidy_cell(registers, cell);
     return error;
 }
@@ -258,7 +263,8 @@ static int registers_check_request(const struct decree_registers *registers,
 {
     bool writes = request->operation == DECREE_REGISTER_SET ||
                   request->operation == DECREE_REGISTER_CAS;
-    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count + registers->catch_up.fetch_count;
+    uint32_t resolutions = registers->move.resolution_count + registers->repair.resolution_count +
+                           registers->catch_up.fetch_count;
 
     if (request->operation < DECREE_REGISTER_SET || request->operation > DECREE_REGISTER_DELETE ||
         writes != (request->value != NULL))
@@ -300,9 +306,13 @@ int registers_restore_record(struct decree_registers *registers,
 {
     if (register_record_has_key(record->kind)) {
         struct cell *cell = registers_cell(registers, record->key);
+        int error;
 
-        return cell == NULL ? DECREE_NOMEM
-                            : register_acceptor_restore(&registers->acceptor, cell, record);
+        if (cell == NULL)
+            return DECREE_NOMEM;
+        error = register_acceptor_restore(&registers->acceptor, cell, record);
+        floor_count(registers, cell);
+        return error;
     }
     if (record->kind == REGISTER_SALVAGE) {
         registers->acceptor.was_cut = true;
@@ -467,6 +477,7 @@ void registers_end_step(struct decree_registers *registers)
         registers_settle(registers);
     if (catch_up_fetch(registers))
         registers_settle(registers);
+    floor_sweep(registers);
 }
 
 static uint64_t registers_wake_at(const struct decree_registers *registers)
@@ -560,7 +571,9 @@ int decree_registers_open(struct decree_registers **ret_registers,
     registers->outbox.self = config->self;
     copy_init(&registers->move, false);
     copy_init(&registers->repair, true);
-    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox, .changes = &registers->changes,
+    registers->acceptor = (struct register_acceptor){.outbox = &registers->outbox,
+                                                     .changes = &registers->changes,
+                                                     .losses = &registers->losses,
                                                      .keep_versions = config->keep_versions};
     registers->retry_after_ns = config->retry_after_ns == 0 ? RETRY_AFTER_NS
                                                             : config->retry_after_ns;

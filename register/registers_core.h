@@ -3,6 +3,7 @@
  *
  *     registers.c           the border: step, take, and the way of each message
  *     register_acceptor.c   the acceptor: promises, votes, decisions, compaction
+ *       floor.c             one promise in the place of many for absent keys
  *     operation.c           the proposer's operations: order, deadlines, answers
  *       append.c            set, compare-and-set and delete: the next version
  *       set_version.c       set of a given version
@@ -74,17 +75,19 @@ struct decree_registers {
     uint64_t rewritten; /* the last record of the last slice */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot;  /* boot: the record of the incarnation */
-    bool speaks;                 /* that record is durable, so rounds may begin */
-    uint64_t round_serial;       /* of the last round */
-    uint64_t incarnations_added; /* for further rounds; see register_numbers.h */
-    uint64_t ballot_mask;        /* likewise */
-    uint64_t sequence;           /* of the last mark */
-    uint32_t open;               /* requests without an answer, and resolutions */
-    uint32_t announce_timers;    /* that are set */
-    bool runs_allowed;           /* all members know runs */
-    bool upgraded;              /* all members know the kinds of marks */
+    uint64_t incarnation, boot;    /* boot: the record of the incarnation */
+    bool speaks;                   /* that record is durable, so rounds may begin */
+    uint64_t round_serial;         /* of the last round */
+    uint64_t incarnations_added;   /* for further rounds; see register_numbers.h */
+    uint64_t ballot_mask;          /* likewise */
+    uint64_t sequence;             /* of the last mark */
+    uint32_t open;                 /* requests without an answer, and resolutions */
+    uint32_t announce_timers;      /* that are set */
+    bool runs_allowed;             /* all members know runs */
+    bool upgraded;                 /* all members know the kinds of marks */
     struct decree_value *no_value; /* empty, for votes of such kinds */
+    uint64_t losses;               /* see register_acceptor.h */
+    uint64_t floor_counted;        /* cells, since the last sweep; see floor.h */
     struct changes changes;
     struct catch_up catch_up;
 
@@ -111,7 +114,8 @@ static inline uint64_t registers_new_number(struct decree_registers *registers)
 }
 
 /* Returns the cell of a key, or NULL. */
-struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key);
+struct cell *registers_find_cell(const struct decree_registers *registers,
+                                 struct decree_register_key key);
 /* The same, but adds a missing one; NULL if memory runs out. */
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key);
 /* Frees the cell if it is empty. */
