@@ -155,6 +155,7 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
 void kv_reader_rewind(struct kv_reader *reader)
 {
     reader->left = wanted(&reader->request);
+    reader->is_counted = reader->is_counted && reader->request.moment != 0;
     reader->count = reader->is_counted ? reader->count : 0;
     reader->has_place = false;
 }

@@ -69,8 +69,8 @@
     X(MALFORMED_REQUEST, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message")  \
     X(NO_MEMORY, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests")                       \
     X(MEMORY_FULL, GRPC_RESOURCE_EXHAUSTED,                                                      \
-      "decree: the index of the store has reached its part of this member's memory limit; "      \
-      "delete keys and compact, or give the member more memory")                                 \
+      "decree: the index and the registers have reached their part of the memory limit; "        \
+      "delete keys and compact, or give this member more memory")                                \
     X(ANSWER_TOO_LARGE, GRPC_RESOURCE_EXHAUSTED,                                                 \
       "decree: gRPC cannot carry an answer above 4 GiB; read the range in pages, with a limit")  \
     X(ANSWER_NO_ROOM, GRPC_RESOURCE_EXHAUSTED,                                                   \

@@ -38,6 +38,12 @@ int member_memory_init(struct member_memory *memory, const struct memory_limit *
                        size_t request_bytes_max, const char *data_dir, const struct logger *logger);
 void member_memory_release(struct member_memory *memory); /* all zero is fine */
 
+/* memory may be NULL. */
+static inline bool member_memory_is_full(const struct member_memory *memory)
+{
+    return memory != NULL && memory->is_full;
+}
+
 /* Logs the limit, its source and the main parts. */
 void member_memory_log(const struct member_memory *memory);
 

@@ -9,6 +9,9 @@
 #define PROGRAM_BYTES (16 * MIB) /* the cores' tables, the journal's buffers, a transfer, TLS */
 #define LIBRARY_BYTES (48 * MIB) /* of the address space: code, and mappings of the C library */
 #define SHARED_BYTES_MIN (32 * MIB)
+#define STREAM_BYTES 1280u
+#define STREAMS_MIN 8192u /* as many as one connection may open */
+#define STREAMS_MAX 262144u
 #define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the core */
 #define WHOLE_ANSWERS 4u  /* that are written at a time */
 
@@ -40,6 +43,8 @@ static void budget_for_clients(struct memory_budget *budget, uint64_t shared, ui
     budget->stream_answers = budget_between(shared / 2048, 32 * KIB, MIB);
     budget->whole_answer = budget_between(shared / 256, 0, 64 * MIB);
     budget->whole_event = budget_between(shared / 1024, 256 * KIB, 16 * MIB);
+    budget->streams = (uint32_t)budget_between(shared / 10 / STREAM_BYTES, STREAMS_MIN,
+                                               STREAMS_MAX);
     budget->spools = budget_between(shared / 32, 0, 1024 * MIB);
 }
 

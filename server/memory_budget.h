@@ -42,6 +42,7 @@ struct memory_budget { /* bytes */
     uint64_t stream_answers;              /* unsent, of one stream */
     uint64_t whole_answer;                /* a larger one is sent while it is read */
     uint64_t whole_event;                 /* the same for a response of a watch */
+    uint32_t streams;                     /* a number: calls that are open */
     uint64_t spools; /* answers that wait, and ranges being sorted; then files */
 };
 

@@ -27,6 +27,7 @@
 #include "data_files.h"
 #include "etcd_front.h"
 #include "failpoint_port.h"
+#include "host_metrics.h"
 #include "kv_auth.h"
 #include "kv_backend.h"
 #include "line_server.h"
@@ -245,7 +246,8 @@ static uint64_t member_other_bytes(const struct member *member)
     struct ordered_log_stats log;
 
     ordered_log_stats(member->log_backend.items, &log);
-    return log.memory_bytes;
+    return log.memory_bytes +
+           (member->backend.host != NULL ? host_registers_kept_bytes(member->backend.host) : 0);
 }
 
 /* Returns true if there is more to do at once. */
@@ -430,6 +432,7 @@ static int open_front(struct member *member, char *error_text)
     const struct memory_budget *budget = &member->memory.budget;
     uint32_t election_ms = member_rules(options).election_ms;
     struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
+                                  .streams_max = budget->streams,
                                   .header_bytes_max = options->header_bytes_max,
                                   .header_count_max = options->header_count_max,
                                   .request_bytes_max = (size_t)budget->requests,

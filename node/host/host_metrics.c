@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine_registers.h"
 #include "host_inside.h"
 #include "peer_links.h"
 
@@ -82,4 +83,9 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
         if (host->peers != NULL)
             peer_links_traffic(host->peers, id, &ret_metrics->traffic[i]);
     }
+}
+
+uint64_t host_registers_kept_bytes(const struct host *host)
+{
+    return engine_registers_kept_bytes(host->engine);
 }

@@ -39,4 +39,7 @@ void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *r
 /* Copies the counters, which are large. Call it on the loop's thread. */
 void host_metrics(const struct host *host, struct host_metrics *ret_metrics);
 
+/* About the memory that the registers take. */
+uint64_t host_registers_kept_bytes(const struct host *host);
+
 #endif

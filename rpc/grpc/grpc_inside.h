@@ -34,6 +34,7 @@ struct grpc_local {
     grpc_local_done *done; /* of a call that is no stream */
     const struct grpc_local_events *events; /* of a stream */
     grpc_local_piece *piece;
+    size_t piece_bytes; /* of a stream, since it last waited for the next turn */
     void *context;
     struct byte_buffer *answer; /* of grpc_local_request */
     enum grpc_status status;    /* of the answer */

@@ -9,6 +9,8 @@
 
 #include "grpc_parse.h"
 
+#define LOCAL_BYTES_PER_TURN ((size_t)512 << 10)
+
 bool grpc_takes_pieces(const struct grpc_call *call)
 {
     return call->local == NULL || call->local->piece != NULL;
@@ -22,7 +24,7 @@ size_t grpc_unsent_bytes(const struct grpc_call *call)
     return counters.answer_bytes;
 }
 
-/* The messages before it come first. */
+/* The messages before it come first. A caller may always have room, so a stream also rests in each turn. */
 static int piece_to_local(struct grpc_call *call, const struct grpc_piece *piece)
 {
     struct grpc_local *local = call->local;
@@ -30,6 +32,12 @@ static int piece_to_local(struct grpc_call *call, const struct grpc_piece *piece
 
     if (local->blocked || call->stream.out.size > call->stream.out_sent)
         return DECREE_FULL;
+    if (call->opened && local->piece_bytes >= LOCAL_BYTES_PER_TURN) {
+        local->piece_bytes = 0;
+        grpc_local_wake(local);
+        return DECREE_FULL;
+    }
+    local->piece_bytes += piece->size;
     error = local->piece(local->context, call, piece);
     local->blocked = error == DECREE_FULL;
     return error;

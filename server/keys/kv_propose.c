@@ -60,7 +60,7 @@ static int offer_value(struct backend *backend, const struct command *command,
     int error = DECREE_NOMEM;
     bool grows = value != NULL && takes_room(command);
 
-    if (grows && backend->memory != NULL && backend->memory->is_full)
+    if (grows && member_memory_is_full(backend->memory))
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;

@@ -197,9 +197,7 @@ static void release_value(struct decree_value *value)
 
 bool log_backend_is_full(const struct log_backend *backend)
 {
-    const struct member_memory *memory = backend->store != NULL ? backend->store->memory : NULL;
-
-    return memory != NULL && memory->is_full;
+    return backend->store != NULL && member_memory_is_full(backend->store->memory);
 }
 
 int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,

@@ -14,6 +14,7 @@
 #include <strings.h>
 
 #include "log_service_inside.h"
+#include "member_memory.h"
 
 #define PIECE_BYTES (64u * 1024)
 #define KEPT_BYTES 4096u
@@ -99,6 +100,16 @@ static void read_piece(struct log_session *session)
     line_read_counted(session->connection, gather->left < PIECE_BYTES ? gather->left : PIECE_BYTES);
 }
 
+static size_t gathered_bytes_max(const struct log_service *service)
+{
+    const struct backend *store = service->backend->store;
+
+    if (store == NULL || store->memory == NULL ||
+        store->memory->budget.requests / 2 > LOG_GATHERED_BYTES_MAX)
+        return LOG_GATHERED_BYTES_MAX;
+    return (size_t)store->memory->budget.requests / 2;
+}
+
 /* Room for size more bytes, if the item is not too large with them. */
 static void expect_bytes(struct log_session *session, size_t size)
 {
@@ -111,7 +122,7 @@ static void expect_bytes(struct log_session *session, size_t size)
     if (size > most || gather->bytes.size > most - size) {
         log_complain(&gather->complaint, LOG_ERROR_TOO_LARGE,
                      "an item may have at most %" PRIu32 " bytes in total", most);
-    } else if (size > LOG_GATHERED_BYTES_MAX - service->gathered_bytes) {
+    } else if (size > gathered_bytes_max(service) - service->gathered_bytes) {
         log_complain(&gather->complaint, LOG_ERROR_MEMORY,
                      "too many values are being received; try again");
     } else {

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "kept_call.h"
+#include "member_memory.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
 #include "rights.h"
@@ -71,6 +72,10 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
     }
     if (!rights_pass(call, register_judge(call, request)))
         return 0;
+    if (value != NULL && member_memory_is_full(backend->memory)) {
+        etcd_fail(call, ETCD_MEMORY_FULL);
+        return 0;
+    }
     request->deadline_ns = uv_hrtime() + kept_call_quorum_ms(call) * MS_NS;
     if (value != NULL && error == 0) {
         request->value = decree_value_copy(value->data, (uint32_t)value->len);

@@ -10,6 +10,7 @@ import hashlib
 import http.client
 import json
 import os
+import random
 import re
 import socket
 import subprocess
@@ -17,11 +18,12 @@ import threading
 
 import grpc
 import pytest
+from google.protobuf import json_format
 
 import rpc
 from etcd_operator import metric
-from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY
+from registers import Registers
 from rpc import messages
 from wait import wait_until
 from watches import Stream
@@ -121,6 +123,17 @@ def restart(cluster, node):
     cluster.start(node)
     wait_until(lambda: not node.is_running() or node.text_of_log().count("ready name=") > starts, SECONDS, "a start")
     assert node.is_running()
+
+
+def assert_equal_stores(nodes):
+    def revision_of(node):
+        try:
+            return node.client.range(b"x").header.revision
+        except rpc.Failure:
+            assert node.is_running()
+            return None
+    revision = min(wait_until(lambda node=node: revision_of(node), SECONDS, f"{node.name} has caught up") for node in nodes)
+    assert len(set(at_once(len(nodes), lambda node: node.client.hash_kv(revision, timeout=SECONDS).hash, nodes))) == 1
 
 
 def assert_pairs(pairs, numbers):
@@ -238,6 +251,39 @@ def test_answers_larger_than_the_memory(limited):
     peaks.report("a deletion of all, with its previous values in the answer and in one event")
 
 
+def test_answers_in_pieces_equal_whole_ones(limited):
+    """The small member reads all above 200 KB twice, and the large one nothing."""
+    cluster, _ = limited(2, 70 * 10**6)
+    small, large = cluster.nodes
+    large.prefix = ()
+    cluster.started()
+    draw = random.Random(1)
+
+    def txn(node, ops):
+        return node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=ops), messages.TxnResponse, SECONDS)
+
+    for _ in range(24):
+        revision = txn(large, [
+            messages.RequestOp(request_put=messages.PutRequest(key=key_of(number), value=NOISE[draw.randrange(9):][:draw.choice([0, 9, 5000])]))
+            for number in draw.sample(range(3000), 128)]).header.revision
+
+    def some_range():
+        first = draw.randrange(1500)
+        return dict(key=key_of(first), range_end=key_of(first + draw.choice([3, 3000])), limit=draw.choice([0, 0, 5, 1100]),
+                    revision=draw.choice([0, revision, revision - 3]), keys_only=draw.random() < 0.2, count_only=draw.random() < 0.1,
+                    sort_order=draw.choice([0, 0, 1, 2]), sort_target=draw.choice([0, 0, 0, 1, 3, 4]))
+
+    for _ in range(12):
+        ranges = [some_range() for _ in range(4)]
+        ops = [messages.RequestOp(request_range=messages.RangeRequest(**request)) for request in ranges]
+        ops[2:] = [messages.RequestOp(request_txn=messages.TxnRequest(success=ops[2:]))]
+        answer = txn(small, ops)
+        assert answer.responses == txn(large, ops).responses
+        in_json = [{"request_range": {**request, "key": text_of(request["key"]), "range_end": text_of(request["range_end"])}} for request in ranges]
+        in_json[2:] = [{"request_txn": {"success": in_json[2:]}}]
+        assert json_format.Parse(post(small, "/v3/kv/txn", success=in_json).read(), messages.TxnResponse()).responses == answer.responses
+
+
 def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited):
     cluster, peaks = limited(3)
     cluster.arguments += ["--journal-bytes", str(VALUES * VALUE_BYTES // 4)]
@@ -252,7 +298,7 @@ def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited)
     restart(cluster, behind)
     fill([leader], range(VALUES * 3 // 4, VALUES))
     wait_until(lambda: not behind.is_running() or "checkpoint_received" in behind.text_of_log(), SECONDS, "a checkpoint has come")
-    brought_up_to_date(behind)
+    assert_equal_stores(cluster.nodes)
     peaks.report(f"{behind.name} receives a checkpoint while writes go on")
 
     damaged.kill()
@@ -263,7 +309,7 @@ def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited)
     restart(cluster, damaged)
     wait_until(lambda: not damaged.is_running() or metric(damaged, "decree_repairs_total"), SECONDS, "the repair")
     peaks.report(f"{damaged.name} is repaired")
-    Load.check_hashes(cluster.nodes, min(brought_up_to_date(node) for node in cluster.nodes))
+    assert_equal_stores(cluster.nodes)
     assert_range(behind)
 
 
@@ -302,7 +348,7 @@ def test_an_index_that_does_not_fit(limited):
     peaks.report("a start with an index larger than the limit")
     assert metric(small, "decree_memory_spilled_bytes") > 0
     cluster.wait_for_leader()
-    Load.check_hashes(cluster.nodes, min(brought_up_to_date(node) for node in cluster.nodes))
+    assert_equal_stores(cluster.nodes)
 
     revision = small.client.delete(b"s", b"t").header.revision
     small.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision, physical=True),
@@ -310,6 +356,15 @@ def test_an_index_that_does_not_fit(limited):
     wait_until(lambda: metric(small, "decree_memory_full") == 0, 60, "the memory is free")
     small.client.put(b"room", b"again")
     peaks.report("deletion and compaction")
+
+
+def test_registers_count_as_state(limited):
+    cluster, peaks = limited(1, 70 * 10**6)
+    node = cluster.started().nodes[0]
+    count, reason = put_until_refused(node, lambda number: Registers(node).set(key_of(number), value_of(number)))
+    assert 5 < count < 30 and "memory limit" in reason
+    restart(cluster, node)
+    peaks.report("a start at the limit")
 
 
 def test_a_limit_of_the_address_space_counts_the_files(limited):
