@@ -40,20 +40,25 @@ struct output {
     struct byte_buffer *out;
     uint32_t field;
     bool keys_only;
+    size_t *counted;
 };
 
 static void write_pair(void *context, const struct kv_pair *pair)
 {
     struct output *output = context;
 
-    pair_write(output->out, output->field, pair, output->keys_only);
+    if (output->counted != NULL)
+        *output->counted += pair_written_size(pair, output->keys_only);
+    else
+        pair_write(output->out, output->field, pair, output->keys_only);
 }
 
-/* Writes a slice. Returns true if there is more. */
-static bool write_some(struct range_reader *reader, bool is_deleted, struct byte_buffer *out)
+/* Writes a slice. Returns true if there is more. If counted is not NULL, pairs only add their sizes to it. */
+static bool write_some(struct range_reader *reader, bool is_deleted, struct byte_buffer *out,
+                       size_t *counted)
 {
     struct output output = {out, is_deleted ? FIELD_DELETED : FIELD_PAIRS,
-                            reader->request->keys_only};
+                            reader->request->keys_only, counted};
     struct kv_range_result result;
 
     if (range_reader_step(reader, write_pair, &output))
@@ -67,10 +72,10 @@ static bool write_some(struct range_reader *reader, bool is_deleted, struct byte
     return false;
 }
 
-static bool write_part(struct answer_part *part, struct byte_buffer *out)
+static bool write_part(struct answer_part *part, bool only_counts, struct byte_buffer *out)
 {
     if (part->pairs.size == 0)
-        return write_some(&part->reader, part->is_deleted, out);
+        return write_some(&part->reader, part->is_deleted, out, only_counts ? &part->size : NULL);
     for (size_t end = out->size + FRAME_BYTES;
          part->next_block != NULL && out->size < end && !out->failed;
          part->next_block = part->next_block->next)
@@ -146,7 +151,8 @@ static enum kv_error add_range(struct answer *answer, const struct range_request
     if (error != KV_OK)
         return error;
     range_reader_sort_in(&reader, spools_of(answer->call));
-    if ((before >= FRAME_BYTES && moment != 0) || write_some(&reader, is_deleted, answer->out)) {
+    if ((before >= FRAME_BYTES && moment != 0) ||
+        write_some(&reader, is_deleted, answer->out, NULL)) {
         answer->out->size = before;
         range_reader_rewind(&reader);
         part = add_part(answer);
@@ -286,7 +292,7 @@ struct large_answer { /* of a kept call */
     struct byte_buffer whole;
     size_t part, copied; /* parts that are whole; bytes of the frame */
     const struct kv *kv;
-    bool is_measured;   /* it is too large: whole has only the latest slice */
+    bool is_measured;   /* it is too large: the first reading only counts its bytes */
     struct spool spool; /* while it is sent in pieces */
     size_t size;        /* of the message, likewise; else 0 */
     uint64_t read_ms;   /* when the client last took a piece */
@@ -331,7 +337,7 @@ static bool put_together(struct large_answer *large)
 
     copy_frame(large, part->at);
     before = large->whole.size;
-    more = write_part(part, &large->whole);
+    more = write_part(part, large->is_measured && large->size == 0, &large->whole);
     part->size += large->whole.size - before;
     if (more || large->whole.failed)
         return more;
@@ -473,7 +479,7 @@ static bool read_some(struct large_answer *large)
         grpc_takes_pieces(call))
         large->is_measured = true;
     if (large->is_measured)
-        byte_buffer_reset(&large->whole, 2 * FRAME_BYTES + memory->budget.whole_answer / 16);
+        byte_buffer_reset(&large->whole, FRAME_BYTES);
     if (put_together(large))
         return true;
     if (!large->whole.failed)

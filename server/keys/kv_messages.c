@@ -87,13 +87,24 @@ void response_header_write(struct byte_buffer *out, const struct response_header
     byte_buffer_grew(out, 2 + size);
 }
 
+static inline size_t pair_body_size(const struct kv_pair *pair, bool keys_only)
+{
+    return wire_bytes_size(pair->key.size) + wire_int_size((uint64_t)pair->create_revision) +
+           wire_int_size((uint64_t)pair->mod_revision) + wire_int_size((uint64_t)pair->version) +
+           wire_bytes_size(keys_only ? 0 : pair->value.size) + wire_int_size((uint64_t)pair->lease);
+}
+
+size_t pair_written_size(const struct kv_pair *pair, bool keys_only)
+{
+    size_t size = pair_body_size(pair, keys_only);
+
+    return 1 + wire_varint_size(size) + size;
+}
+
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair, bool keys_only)
 {
     struct kv_bytes value = keys_only ? (struct kv_bytes){NULL, 0} : pair->value;
-    size_t size = wire_bytes_size(pair->key.size) + wire_int_size((uint64_t)pair->create_revision) +
-                  wire_int_size((uint64_t)pair->mod_revision) +
-                  wire_int_size((uint64_t)pair->version) + wire_bytes_size(value.size) +
-                  wire_int_size((uint64_t)pair->lease);
+    size_t size = pair_body_size(pair, keys_only);
     size_t whole = 1 + wire_varint_size(size) + size;
     uint8_t *room = byte_buffer_reserve(out, whole);
     struct writer writer;

@@ -60,6 +60,7 @@ void response_header_write(struct byte_buffer *out, const struct response_header
 /* An mvccpb.KeyValue as a field, without its value if keys_only. */
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair,
                 bool keys_only);
+size_t pair_written_size(const struct kv_pair *pair, bool keys_only);
 
 /* A message within the message, of a field numbered 1 to 15: what is appended between the two calls
  * is its body. The first returns what the second is given. */
