@@ -16,6 +16,7 @@
 #define DECREE_LOG_ORDERED_LOG_H
 
 #include "log_command.h"
+#include "scrub.h"
 
 struct ordered_log;
 
@@ -38,8 +39,8 @@ struct ordered_log_stats {
 struct ordered_log *ordered_log_new(void);
 void ordered_log_free(struct ordered_log *log); /* NULL is allowed */
 
-/* Applies a decided command, which is borrowed for the call. Without memory a replica cannot go on:
- * this asserts. */
+/* Applies a decided command, which is borrowed for the call. After the error NOMEM the log lacks an item, so the
+ * replica cannot go on. */
 struct ordered_log_result ordered_log_apply(struct ordered_log *log, const uint8_t *command,
                                             size_t size);
 
@@ -66,7 +67,17 @@ void ordered_log_sweep(struct ordered_log *log, uint64_t below);
 
 void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *ret_stats);
 
+/* Of the last item and its index. Members may keep different numbers of items, so the others do not count. */
+#define ORDERED_LOG_DIGEST_KIND 1u
+uint64_t ordered_log_digest(const struct ordered_log *log);
+
+/* Goes on with a pass that holds the kept items against their checksums. */
+struct scrub_slice ordered_log_scrub(struct ordered_log *log, uint64_t work);
+
 /* ---- for log_state.c ---- */
+
+/* The sum of log_item_checksum() over the kept items, as they were entered. */
+uint64_t ordered_log_sum(const struct ordered_log *log);
 
 struct log_remembered {    /* what is left of a dropped item */
     decree_node_id origin; /* 0: it had no request id */
@@ -86,9 +97,9 @@ const uint8_t *ordered_log_command(const struct ordered_log *log, uint64_t index
                                    uint32_t *ret_size);
 
 /* Makes an empty log continue at the index next. Then the dropped items are added, and then the
- * others. ordered_log_restore() returns false if the bytes are no item. */
+ * others. Errors: NOMEM; CORRUPT if the bytes are no item. */
 void ordered_log_continue(struct ordered_log *log, uint64_t next, const struct log_limits *limits);
-void ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *item);
-bool ordered_log_restore(struct ordered_log *log, const uint8_t *command, size_t size);
+int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *item);
+int ordered_log_restore(struct ordered_log *log, const uint8_t *command, size_t size);
 
 #endif

@@ -4,7 +4,7 @@
  *     registers.c           the border: step, take, and the way of each message
  *     register_acceptor.c   the acceptor: promises, votes, decisions, compaction
  *     operation.c           the proposer's operations: order, deadlines, answers
- *       append.c            set and compare-and-set of the next version
+ *       append.c            set, compare-and-set and delete: the next version
  *       set_version.c       set of a given version
  *       lookup.c            get and history
  *       forget.c            compaction
@@ -16,14 +16,20 @@
  *     register_record.c     the bytes of a record
  *     rewrite.c             the records that the journal needs after a cut
  *     register_members.c    configurations, the fence, and doubt
+ *     register_numbers.c    no number or ballot is used twice
  *     copy.c                the copy of all keys, for a move or a repair, and why it is safe
  *       copy_pull.c         asks for pages and adopts them
  *       copy_source.c       serves pages
  *       copy_stream.c       the bytes of pages
+ *     catch_up.h            members fetch the versions that they have missed
+ *       changes.c           the recent votes of this node
+ *       catch_up_list.c     lists versions for a peer
+ *       catch_up_fetch.c    gets the listed versions that this node lacks
  */
 #ifndef DECREE_REGISTER_REGISTERS_CORE_H
 #define DECREE_REGISTER_REGISTERS_CORE_H
 
+#include "catch_up.h"
 #include "cell.h"
 #include "copy.h"
 #include "copy_source.h"
@@ -31,6 +37,7 @@
 #include "mark.h"
 #include "prng.h"
 #include "register_acceptor.h"
+#include "register_numbers.h"
 #include "register_outbox.h"
 #include "timer_heap.h"
 
@@ -67,13 +74,19 @@ struct decree_registers {
     uint64_t rewritten; /* the last record of the last slice */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot; /* boot: the record of the incarnation */
-    bool speaks;                /* that record is durable, so rounds may begin */
-    uint64_t round_serial;      /* of the last round */
-    uint64_t sequence;          /* of the last mark */
-    uint32_t open;              /* requests without an answer, and resolutions */
-    uint32_t announce_timers;   /* that are set */
-    bool runs_allowed;          /* all members know runs */
+    uint64_t incarnation, boot;  /* boot: the record of the incarnation */
+    bool speaks;                 /* that record is durable, so rounds may begin */
+    uint64_t round_serial;       /* of the last round */
+    uint64_t incarnations_added; /* for further rounds; see register_numbers.h */
+    uint64_t ballot_mask;        /* likewise */
+    uint64_t sequence;           /* of the last mark */
+    uint32_t open;               /* requests without an answer, and resolutions */
+    uint32_t announce_timers;    /* that are set */
+    bool runs_allowed;           /* all members know runs */
+    bool upgraded;              /* all members know the kinds of marks */
+    struct decree_value *no_value; /* empty, for votes of such kinds */
+    struct changes changes;
+    struct catch_up catch_up;
 
     uint64_t era;
     struct membership
@@ -94,10 +107,12 @@ static inline bool registers_is_member(const struct decree_registers *registers)
 /* Returns a number above all that this node has used, in any run. */
 static inline uint64_t registers_new_number(struct decree_registers *registers)
 {
-    return registers->incarnation << NUMBER_SERIAL_BITS | ++registers->round_serial;
+    return (registers->incarnation << NUMBER_SERIAL_BITS) + ++registers->round_serial;
 }
 
-/* Returns the cell of a key, and adds a missing one; NULL if memory runs out. */
+/* Returns the cell of a key, or NULL. */
+struct cell *registers_find_cell(const struct decree_registers *registers, struct decree_register_key key);
+/* The same, but adds a missing one; NULL if memory runs out. */
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key);
 /* Frees the cell if it is empty. */
 void registers_tidy_cell(struct decree_registers *registers, struct cell *cell);
@@ -120,6 +135,8 @@ bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 
+/* The beginning of a step that is no event. */
+void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
 /* The end of a step: delivers this node's messages to itself, and goes on with copies. */
 void registers_end_step(struct decree_registers *registers);
 /* At a take: asks for a sync of the salvaged records that were appended. */

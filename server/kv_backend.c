@@ -9,9 +9,11 @@
 #include "kv_backend.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "engine_registers.h"
 #include "host_metrics.h"
 #include "image.h"
 #include "snapshot_file.h"
@@ -28,6 +30,19 @@ static struct engine *backend_engine(struct backend *backend)
     struct host *host = kv_backend_of(backend)->host;
 
     return host == NULL ? NULL : host_engine(host);
+}
+
+static uint64_t register_bytes(struct backend *backend)
+{
+    const struct engine *engine = backend_engine(backend);
+
+    return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
+}
+
+static struct kv_quota *current_quota(struct kv_backend *backend)
+{
+    backend->quota.register_bytes = register_bytes(&backend->base);
+    return &backend->quota;
 }
 
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
@@ -122,8 +137,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
 
     *ret_status = (struct backend_status){0};
     kv_stats(backend->stores.kv, &stats);
-    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes;
-    ret_status->storage_in_use_bytes = stats.record_bytes;
+    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + register_bytes(base);
+    ret_status->storage_in_use_bytes = stats.record_bytes + register_bytes(base);
     ret_status->storage_quota_bytes = backend->quota.bytes;
     if (backend->host == NULL)
         return;
@@ -180,7 +195,7 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
 
 static bool room(struct backend *backend, size_t size)
 {
-    return kv_quota_room(&kv_backend_of(backend)->quota, size);
+    return kv_quota_room(current_quota(kv_backend_of(backend)), size);
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -226,6 +241,37 @@ static void tidy_in_replay(struct kv_backend *backend)
         while (!kv_is_tidy(backend->stores.kv) && kv_tidy(backend->stores.kv)) {}
 }
 
+/* If other members know the command, the comparison of the stores shows its effect. */
+static void note_skipped(struct kv_backend *backend, decree_slot slot)
+{
+    if (!backend->has_skipped)
+        log_warn(backend->stores.logger, "command_skipped",
+                 "slot=%" PRIu64 " reason=\"this release does not know the command; check that all "
+                 "members run the same one\"",
+                 slot);
+    backend->has_skipped = true;
+}
+
+/* The newest records are in memory, not in a mapped file. */
+static bool flip_value(void *context, const struct kv_change *change)
+{
+    (void)context;
+    if (change->pair.value.size > 0)
+        *(uint8_t *)(uintptr_t)change->pair.value.data ^= 1;
+    return false;
+}
+
+/* A command of one byte names only its machine. */
+static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uint32_t size)
+{
+    enum failpoint_harm harm = failpoints_take_harm(backend->failpoints);
+    int64_t next = kv_revision(backend->stores.kv) + 1;
+
+    kv_apply(backend->stores.kv, data, harm == FAILPOINT_SKIP ? 1 : size, &backend->result);
+    if (harm == FAILPOINT_FLIP)
+        kv_changes(backend->stores.kv, next, next, flip_value, NULL);
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
@@ -234,7 +280,12 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     if (backend->host == NULL)
         tidy_in_replay(backend);
     backend->stores.applied_bytes += size;
-    kv_apply(backend->stores.kv, data, size, &backend->result);
+    if (backend->failpoints == NULL)
+        kv_apply(backend->stores.kv, data, size, &backend->result);
+    else
+        apply_with_harm(backend, data, size);
+    if (backend->result.error == KV_MALFORMED)
+        note_skipped(backend, slot);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }
@@ -388,7 +439,7 @@ bool kv_backend_tidy(struct kv_backend *backend)
     if (is_untidy)
         return true;
     if (backend->host != NULL)
-        kv_quota_check(&backend->quota);
+        kv_quota_check(current_quota(backend));
     return more;
 }
 

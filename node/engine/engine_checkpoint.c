@@ -90,7 +90,8 @@ static bool checkpoint_rewrite(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
 
-    return engine_step(engine, &event) == 0 && engine_registers_rewrite(engine);
+    return engine_step(engine, &event) == 0 && marks_rewrite(engine) &&
+           engine_registers_rewrite(engine);
 }
 
 /* A machine may refuse for a while. If it refuses for long, the operator should know why the journal
@@ -109,7 +110,7 @@ static void checkpoint_begin(struct engine *engine)
     struct engine_checkpoint *checkpoint = &engine->checkpoint;
     size_t saved_size = decree_paxos_save_size(engine->paxos);
 
-    assert(saved_size <= PIECE_BYTES);
+    assert(LOADER_SUM_BYTES + saved_size <= PIECE_BYTES);
     *checkpoint = (struct engine_checkpoint){.next_ns = engine->now_ns + RETRY_NS};
     if (!checkpoint_new_piece(checkpoint))
         return;
@@ -119,8 +120,9 @@ static void checkpoint_begin(struct engine *engine)
         engine_checkpoint_abandon(engine);
         return;
     }
-    decree_paxos_save(engine->paxos, checkpoint->room);
-    checkpoint->filled = (uint32_t)saved_size;
+    checkpoint->filled = (uint32_t)compare_save(engine, checkpoint->room);
+    decree_paxos_save(engine->paxos, checkpoint->room + checkpoint->filled);
+    checkpoint->filled += (uint32_t)saved_size;
     checkpoint->first = checkpoint->appends_again = true;
     checkpoint->state = ENGINE_CHECKPOINT_SAVING;
     checkpoint->slot = engine->applied;

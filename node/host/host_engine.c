@@ -115,10 +115,12 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? random_seed() | 1
                                             : disk_journal_folder_id(host->common.disk),
+        .numbers = engine_numbers_draw(random_seed()),
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->machine_slot,
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
+        .compares = true,
         .on_event = host_on_event,
         .may_promote = options->members.may_promote != NULL ? host_may_promote : NULL,
         .context = host,
@@ -132,5 +134,6 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
     if (error != 0)
         return sentence_fail(error_text, error, "cannot set up the core: %s",
                              decree_error_text(error));
+    engine_set_checks(host->engine, &options->checks);
     return 0;
 }

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine_registers.h"
 #include "host_inside.h"
 #include "peer_links.h"
 
@@ -69,6 +68,7 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .repairing = host->repair[0] != '\0',
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
+    ret_metrics->comparison = host_comparison(host);
     ret_metrics->receiving = engine_transfer_progress(host->engine, &received, &bytes) != 0;
     memcpy(ret_metrics->traces, host->traces, sizeof(host->traces));
     if (host->common.journal_thread != NULL) {
@@ -83,9 +83,4 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
         if (host->peers != NULL)
             peer_links_traffic(host->peers, id, &ret_metrics->traffic[i]);
     }
-}
-
-uint64_t host_registers_kept_bytes(const struct host *host)
-{
-    return engine_registers_kept_bytes(host->engine);
 }

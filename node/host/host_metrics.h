@@ -4,6 +4,7 @@
 #define DECREE_NODE_HOST_METRICS_H
 
 #include "engine.h"
+#include "engine_compare.h"
 #include "journal_thread.h"
 
 enum {
@@ -18,6 +19,7 @@ struct host;
 
 struct host_metrics {
     struct engine_counters engine;
+    struct engine_comparison comparison;
     struct decree_status status;
     uint64_t traces[HOST_TRACES]; /* number of events, by decree_trace_type */
     uint64_t votes;               /* slots in which the acceptor has voted */
@@ -38,8 +40,5 @@ void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *r
 
 /* Copies the counters, which are large. Call it on the loop's thread. */
 void host_metrics(const struct host *host, struct host_metrics *ret_metrics);
-
-/* About the memory that the registers take. */
-uint64_t host_registers_kept_bytes(const struct host *host);
 
 #endif

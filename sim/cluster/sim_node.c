@@ -57,6 +57,8 @@ static void node_release_machines(struct sim_node *node)
 
     sim_machine_release(&node->machine);
     sim_state_release(&node->history);
+    node->tally = (struct sim_tally){.sum = 0};
+    node->member.edited_bits = 0;
     if (guest != NULL)
         guest->stop(guest->context, node);
 }
@@ -184,6 +186,8 @@ void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned 
     prng_init(&node->prng, world_seed(cluster->world, "node", id));
     error = disk_new(&node->disk, world_seed(cluster->world, "disk", id));
     assert(error == 0);
+    error = disk_new(&node->copy, 0);
+    assert(error == 0);
     (void)error;
     sim_journal_init(&node->journal, cluster->world, node->disk,
                      world_seed(cluster->world, "journal", id), cluster->options, &owner);
@@ -194,4 +198,5 @@ void sim_node_release(struct sim_node *node)
     sim_node_crash(node, false);
     sim_journal_release(&node->journal);
     disk_free(node->disk);
+    disk_free(node->copy);
 }

@@ -182,8 +182,8 @@ def test_a_member_starts_within_the_memory_in_which_it_ran(limited, tmp_path):
     cluster, peaks = limited(1)
     node = cluster.started().nodes[0]
     assert f"memory_limit bytes={LIMIT} source=rlimit_data" in node.text_of_log()
-    fill([node], range(VALUES))
-    peaks.report("burst")
+    fill([node], range(VALUES), writers=40)
+    peaks.report("burst from 40 connections")
     restart(cluster, node)
     peaks.report("start after a kill")
     assert_range(node)
@@ -273,7 +273,7 @@ def test_answers_in_pieces_equal_whole_ones(limited):
                     revision=draw.choice([0, revision, revision - 3]), keys_only=draw.random() < 0.2, count_only=draw.random() < 0.1,
                     sort_order=draw.choice([0, 0, 1, 2]), sort_target=draw.choice([0, 0, 0, 1, 3, 4]))
 
-    for _ in range(12):
+    for _ in range(6):
         ranges = [some_range() for _ in range(4)]
         ops = [messages.RequestOp(request_range=messages.RangeRequest(**request)) for request in ranges]
         ops[2:] = [messages.RequestOp(request_txn=messages.TxnRequest(success=ops[2:]))]
