@@ -7,6 +7,8 @@
 
 #include <decree/error.h>
 
+#include "member_memory.h"
+
 static const struct register_error {
     int error;
     enum grpc_status status;
@@ -70,6 +72,10 @@ bool register_has_space(struct grpc_call *call, size_t size)
 {
     struct backend *backend = call_backend(call);
 
+    if (member_memory_is_full(backend->memory)) {
+        etcd_fail(call, ETCD_MEMORY_FULL);
+        return false;
+    }
     if (!has_no_space_alarm(call_kv(call)) && backend->ops->room(backend, size))
         return true;
     etcd_fail(call, ETCD_NO_SPACE);
