@@ -4,12 +4,12 @@
 
 #include <assert.h>
 
-#include "checksum.h"
+#include "quick_checksum.h"
 #include "scrub.h"
 
 void slab_sum_record(struct slab *slab, uint32_t offset)
 {
-    slab->sum += checksum(slab->bytes + offset, slab->used - offset, 0);
+    slab->sum += quick_checksum(slab->bytes + offset, slab->used - offset);
 }
 
 void slab_sum_records(struct slab *slab)
@@ -20,7 +20,7 @@ void slab_sum_records(struct slab *slab)
     assert(slab->sum == 0);
     for (const uint8_t *at = slab->bytes, *next; at < end; at = next) {
         next = kv_record_read(at, &record);
-        slab->sum += checksum(at, (size_t)(next - at), 0);
+        slab->sum += quick_checksum(at, (size_t)(next - at));
     }
 }
 
@@ -32,7 +32,7 @@ bool slab_sum_waste(struct slab *slab, uint64_t *work_left)
         const uint8_t *next = kv_record_check(at, slab->bytes + slab->used, &record);
         size_t size = next == NULL ? 0 : (size_t)(next - at);
 
-        slab->waste_sum += checksum(at, size, 0);
+        slab->waste_sum += quick_checksum(at, size);
         *work_left -= size + SCRUB_RECORD_WORK < *work_left ? size + SCRUB_RECORD_WORK : *work_left;
     }
     return slab->wasted_summed == slab->wasted_count;
@@ -50,7 +50,7 @@ enum slab_step slab_walk_next(struct slab_walk *walk, const struct slab *slab,
     next = kv_record_check(at, slab->bytes + slab->used, ret_record);
     if (next == NULL)
         return SLAB_ROTTEN;
-    walk->sum += checksum(at, (size_t)(next - at), 0);
+    walk->sum += quick_checksum(at, (size_t)(next - at));
     walk->offset += (uint32_t)(next - at);
     return SLAB_RECORD;
 }

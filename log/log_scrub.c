@@ -4,12 +4,12 @@
  * A pass begins with the sum, and subtracts each item that it visits, or that is dropped before its turn. Nothing
  * may be left at the end.
  */
-#include "checksum.h"
 #include "log_items.h"
+#include "quick_checksum.h"
 
 uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index)
 {
-    return checksum(data, size, 0) * (2 * index + 1);
+    return quick_checksum(data, size) * (2 * index + 1);
 }
 
 static uint64_t scrub_checksum_at(const struct log_items *items, uint64_t index)

@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checksum.h"
 #include "engine_inside.h"
+#include "quick_checksum.h"
 
-#define SAMPLES_AHEAD 6u /* in a note, beyond the last slot that the peer has reported */
+#define SAMPLES_AHEAD 6u    /* in a note, beyond the last slot that the peer has reported */
+#define STORE_COMMAND 0x4bu /* the first byte; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 int compare_open(struct engine *engine)
@@ -41,8 +42,13 @@ void engine_set_checks(struct engine *engine, const struct engine_checks *checks
 
 struct engine_comparison engine_comparison(const struct engine *engine)
 {
-    return engine->compare != NULL ? engine->compare->status
-                                   : (struct engine_comparison){.is_checked = true};
+    struct engine_comparison status = {.is_checked = true};
+
+    if (engine->compare != NULL) {
+        status = engine->compare->status;
+        status.base = engine->compare->commands.base;
+    }
+    return status;
 }
 
 bool compare_may_offer(const struct engine *engine)
@@ -72,26 +78,30 @@ static void compare_take_sample(struct engine *engine)
     compare->samples[compare->count++] = sample;
 }
 
-static uint64_t compare_mix(uint64_t digest, uint64_t number)
+/* The key-value store has a checksum of each record, so the end of its commands is enough beside their names and
+ * sizes. The rule depends on the command alone, because members with different machines compare their sums. */
+static uint64_t compare_digest_of(const struct decree_pvalue *decision)
 {
-    digest = (digest ^ number) * ODD_FACTOR;
-    return digest ^ digest >> 32;
+    const struct decree_command *command = &decision->command;
+    const uint8_t *data = command->value->data;
+    uint64_t size = command->value->size;
+    uint64_t name = command->sequence << 32 ^ size << 8 ^ command->origin;
+    uint64_t bytes = size >= sizeof(bytes) && data[0] == STORE_COMMAND
+                         ? quick_word(data + size - sizeof(bytes)) * ODD_FACTOR
+                         : quick_checksum(data, (size_t)size);
+
+    return (bytes ^ name) * (2 * decision->slot + 1);
 }
 
 void compare_on_decision(struct engine *engine, const struct decree_pvalue *decision)
 {
     struct engine_compare *compare = engine->compare;
-    const struct decree_command *command = &decision->command;
     uint64_t *passed_ns, since_ns;
 
     if (compare == NULL)
         return;
-    if (command->origin != 0) {
-        uint64_t digest = checksum(command->value->data, command->value->size, 0);
-
-        digest = compare_mix(digest, command->sequence << 32 ^ command->origin);
-        compare->commands.sum += compare_mix(digest, decision->slot);
-    }
+    if (decision->command.origin != 0)
+        compare->commands.sum += compare_digest_of(decision);
     assert(decision->slot != 0);
     passed_ns = &compare->passed_ns[__builtin_ctzll(decision->slot)];
     since_ns = engine->now_ns - *passed_ns;
@@ -111,17 +121,32 @@ void compare_on_load(struct engine *engine)
         return;
     compare->commands = loader->has_sum ? loader->commands
                                         : (struct command_sum){.base = loader->slot};
-    compare->saves_sum = compare->saves_sum || loader->has_sum;
     compare->count = 0;
+}
+
+/* The standing remembers the answer, so a member that is down later does not matter. */
+static bool compare_saves_sums(struct engine *engine)
+{
+    struct engine_members *members = engine->members;
+    bool saves = members->standing.saves_sums || engine_all_have_release_3(engine);
+
+    for (uint32_t i = 0; i < members->peer_count; i++) {
+        const struct engine_peer *peer = &members->peers[i];
+
+        if (peers_is_partner(members, peer) && (peer->greeting.flags & GREETING_RELEASE_3) == 0)
+            saves = false;
+    }
+    members->unsaved = members->unsaved || saves != members->standing.saves_sums;
+    members->standing.saves_sums = saves;
+    return saves;
 }
 
 size_t compare_save(struct engine *engine, uint8_t *data)
 {
     struct engine_compare *compare = engine->compare;
 
-    if (compare == NULL || !(compare->saves_sum || engine_all_have_release_3(engine)))
+    if (compare == NULL || !compare_saves_sums(engine))
         return 0;
-    compare->saves_sum = true;
     engine_loader_write_sum(&compare->commands, data);
     return LOADER_SUM_BYTES;
 }
@@ -190,6 +215,8 @@ void compare_turn(struct engine *engine)
         return;
     compare->sample_ns = engine->now_ns +
                          (compare->status.is_checked ? compare->every_ns : members->heartbeat_ns);
+    if (members->standing.roster.identity != 0)
+        (void)compare_saves_sums(engine);
     compare_take_sample(engine);
     for (uint32_t i = 0; i < members->peer_count; i++) {
         const struct engine_peer *peer = &members->peers[i];

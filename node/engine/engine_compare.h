@@ -14,8 +14,8 @@
  * more rarely than that. So a node that applies faster than its peers takes a subset of their samples.
  *
  * THE SUM of commands is a part of each checkpoint (engine_loader.h). A checkpoint without it makes its slot the
- * base of a new sum. The node then takes over the sum with the oldest base, when a majority has reported a
- * slot and all with that base agree.
+ * base of a new sum. The node then takes over the sum with the oldest base, when all members have reported a
+ * slot and those with that base agree. Otherwise copies of a wrong sum could outvote a right one.
  *
  * THE REPAIR is that of a node in doubt (engine_repair.h), without its checkpoints. Its votes are salvaged, but
  * not its decisions. A node that differs from a voter offers no checkpoint until a majority backs it, because
@@ -46,6 +46,7 @@ struct engine_comparison {
     decree_slot agreed;  /* the latest slot at which a majority had this node's digests; 0: none */
     decree_slot differs; /* of the last difference that was reported ... */
     enum sample_part part; /* ... and what differs there */
+    decree_slot base;      /* commands up to this slot are not compared */
     const char *rot;       /* from the scrub; NULL: none */
     bool is_disputed;
     /* The first comparison of this run has succeeded, or cannot be expected any more. */

@@ -23,7 +23,7 @@ struct compare_witness { /* the last note of a peer */
 
 struct scrub_pace {
     uint64_t sliced_ns, decisions; /* at the last slice */
-    uint64_t rate;                 /* of commands in a second, smoothed */
+    uint64_t rate;                 /* of commands in 1000 seconds, smoothed */
     uint64_t debt, left;           /* work; left is 0 between two passes */
     uint64_t rests_until_ns;
     uint64_t due_ns; /* 0: the pass has no deadline */
@@ -32,7 +32,6 @@ struct scrub_pace {
 struct engine_compare {
     struct engine_checks checks;
     struct command_sum commands;
-    bool saves_sum; /* a checkpoint has had it, so all members know that form */
     uint64_t every_ns, sample_ns;
     uint64_t passed_ns[SLOT_BITS]; /* when the last slot with so many zero bits was applied */
     uint32_t count;

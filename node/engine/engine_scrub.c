@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_scrub.c -- sets the pace of the machine's scrub; see engine_compare.h.
  *
- * A quiet node scrubs at the full pace. The pace falls with the square of the rate of commands, down to a small
+ * A quiet node scrubs at the full pace. The pace falls with the cube of the rate of commands, down to a small
  * amount for each command. A deadline raises it as far as necessary.
  */
 #include <assert.h>
@@ -10,11 +10,14 @@
 
 #define MS_NS UINT64_C(1000000)
 #define WORK_PER_MS 8192u
-#define WORK_PER_COMMAND 32u
+#define WORK_PER_COMMAND 8u
 #define WORK_PER_SLICE_MAX (UINT64_C(8) << 20)
 #define QUIET_COMMANDS 25u /* in a second */
 #define REST_ELECTIONS 2u  /* from the beginning of a pass to that of the next, at least */
 #define SLICE_MS_MAX 200u
+#define RATE_MS 2000u /* over which the rate is smoothed */
+#define RATE_MAX 400u /* so the full pace returns within seconds of a burst */
+#define RATE_UNIT 1000u
 
 void engine_scrub_within(struct engine *engine, uint64_t within_ns)
 {
@@ -29,8 +32,8 @@ static uint64_t scrub_allowance(const struct engine *engine, uint64_t ms, uint64
     const struct scrub_pace *pace = &engine->compare->pace;
     uint64_t work = ms * WORK_PER_MS;
 
-    if (pace->rate > QUIET_COMMANDS)
-        work = work * QUIET_COMMANDS / pace->rate * QUIET_COMMANDS / pace->rate;
+    for (unsigned i = 0; i < 3 && pace->rate / RATE_UNIT > QUIET_COMMANDS; i++)
+        work = work * QUIET_COMMANDS / (pace->rate / RATE_UNIT);
     work += commands * WORK_PER_COMMAND;
     if (pace->due_ns != 0) {
         uint64_t left_ms = pace->due_ns > engine->now_ns ? (pace->due_ns - engine->now_ns) / MS_NS
@@ -93,7 +96,9 @@ void compare_scrub(struct engine *engine)
     assert(engine->started);
     pace->sliced_ns = engine->now_ns;
     pace->decisions = engine->counters.decisions;
-    pace->rate = (7 * pace->rate + commands * 1000 / ms) / 8;
+    pace->rate = (pace->rate * RATE_MS + commands * 1000 * RATE_UNIT) / (RATE_MS + ms);
+    if (pace->rate / RATE_UNIT > RATE_MAX)
+        pace->rate = (uint64_t)RATE_MAX * RATE_UNIT;
     if (pace->left != 0 || scrub_begin_pass(engine))
         scrub_some(engine,
                    scrub_allowance(engine, ms < SLICE_MS_MAX ? ms : SLICE_MS_MAX, commands));

@@ -127,12 +127,13 @@ uint32_t compare_backed_parts(const struct engine *engine, const struct sample *
 
 /* ---- sums with another base ---- */
 
-/* Returns true if a majority has reported the slot, and those with the oldest base have one sum. */
+/* Returns true if all members have reported the slot, and those with the oldest base have one sum. */
 static bool verdict_oldest_sum(const struct engine *engine, const struct sample *own,
                                struct command_sum *ret_sum)
 {
     struct command_sum oldest = {engine->compare->commands.base, own->digests[SAMPLE_COMMANDS]};
-    uint32_t reported = verdict_self(engine);
+    uint32_t reported = verdict_self(engine) |
+                        roster_set(engine_roster(engine), ROSTER_REMOVED | ROSTER_REPLACED);
     bool agree = true;
 
     for (uint32_t i = 0; i < engine_roster(engine)->count; i++) {
@@ -150,7 +151,7 @@ static bool verdict_oldest_sum(const struct engine *engine, const struct sample 
         }
     }
     *ret_sum = oldest;
-    return agree && verdict_is_majority(engine, reported);
+    return agree && membership_size(reported) == engine_roster(engine)->count;
 }
 
 static void verdict_adopt_base(struct engine *engine)

@@ -5,6 +5,7 @@
 #define STANDING_VERSION 1u
 #define HEADER_BYTES_MAX ((size_t)5 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
+#define SAVES_SUMS 256u
 #define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
@@ -45,7 +46,8 @@ struct decree_value *standing_encode(const struct standing *standing)
     write_varint(&writer, standing->self);
     write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
                               (standing->recovering ? STANDING_RECOVERING : 0u) |
-                              (unsigned)standing->diverged << DIVERGED_SHIFT);
+                              (unsigned)standing->diverged << DIVERGED_SHIFT |
+                              (standing->saves_sums ? SAVES_SUMS : 0u));
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
     roster_write(&standing->roster, &writer);
@@ -66,6 +68,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->fresh = (flags & STANDING_FRESH) != 0;
     standing->recovering = (flags & STANDING_RECOVERING) != 0;
     standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
+    standing->saves_sums = (flags & SAVES_SUMS) != 0;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);
     if (self > INT32_MAX || roster_seat(standing->self) == 0)

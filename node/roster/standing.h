@@ -4,7 +4,7 @@
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
  *
- * The flags 64 and 128 are the two steps of enum standing_divergence.
+ * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums.
  */
 #ifndef DECREE_NODE_STANDING_H
 #define DECREE_NODE_STANDING_H
@@ -27,6 +27,8 @@ struct standing {
     /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0: no */
+    bool
+        saves_sums; /* all members have been seen to know the sum in a checkpoint (engine_loader.h) */
     struct roster roster; /* the latest that is known to be decided; the log may be behind it */
 };
 

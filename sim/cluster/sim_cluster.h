@@ -117,7 +117,8 @@ struct sim_cluster {
     uint64_t crashes, checkpoints, transfers, disk_errors;
     uint64_t register_pages; /* sent, for moves and repairs */
     struct sim_member_counts counts;
-    bool has_spread; /* a checkpoint has given a wrong state to another node */
+    bool has_spread;     /* a checkpoint has given a wrong state to another node */
+    bool has_lacked_sum; /* a node has loaded a checkpoint without a sum of commands */
     struct sim_watch watch;
     struct sim_observer observer;
     struct roster roster; /* the latest that any node has applied */

@@ -103,7 +103,10 @@ static int node_load(void *context, const uint8_t *data, size_t size, uint64_t b
 
 static int node_load_end(void *context)
 {
-    return engine_load_end(((struct sim_node *)context)->engine);
+    int error = engine_load_end(((struct sim_node *)context)->engine);
+
+    sim_tally_on_loaded(context);
+    return error;
 }
 
 static int node_open_journal(struct sim_node *node, struct store_error *ret_error)

@@ -89,22 +89,37 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
         node->tally.next = fault;
 }
 
-/* A sum with a later base is replaced by that of the peers, so its error would not last. */
+/* An error in the sum lasts only while all nodes have sums from the first slot on. So a run has either such errors,
+ * or checkpoints without a sum, as after an upgrade. */
+static bool tally_upgrades(const struct sim_cluster *cluster)
+{
+    return cluster->options->seed % 2 == 0;
+}
+
 int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size)
 {
     uint8_t head[LOADER_SUM_BYTES];
     bool edits = node->member.edits_checkpoint && node->member.folder == SIM_FOLDER_WHOLE;
-    int error;
+    int error = 0;
 
     node->member.edits_checkpoint = false;
     engine_loader_write_sum(&(struct command_sum){.base = 0}, head);
-    if (!edits || size < sizeof(head) || memcmp(data, head, SUM_BASE_AT + sizeof(uint64_t)) != 0)
+    if (size < sizeof(head) || memcmp(data, head, SUM_BASE_AT + sizeof(uint64_t)) != 0)
         return engine_load(node->engine, data, size);
     memcpy(head, data, sizeof(head));
-    node->member.edited_bits = (uint8_t)(1u << prng_below(&node->prng, 8));
-    head[sizeof(head) - 1] ^= node->member.edited_bits;
-    error = engine_load(node->engine, head, sizeof(head));
+    if (edits && !tally_upgrades(node->cluster)) {
+        node->member.edited_bits = (uint8_t)(1u << prng_below(&node->prng, 8));
+        head[sizeof(head) - 1] ^= node->member.edited_bits;
+    }
+    if (!tally_upgrades(node->cluster) || prng_below(&node->prng, 2) == 0)
+        error = engine_load(node->engine, head, sizeof(head));
     return error != 0 ? error : engine_load(node->engine, data + sizeof(head), size - sizeof(head));
+}
+
+void sim_tally_on_loaded(struct sim_node *node)
+{
+    if (engine_comparison(node->engine).base != 0)
+        node->cluster->has_lacked_sum = true;
 }
 
 /* ---- the checker ---- */
@@ -189,7 +204,8 @@ bool sim_tally_settle(struct sim_cluster *cluster)
         node->tally.next = 0;
         node->member.edits_checkpoint = false;
         is_settled = is_settled && tally_runs(node) && !node->tally.is_rotten &&
-                     node->tally.error == first->error && node->tally.other == first->other &&
+                     node->tally.error == first->error &&
+                     (node->tally.other == first->other || cluster->has_lacked_sum) &&
                      !engine_comparison(node->engine).is_disputed;
     }
     return is_settled;

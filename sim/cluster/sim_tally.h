@@ -49,10 +49,14 @@ void sim_tally_load(struct sim_node *node, struct reader *reader);
 /* The node runs. */
 void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
 
-/* Passes a piece of the node's own checkpoint to its engine, changed if that fault is due. */
+/* Passes a piece of the node's own checkpoint to its engine, changed if that fault is due. With even seeds, a
+ * checkpoint may lose its sum of commands instead. */
 int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
 
 /* ---- the checker ---- */
+
+/* The engine has followed a checkpoint. */
+void sim_tally_on_loaded(struct sim_node *node);
 
 /* Returns true if the node has a reason for one of the two fates of engine_compare.h. */
 bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);

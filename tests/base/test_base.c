@@ -14,6 +14,7 @@
 #include "checksum.h"
 #include "logger.h"
 #include "prng.h"
+#include "quick_checksum.h"
 #include "sentence.h"
 
 static void test_prng_is_splitmix64(void **state)
@@ -132,9 +133,32 @@ static void test_a_logger_writes_from_its_level_up_and_cuts_details(void **state
     assert_int_equal(strlen(line.details), 1023);
 }
 
+/* The number is a part of a format, and equal on all machines. */
+static void test_quick_checksum_sees_each_bit_and_the_size(void **state)
+{
+    uint8_t data[130] = {0};
+    uint64_t all = 0;
+
+    (void)state;
+    for (size_t size = 1; size <= sizeof(data); size++) {
+        uint64_t sum = quick_checksum(data, size);
+
+        assert_true(sum != quick_checksum(data, size - 1));
+        for (size_t bit = 0; bit < 8 * size; bit++) {
+            data[bit / 8] ^= (uint8_t)(1u << bit % 8);
+            assert_true(quick_checksum(data, size) != sum);
+            data[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        }
+        data[size - 1] = (uint8_t)(size * 37);
+        all += sum;
+    }
+    assert_int_equal(all, UINT64_C(0xed51fb19bfab2d7c));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_quick_checksum_sees_each_bit_and_the_size),
         cmocka_unit_test(test_prng_is_splitmix64),
         cmocka_unit_test(test_prng_stays_in_its_bounds),
         cmocka_unit_test(test_checksum_sees_each_bit_and_the_seed),

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* quick_checksum.h -- a checksum for each command and record in memory.
+ *
+ * For a few hundred bytes it takes a third of the instructions of checksum.h, whose long form has a costly
+ * beginning and end. It is equal on all machines. Members compare sums of it, and checkpoints hold one, so it must
+ * never change.
+ */
+#ifndef DECREE_BASE_QUICK_CHECKSUM_H
+#define DECREE_BASE_QUICK_CHECKSUM_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+/* Eight bytes, little-endian. */
+static inline uint64_t quick_word(const uint8_t *at)
+{
+    uint64_t word;
+
+    memcpy(&word, at, sizeof(word));
+#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
+    word = __builtin_bswap64(word);
+#endif
+    return word;
+}
+
+uint64_t quick_checksum(const uint8_t *data, size_t size);
+
+#endif
