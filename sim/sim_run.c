@@ -249,14 +249,16 @@ static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
     return run_limit(run) + (copy_ns < most_ns ? copy_ns : most_ns);
 }
 
-/* Each wrong state must be noticed and repaired. */
+/* Each wrong state must be noticed and repaired. That comes first, because the quorums of the options may allow no
+ * repair. */
 static bool run_is_restored(struct sim_run *run, const char **ret_expected)
 {
-    bool is_at_rest = admin_restore(&run->faults.admin);
-
-    *ret_expected = is_at_rest ? "all nodes have the same state"
-                               : "all nodes are voters of a roster at rest";
-    return sim_tally_settle(&run->cluster) && is_at_rest;
+    *ret_expected = "all nodes have the same state";
+    run->faults.admin.hurries = true;
+    if (!sim_tally_settle(&run->cluster))
+        return false;
+    *ret_expected = "all nodes are voters of a roster at rest";
+    return admin_restore(&run->faults.admin);
 }
 
 void sim_run_restore_roster(struct sim_run *run)

@@ -161,6 +161,7 @@ static void compare_send(struct engine *engine, const struct engine_peer *peer)
                                 .epoch = engine_roster(engine)->epoch,
                                 .base = compare->commands.base,
                                 .kind = compare->checks.kind};
+    const struct samples_note *theirs = &compare->witnesses[roster_seat(peer->id) - 1].note;
     uint32_t end = compare->count;
     struct decree_value *bytes;
 
@@ -169,7 +170,7 @@ static void compare_send(struct engine *engine, const struct engine_peer *peer)
     note.count = end < SAMPLES_IN_NOTE ? end : SAMPLES_IN_NOTE;
     for (uint32_t i = 0; i < note.count; i++) {
         note.samples[i] = compare->samples[end - note.count + i];
-        note.samples[i].backed = compare_backed_parts(engine, &note.samples[i]);
+        note.samples[i].backed = compare_backed_parts(engine, &note.samples[i], theirs);
     }
     bytes = samples_encode(&note);
     if (bytes != NULL)

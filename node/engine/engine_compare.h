@@ -49,6 +49,7 @@ struct engine_comparison {
     decree_slot base;      /* commands up to this slot are not compared */
     const char *rot;       /* from the scrub; NULL: none */
     bool is_disputed;
+    bool is_repaired_next; /* after ENGINE_FATE_DIVERGED; false with a quorum of 1 */
     /* The first comparison of this run has succeeded, or cannot be expected any more. */
     bool is_checked;
     uint64_t agreements, differences; /* slots with a majority; events and fates */
@@ -63,8 +64,7 @@ void engine_scrub_within(struct engine *engine, uint64_t within_ns);
 
 struct engine_comparison engine_comparison(const struct engine *engine);
 
-/* Ends the node as if a majority differed from it: the owner has decided a dispute. Outside of turns. Returns
- * false if the node could not be repaired. */
-bool engine_concede(struct engine *engine);
+/* Ends the node as if a majority differed from it: the owner has decided a dispute. Outside of turns. */
+void engine_concede(struct engine *engine);
 
 #endif

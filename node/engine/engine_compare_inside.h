@@ -68,8 +68,10 @@ bool compare_may_offer(const struct engine *engine);
 
 /* ---- engine_verdict.c ---- */
 
-/* Returns the parts of a sample of this node that a majority has too, as in struct sample. */
-uint32_t compare_backed_parts(const struct engine *engine, const struct sample *sample);
+/* Returns the parts of a sample of this node that a majority has too, as in struct sample. Only those
+ * count that differ in the last note of the receiver. */
+uint32_t compare_backed_parts(const struct engine *engine, const struct sample *sample,
+                              const struct samples_note *receiver);
 
 void compare_judge(struct engine *engine);
 

@@ -115,12 +115,15 @@ static struct tally verdict_tally(const struct engine *engine, const struct samp
     return tally;
 }
 
-uint32_t compare_backed_parts(const struct engine *engine, const struct sample *sample)
+uint32_t compare_backed_parts(const struct engine *engine, const struct sample *sample,
+                              const struct samples_note *receiver)
 {
+    const struct sample *theirs = verdict_find(receiver, sample->slot);
     uint32_t parts = 0;
 
-    for (enum sample_part part = 0; part < SAMPLE_PARTS; part++)
-        if (verdict_is_majority(engine, verdict_tally(engine, sample, part).equal))
+    for (enum sample_part part = 0; theirs != NULL && part < SAMPLE_PARTS; part++)
+        if (theirs->digests[part] != sample->digests[part] &&
+            verdict_is_majority(engine, verdict_tally(engine, sample, part).equal))
             parts |= 1u << part;
     return parts;
 }
@@ -224,24 +227,27 @@ static struct finding verdict_examine(struct engine *engine, enum sample_part pa
 
 /* ---- consequences ---- */
 
-static bool verdict_give_up(struct engine *engine, decree_node_id winner)
+/* A node that may have the only copy of a vote keeps its files in force. Its next start may still mend an error
+ * that was only in memory. */
+static void verdict_give_up(struct engine *engine, decree_node_id winner)
 {
     struct engine_members *members = engine->members;
 
-    if (!standing_can_repair(&members->standing))
-        return false;
-    standing_doubt(&members->standing);
-    members->standing.diverged = STANDING_FILES_WRONG;
-    members->unsaved = true;
+    if (standing_can_repair(&members->standing)) {
+        standing_doubt(&members->standing);
+        members->standing.diverged = STANDING_FILES_WRONG;
+        members->unsaved = true;
+    }
+    engine->compare->status.is_repaired_next = members->standing.diverged == STANDING_FILES_WRONG;
     members_end(engine, ENGINE_FATE_DIVERGED, winner);
-    return true;
 }
 
-bool engine_concede(struct engine *engine)
+void engine_concede(struct engine *engine)
 {
     assert(!engine->busy);
     assert(engine->compare != NULL);
-    return engine_fate(engine) == ENGINE_FATE_NONE && verdict_give_up(engine, 0);
+    if (engine_fate(engine) == ENGINE_FATE_NONE)
+        verdict_give_up(engine, 0);
 }
 
 /* Returns true if a voter outside of the set runs, and sends samples or soon will. */
@@ -263,15 +269,14 @@ static void verdict_on_difference(struct engine *engine, const struct finding *f
 {
     struct engine_compare *compare = engine->compare;
     const struct tally *tally = &finding->tally;
-    bool is_patient = tally->winner == 0 &&
-                      verdict_awaits_voter(engine, tally->equal | tally->different);
+    bool is_patient = verdict_awaits_voter(engine, tally->equal | tally->different);
     uint64_t wait_ns = (is_patient ? PATIENT_ELECTIONS : DISPUTE_ELECTIONS) *
                        engine->members->election_ns;
 
     assert(tally->different != 0);
-    if (tally->winner != 0 && standing_can_repair(&engine->members->standing)) {
+    if (tally->winner != 0) {
         verdict_note_difference(engine, finding->slot, part);
-        (void)verdict_give_up(engine, tally->winner);
+        verdict_give_up(engine, tally->winner);
         return;
     }
     if (!compare->is_unbacked)

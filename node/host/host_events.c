@@ -68,10 +68,10 @@ static void describe_divergence(struct host *host, const char *witness)
         host->fate, sizeof(host->fate),
         "at slot %" PRIu64 ", %s %s than %s and a majority of the voters%s. %s", comparison.differs,
         host->name, difference_text(host), witness, agreed,
-        host->data_dir != NULL
+        host->data_dir != NULL && comparison.is_repaired_next
             ? "At its next start the member sets its files aside, and repairs itself "
               "from its peers"
-            : "Use `decree member replace` at a running member, and start this one again");
+            : "It cannot repair itself. Use `decree member replace` at a running member, and start this one without its data");
 }
 
 static void note_peer_differs(const struct host *host, const char *peer, decree_slot slot)

@@ -183,16 +183,23 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
         struct sim_node *node = &cluster->nodes[id];
 
         if (tally_runs(node) && tally_is_wrong(&node->tally) &&
-            engine_comparison(node->engine).is_disputed && engine_concede(node->engine)) {
+            engine_comparison(node->engine).is_disputed) {
+            engine_concede(node->engine);
             cluster->counts.conceded++;
             return;
         }
     }
 }
 
+static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
+{
+    return node->tally.error == other->tally.error &&
+           (node->tally.other == other->tally.other || node->cluster->has_lacked_sum);
+}
+
 bool sim_tally_settle(struct sim_cluster *cluster)
 {
-    const struct sim_tally *first = &cluster->nodes[1].tally;
+    const struct sim_node *first = NULL;
     bool is_settled = true;
 
     if (cluster->counts.spoiled == 0)
@@ -203,10 +210,11 @@ bool sim_tally_settle(struct sim_cluster *cluster)
 
         node->tally.next = 0;
         node->member.edits_checkpoint = false;
+        if (node->member.id == 0)
+            continue;
+        first = first == NULL ? node : first;
         is_settled = is_settled && tally_runs(node) && !node->tally.is_rotten &&
-                     node->tally.error == first->error &&
-                     (node->tally.other == first->other || cluster->has_lacked_sum) &&
-                     !engine_comparison(node->engine).is_disputed;
+                     tally_is_like(node, first) && !engine_comparison(node->engine).is_disputed;
     }
     return is_settled;
 }
