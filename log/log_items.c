@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "checksum.h"
+#include "quick_checksum.h"
 
 #define BLOCK_ITEMS 4096u
 #define BLOCKS_FIRST 64u
@@ -136,6 +137,40 @@ static const uint8_t *keep_bytes(struct log_items *items, const uint8_t *data, s
     chunks->newest->last = items->last;
     memcpy(bytes, data, size);
     return bytes;
+}
+
+/* ---- checksums ---- */
+
+uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index)
+{
+    return quick_checksum(data, size) * (2 * index + 1);
+}
+
+uint64_t log_items_checksum(const struct log_items *items, uint64_t index)
+{
+    const struct log_item *item = log_items_at(items, index);
+
+    assert(index >= items->swept);
+    return log_item_checksum(item->u.data, item->size, index);
+}
+
+static void log_items_sum_last(struct log_items *items)
+{
+    items->last_checksum = log_items_checksum(items, items->last);
+    items->sum += items->last_checksum;
+}
+
+/* A pass of the scrub may not have reached the item yet. */
+static void log_items_unsum_first(struct log_items *items)
+{
+    struct log_scrub *scrub = &items->scrub;
+    uint64_t sum = log_items_checksum(items, items->first);
+
+    items->sum -= sum;
+    if (scrub->next == items->first && scrub->next < scrub->end) {
+        scrub->rest -= sum;
+        scrub->next++;
+    }
 }
 
 /* ---- adding and dropping ---- */

@@ -73,14 +73,11 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
 /* Frees the memory of dropped items below this index, some at a time. */
 void log_items_sweep(struct log_items *items, uint64_t below);
 
-/* ---- log_scrub.c ---- */
-
+/* Of these bytes at an index; and of the present bytes of an item that is not swept. */
 uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index);
+uint64_t log_items_checksum(const struct log_items *items, uint64_t index);
 
-/* The last item is new; the first is about to be dropped. */
-void log_items_sum_last(struct log_items *items);
-void log_items_unsum_first(struct log_items *items);
-
+/* In log_scrub.c. */
 struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work);
 
 #endif

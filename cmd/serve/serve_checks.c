@@ -27,13 +27,17 @@ static uint64_t checks_time_ms(const struct etcd_flags *etcd, enum etcd_flag fla
     return ns <= 0 ? 0 : (uint64_t)((ns - 1) / MS_NS + 1);
 }
 
-/* gate: NAME=BOOL, with blanks around both. Returns false if one of the two gates has no such value. */
-static bool checks_read_gate(struct serve_settings *settings, const char *gate, struct gates *gates)
+/* gate: NAME=BOOL, with blanks around both; it is cut up. Returns false if one of the two gates has no such value. */
+static bool checks_read_gate(struct serve_settings *settings, char *gate, struct gates *gates)
 {
-    char name[GATE_BYTES] = "", value[GATE_BYTES] = "";
+    char *rest;
+    const char *name = strtok_r(gate, "= ", &rest);
+    const char *value = name == NULL ? NULL : strtok_r(NULL, "= ", &rest);
 
-    if (sscanf(gate, " %127[^= ] = %127s", name, value) < 1)
+    if (name == NULL)
         return true;
+    if (value == NULL)
+        value = "";
     if (strcmp(name, "InitialCorruptCheck") == 0)
         return go_bool_parse(value, &gates->initial);
     if (strcmp(name, "CompactHashCheck") == 0)
@@ -55,9 +59,9 @@ static int checks_read_gates(struct serve_settings *settings, const struct etcd_
         (void)snprintf(gate, sizeof(gate), "%.*s", (int)(size < GATE_BYTES ? size : GATE_BYTES - 1),
                        rest);
         if (!checks_read_gate(settings, gate, gates))
-            return sentence_fail(error_text, DECREE_INVALID,
-                                 "%s has '%s'; write NAME=true or NAME=false",
-                                 etcd_flags_label(etcd, ETCD_FLAG_FEATURE_GATES, label), gate);
+            return sentence_fail(
+                error_text, DECREE_INVALID, "%s has '%.*s'; write NAME=true or NAME=false",
+                etcd_flags_label(etcd, ETCD_FLAG_FEATURE_GATES, label), (int)size, rest);
         rest += size + (rest[size] == ',');
     }
     return 0;
