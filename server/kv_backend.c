@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine_registers.h"
 #include "host_metrics.h"
 #include "image.h"
 #include "snapshot_file.h"
@@ -29,6 +30,19 @@ static struct engine *backend_engine(struct backend *backend)
     struct host *host = kv_backend_of(backend)->host;
 
     return host == NULL ? NULL : host_engine(host);
+}
+
+static uint64_t register_bytes(struct backend *backend)
+{
+    const struct engine *engine = backend_engine(backend);
+
+    return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
+}
+
+static struct kv_quota *current_quota(struct kv_backend *backend)
+{
+    backend->quota.register_bytes = register_bytes(&backend->base);
+    return &backend->quota;
 }
 
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
@@ -123,8 +137,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
 
     *ret_status = (struct backend_status){0};
     kv_stats(backend->stores.kv, &stats);
-    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes;
-    ret_status->storage_in_use_bytes = stats.record_bytes;
+    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + register_bytes(base);
+    ret_status->storage_in_use_bytes = stats.record_bytes + register_bytes(base);
     ret_status->storage_quota_bytes = backend->quota.bytes;
     if (backend->host == NULL)
         return;
@@ -181,7 +195,7 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
 
 static bool room(struct backend *backend, size_t size)
 {
-    return kv_quota_room(&kv_backend_of(backend)->quota, size);
+    return kv_quota_room(current_quota(kv_backend_of(backend)), size);
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -216,6 +230,16 @@ static const struct backend_ops ops = {.propose = propose,
                                        .all_know_users = backend_all_know_users,
                                        .room = room,
                                        .hand_over = hand_over};
+
+/* No turn tidies the store while the journal is replayed. No watch is open then, which would need the
+ * changes that a compaction removes. */
+static void tidy_in_replay(struct kv_backend *backend)
+{
+    const struct member_memory *memory = backend->base.memory;
+
+    if (spill_heap_memory_bytes(memory->stores) > memory->budget.slabs)
+        while (!kv_is_tidy(backend->stores.kv) && kv_tidy(backend->stores.kv)) {}
+}
 
 /* If other members know the command, the comparison of the stores shows its effect. */
 static void note_skipped(struct kv_backend *backend, decree_slot slot)
@@ -253,6 +277,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     struct kv_backend *backend = context;
 
     assert(slot > 0);
+    if (backend->host == NULL)
+        tidy_in_replay(backend);
     backend->stores.applied_bytes += size;
     if (backend->failpoints == NULL)
         kv_apply(backend->stores.kv, data, size, &backend->result);
@@ -264,12 +290,12 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     return &backend->result;
 }
 
-int kv_backend_init(struct kv_backend *backend, const char *data_dir, const struct logger *logger)
+int kv_backend_init(struct kv_backend *backend, const char *data_dir, struct member_memory *memory)
 {
     *backend = (struct kv_backend){
-        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER}};
+        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER, .memory = memory}};
     kv_backend_set_quota(backend, 0);
-    return kv_stores_init(&backend->stores, data_dir, logger);
+    return kv_stores_init(&backend->stores, data_dir, memory);
 }
 
 int kv_backend_load_base(struct kv_backend *backend, const char *data_dir, char *error_text)
@@ -405,12 +431,15 @@ struct decree_machine kv_backend_machine(struct kv_backend *backend)
 
 bool kv_backend_tidy(struct kv_backend *backend)
 {
-    bool more = kv_stores_free_some(&backend->stores);
+    bool more = kv_stores_free_some(&backend->stores), is_untidy = kv_tidy(backend->stores.kv);
+    struct kv_stats stats;
 
-    if (kv_tidy(backend->stores.kv))
+    kv_stats(backend->stores.kv, &stats);
+    member_memory_follow(backend->base.memory, &stats);
+    if (is_untidy)
         return true;
     if (backend->host != NULL)
-        kv_quota_check(&backend->quota);
+        kv_quota_check(current_quota(backend));
     return more;
 }
 

@@ -276,6 +276,34 @@ static void choose_roster(struct sim_options *options, struct prng *prng)
     options->change_crash = choose_fault(prng, 50000, 600000);
 }
 
+static void choose_old_copies(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("copies", 6, options->seed));
+    options->old_copy = choose_fault(&prng, options->election / 4, 2 * options->election);
+    options->counters = prng_below(&prng, 3) == 0;
+}
+
+/* Few runs write directly, because a crash then tears no frame. */
+static void choose_medium(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("direct writes", 13, options->seed));
+    if (prng_below(&prng, 8) == 0)
+        options->medium_fails = random_magnitude(&prng, 200, 5000);
+}
+
+/* With a generator of its own, so that the other knobs of a seed do not depend on it. */
+static void choose_memory(struct sim_options *options, uint64_t seed)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("memory", 6, seed));
+    options->vote_bytes_max = prng_below(&prng, 4) == 0 ? random_magnitude(&prng, 256, 65536) : 0;
+}
+
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
 {
     struct prng prng;
@@ -284,9 +312,11 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     prng_init(&prng, checksum("options", 7, seed));
     choose_cluster(ret_options, &prng);
     choose_limits(ret_options, &prng);
+    choose_memory(ret_options, seed);
     choose_network(ret_options, &prng);
     choose_nodes(ret_options, &prng);
     choose_disk(ret_options, &prng);
+    choose_medium(ret_options);
     ret_options->broadcast = choose_fault(&prng, ret_options->heartbeat,
                                           10 * ret_options->heartbeat);
     ret_options->hand_over = choose_fault(&prng, ret_options->heartbeat, 5 * ret_options->election);
@@ -295,6 +325,7 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_checkpoints(ret_options, &prng);
     ret_options->members = choose_fault(&prng, ret_options->election, 10 * ret_options->election);
     choose_roster(ret_options, &prng);
+    choose_old_copies(ret_options);
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -362,9 +393,8 @@ static void override_roster(struct sim_options *options, const struct sim_overri
         options->compare = 1;
     if (overridden(overrides, "roster"))
         return;
-    if (asked->diverge != 0 || asked->compare != 0)
-        options->roster = 1;
-    if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0)
+    if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0 ||
+        asked->old_copy != 0 || asked->counters != 0 || asked->diverge != 0 || asked->compare != 0)
         options->roster = 1;
     else if (asked->members != 0)
         options->roster = 0;
@@ -391,6 +421,7 @@ void sim_options_draw_bursts(struct sim_options *options)
 
     prng_init(&prng, checksum("bursts", 6, options->seed));
     options->register_burst = choose_fault(&prng, 100000, 900000);
+    options->register_mix = choose_fault(&prng, 50000, 500000);
 }
 
 void sim_options_draw_comparison(struct sim_options *options)

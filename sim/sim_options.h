@@ -32,6 +32,7 @@
     X(keys, COUNT, "number of keys in use at a time")                                             \
     X(keep_versions, COUNT, "versions that a register keeps; 0: all")                             \
     X(register_burst, CHANCE, "share of a register's sets that come with several more at once")   \
+    X(register_mix, CHANCE, "share of a register's sets that delete it or name their version")    \
     X(reads, CHANCE, "share of operations that are reads")                                        \
     X(value_bytes, BYTES, "largest padding of a command")                                         \
     X(broadcast, DURATION, "mean time between a node's bursts of broadcasts")                     \
@@ -63,6 +64,8 @@
     X(change, DURATION, "mean time between requests to change the roster")                        \
     X(wipe, DURATION, "mean time between tries to wipe a disk; with a roster")                    \
     X(damage, DURATION, "mean time between tries to damage a disk; with a roster")                \
+    X(old_copy, DURATION, "mean time between tries to copy a disk or put it back; with a roster") \
+    X(counters, COUNT, "1: counters of rounds start near their ends; with a roster")              \
     X(compare, COUNT, "1: nodes with a roster compare their commands and states")                 \
     X(diverge, DURATION, "mean time between tries to make a node's state wrong; with compare")    \
     X(change_crash, CHANCE, "share of steps of changes and repairs with a crash or a cut")        \
@@ -78,12 +81,14 @@
     X(write_fails, CHANCE, "share of writes that fail")                                           \
     X(write_short, CHANCE, "share of writes and reads that transfer only a part")                 \
     X(sync_fails, CHANCE, "share of syncs that fail, which ends the node")                        \
+    X(medium_fails, CHANCE, "share of direct writes that fail; 0: all writes are cached")         \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \
     X(log_slots_max, COUNT, "limit of slots in a node's memory")                                  \
     X(reads_max, COUNT, "limit of a node's unanswered reads")                                     \
     X(message_bytes_max, BYTES, "limit of the values in one message")                             \
     X(log_bytes_max, BYTES, "limit of decided values in a node's memory")                         \
     X(proposal_bytes_max, BYTES, "limit of a node's undecided values")                            \
+    X(vote_bytes_max, BYTES, "limit of n1's votes ahead of its state, half of n2's; 0: none")     \
     X(segment_bytes, BYTES, "size of the journal's segments")                                     \
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
     X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")

@@ -121,6 +121,7 @@ static void totals_add(struct sim_totals *totals, const struct sim_result *resul
     totals->crashes += result->crashes;
     totals->members.changes += result->members.changes;
     totals->members.wipes += result->members.wipes;
+    totals->members.old_copies += result->members.old_copies;
     totals->members.repairs += result->members.repairs;
     totals->members.renewals += result->members.renewals;
     totals->members.spoiled += result->members.spoiled;
@@ -254,6 +255,8 @@ static void print_members_and_digest(const struct sim_totals *totals)
         printf(", %" PRIu64 " changes, %" PRIu64 " wipes, %" PRIu64 " repairs (%" PRIu64
                " by renewal)",
                counts->changes, counts->wipes, counts->repairs, counts->renewals);
+    if (counts->old_copies > 0)
+        printf(", %" PRIu64 " old copies", counts->old_copies);
     if (counts->spoiled > 0)
         printf(", %" PRIu64 " wrong states (%" PRIu64 " ends for that, %" PRIu64 " by an operator)",
                counts->spoiled, counts->noticed, counts->conceded);

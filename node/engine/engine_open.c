@@ -187,6 +187,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->proposals_max = core.proposals_max;
     engine->reads_max = core.reads_max;
     engine->machine = config->machine;
+    engine->vote_bytes_max = config->vote_bytes_max;
     engine->peers = engine_member_set(&core);
     engine->loading_peers = config->machine.load_begin == NULL ? 0
                                                                : engine_member_bit(engine->self);
@@ -306,6 +307,8 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     engine->persisted = engine->persisted_seen = engine->lsns.appended;
     if (record->type == DECREE_RECORD_FOREIGN)
         return engine_registers_restore(engine, record->pvalue.command.value);
+    if (record->type == DECREE_RECORD_BOOT && engine->members != NULL)
+        marks_restore(engine, record, false);
     engine->persisted_stepped = engine->lsns.appended - engine->lsns.foreign;
     event.u.restore.lsn = engine->persisted_stepped;
     do

@@ -14,6 +14,8 @@
 #include "engine_cores.h"
 #include "engine_inside.h"
 #include "register_members.h"
+#include "register_numbers.h"
+#include "registers_core.h"
 
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
@@ -47,6 +49,16 @@ struct engine_registers {
     uint32_t calls_open;
 };
 
+static bool engine_registers_are_upgraded(const struct engine *engine)
+{
+    return engine->members == NULL || engine_all_have_release_3(engine);
+}
+
+void engine_registers_note_step(struct engine *engine)
+{
+    engine->registers->stepped = true;
+}
+
 static int engine_registers_step(struct engine *engine, struct decree_register_event *event)
 {
     struct engine_registers *registers = engine->registers;
@@ -55,6 +67,7 @@ static int engine_registers_step(struct engine *engine, struct decree_register_e
     assert(!engine->busy);
     event->now_ns = engine->now_ns;
     registers_allow_runs(registers->core, engine->members == NULL || engine_all_know_runs(engine));
+    registers_set_upgraded(registers->core, engine_registers_are_upgraded(engine));
     error = decree_registers_step(registers->core, event);
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
         registers->stepped = true; /* also once on FULL: a take makes room in the core */
@@ -127,6 +140,8 @@ void engine_registers_take(struct engine *engine, struct decree_register_effects
     registers->stepped = false;
     decree_registers_take(registers->core, ret_effects);
     registers->wake_at_ns = ret_effects->wake_at_ns;
+    if (registers->core->catch_up.has_notes)
+        engine->members->due = true;
     if (decree_registers_is_rewriting(registers->core) &&
         registers->wake_at_ns > engine->now_ns + REWRITE_PAUSE_NS)
         registers->wake_at_ns = engine->now_ns + REWRITE_PAUSE_NS;
@@ -180,7 +195,13 @@ bool engine_registers_send(struct engine *engine, const struct decree_register_e
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
         struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
+        struct decree_register_message vote;
 
+        if (message.u.reg->type == DECREE_REGISTER_ACCEPTED && message.u.reg->to != 0) {
+            vote = *message.u.reg;
+            marks_stamp(engine, &vote.first, &vote.next);
+            message.u.reg = &vote;
+        }
         if (effects->messages[i].to != 0 && engine_send(engine, &message))
             sent++;
     }
@@ -246,6 +267,8 @@ int engine_register(struct engine *engine, const struct decree_register_request 
     assert(done != NULL);
     if (registers == NULL)
         return DECREE_MISUSE;
+    if (request->operation == DECREE_REGISTER_DELETE && !engine_registers_are_upgraded(engine))
+        return DECREE_VERSION;
     if (registers->waiters_free == NO_PLACE)
         return DECREE_FULL;
     event.u.request.name = registers->waiters_free;
@@ -360,6 +383,18 @@ void engine_registers_end_doubt(struct engine *engine)
         return;
     registers_end_doubt(engine->registers->core, engine->now_ns);
     engine->registers->stepped = true;
+}
+
+void engine_registers_skip_numbers(struct engine *engine, uint64_t sequences, uint64_t requests)
+{
+    if (engine->registers != NULL)
+        registers_skip_numbers(engine->registers->core, sequences, requests);
+}
+
+void engine_registers_mask_ballots(struct engine *engine, uint64_t mask)
+{
+    if (engine->registers != NULL)
+        registers_mask_ballots(engine->registers->core, mask);
 }
 
 uint64_t engine_registers_incarnation(const struct engine *engine)

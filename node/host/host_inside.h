@@ -61,6 +61,7 @@ struct host {
     char fate[SENTENCE_BYTES];        /* its text; empty: none */
     char repair[HOST_TROUBLE_BYTES];  /* how the repair is doing; empty: none is needed */
     char dispute[HOST_TROUBLE_BYTES]; /* see engine_compare.h; empty: none */
+    int failure;                      /* see host_failure() */
     struct fs *fs;
     char *data_dir;     /* NULL: none */
     bool erases_folder; /* when the host is closed */

@@ -13,6 +13,7 @@ DECREE_REGISTER_KEY_BYTES_MAX = 4096
 DECREE_REGISTER_VERSION_MAX = 2**62
 DECREE_LOG_DEBUG, DECREE_LOG_INFO, DECREE_LOG_WARN, DECREE_LOG_ERROR = range(1, 5)
 DECREE_REGISTER_SET, DECREE_REGISTER_GET, DECREE_REGISTER_CAS, DECREE_REGISTER_HISTORY, DECREE_REGISTER_FORGET = range(1, 6)
+DECREE_REGISTER_DELETE = 6
 (DECREE_CHANGE_ADD, DECREE_CHANGE_ADD_LEARNER, DECREE_CHANGE_ADD_VOTER, DECREE_CHANGE_PROMOTE, DECREE_CHANGE_REMOVE,
  DECREE_CHANGE_UPDATE, DECREE_CHANGE_REPLACE, DECREE_CHANGE_SET, DECREE_CHANGE_SETTLE) = range(1, 10)
 
@@ -176,6 +177,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_self": (c_uint32, c_void_p),
     "decree_node_register": (c_int, c_void_p, POINTER(decree_register_request), decree_register_done, c_void_p),
     "decree_node_status": (None, c_void_p, POINTER(decree_status)),
+    "decree_node_fate": (c_enum, c_void_p, POINTER(c_int), POINTER(c_char_p)),
     "decree_node_spin": (c_int, c_void_p, c_uint32),
     "decree_node_compare_states": (None, c_void_p, CFUNCTYPE(c_uint64, c_void_p), c_uint32),
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),

@@ -30,8 +30,8 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = stream->out.size - stream->out_sent;
 
-    if (left == 0) {
-        stream->out.size = 0;
+    if (left == 0) { /* a thousand idle streams may keep as much as all may leave unsent */
+        byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
         stream->out_sent = 0;
     }
     if (stream->wants_room && left <= stream->out_sent) {
@@ -51,8 +51,12 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *data, si
     assert(stream->id == id);
     if (size > left)
         size = left;
-    if (size > 0)
+    if (size > 0) {
         memcpy(data, stream->out.data + stream->out_sent, size);
+        http2_limit_earn_frames(connection, size);
+        if (stream->claim.bytes > 0)
+            connection->account.moved_bytes += size;
+    }
     stream->out_sent += size;
     connection->answer_bytes -= size;
     connection->server->counters.answer_bytes -= size;

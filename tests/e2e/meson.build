@@ -9,7 +9,7 @@ e2e_environment = {
 }
 pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider']
 
-foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'peer_tls', 'pictures', 'register', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'transports', 'watch', 'watch_command']
+foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'old_copies', 'peer_tls', 'pictures', 'register', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'transports', 'watch', 'watch_command']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     priority: name in ['etcdctl_habits', 'kill', 'lease', 'lock', 'register', 'synod'] ? 1 : 0, # what takes long begins first
     args: [pytest, files('test_' + name + '.py')])
@@ -20,6 +20,14 @@ foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'pa
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, decree_archive, decree_shared], env: e2e_environment,
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
+
+failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
+  gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
+test('e2e-failing_disk', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, failing_disk],
+  env: e2e_environment + {'FAILING_DISK': failing_disk.full_path()}, args: [pytest, files('test_failing_disk.py')])
+
+test('e2e-memory', e2e_python, suite: ['e2e', 'processes'], timeout: 900, depends: decree_exe, priority: 1,
+  env: e2e_environment, args: [pytest, files('test_memory.py')])
 
 test('e2e-manual', e2e_python, suite: 'e2e', timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])

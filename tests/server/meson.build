@@ -28,7 +28,7 @@ memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 
 server_python = import('python').find_installation()
-foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'gateway', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
+foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'flow', 'gateway', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
   test('server-' + name, server_python, suite: ['server', 'processes'], timeout: 120, depends: memory_server,
     priority: name in ['lease', 'lock'] ? 1 : 0, # what takes long begins first
     env: {
@@ -44,3 +44,7 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
 endforeach
 test('log_backend', executable('test_log_backend', 'test_log_backend.c', dependencies: [server_dep, kv_help_dep, cmocka_dep]),
   suite: 'server', timeout: 60)
+foreach name : ['json_pieces', 'memory_budget']
+  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
+    suite: 'server', timeout: 180)
+endforeach
