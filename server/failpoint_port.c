@@ -190,7 +190,7 @@ static void help(struct line_connection *connection)
         "list                          print the points, and how each is armed\n"
         "crash                         stop this node now\n"
         "skip                          leave out the store's next command, at this node only\n"
-        "flip                          flip a bit in the value that the next command puts\n"
+        "flip                          flip a bit in the next value that is put\n"
         "help                          print this text\n"
         "quit                          close the connection\n"
         "OK\n");

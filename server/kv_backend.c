@@ -268,7 +268,9 @@ static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uin
     int64_t next = kv_revision(backend->stores.kv) + 1;
 
     kv_apply(backend->stores.kv, data, harm == FAILPOINT_SKIP ? 1 : size, &backend->result);
-    if (harm == FAILPOINT_FLIP)
+    if (harm == FAILPOINT_FLIP && kv_revision(backend->stores.kv) < next)
+        failpoints_plan_harm(backend->failpoints, harm);
+    else if (harm == FAILPOINT_FLIP)
         kv_changes(backend->stores.kv, next, next, flip_value, NULL);
 }
 

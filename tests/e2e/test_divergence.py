@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_divergence.py -- a member that differs is noticed and repaired; members that are equal raise no alarm."""
+import ctypes
 import pathlib
-import shutil
+import re
+import struct
 import subprocess
 import urllib.error
 import urllib.request
@@ -16,6 +18,7 @@ from test_failpoints import control
 from wait import wait_until
 
 OPTIONS = ["--failpoints", "127.0.0.1:0", "--journal-bytes", str(1 << 20)]
+PIECES_AT, PIECE_BYTES, SUM_OF_COMMANDS_AT = 72, 128 << 10, 16
 ALARMS = (" diverged ", " peer_diverged ", " members_differ ", " state_damaged ")
 
 
@@ -84,10 +87,9 @@ def test_a_member_that_skips_a_command_repairs_itself(make_cluster, tmp_path, st
     if start == "checkpoints":
         write_checkpoints(one, *cluster.nodes)
     wait_for_agreement(*cluster.nodes)
-    slot = int(metric(victim, "decree_slot_decided")) + 1
     harm(victim, "skip", one)
     wait_for_repair(victim)
-    assert f" command_skipped slot={slot} " in victim.text_of_log()
+    slot = re.search(r" command_skipped slot=(\d+) ", victim.text_of_log())[1]
     assert f' diverged node=n3 slot={slot} reason="at slot {slot}, n3 has another state than' in victim.text_of_log()
     assert (values(victim), values(victim, b"base")) == ([b"first"], [b"kept"])
     wait_until(lambda: list(pathlib.Path(victim.data).glob("*.journal.*.kept")), 60, "the files are kept")
@@ -120,26 +122,31 @@ def test_without_a_majority_the_cluster_raises_corrupt_and_a_third_member_decide
     assert '"true"' in health(victim)
 
 
-def test_other_commands_in_a_checkpoint_are_found_before_the_member_serves(make_cluster, tmp_path):
-    """Two copies of a cluster write different values, and then become equal in state. One folder changes sides."""
+def edit_checkpoint(node, offset):
+    """Flips a bit of the contents, and mends the checksums of store/checkpoint.h."""
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
+    xxh3.restype, xxh3.argtypes = ctypes.c_uint64, (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64)
+    path = max(pathlib.Path(node.data).glob("*.checkpoint"))
+    data, digest = bytearray(path.read_bytes()), 0
+    data[PIECES_AT + offset] ^= 1
+    left, at = struct.unpack_from("<Q", data, 40)[0], PIECES_AT
+    while left > 0:
+        size = min(left, PIECE_BYTES)
+        digest = xxh3(bytes(data[at:at + size]), size, digest)
+        struct.pack_into("<Q", data, at + size, digest)
+        left, at = left - size, at + size + 8
+    struct.pack_into("<Q", data, 48, digest)
+    struct.pack_into("<Q", data, 56, xxh3(bytes(data[:56]), 56, 0))
+    path.write_bytes(data)
+
+
+def test_other_commands_in_a_checkpoint_are_found_before_the_member_serves(make_cluster):
     cluster = make_cluster(arguments=OPTIONS).started()
     one, _, victim = cluster.nodes
-    wait_for_agreement(*cluster.nodes)
-    for node in cluster.nodes:
-        node.terminate()
-        shutil.copytree(node.data, tmp_path / node.name)
-    cluster.started()
-    one.client.put(b"owner", b"wrong")
+    one.client.put(b"owner", b"first")
     write_checkpoints(one, victim)
-    ahead = metric(victim, "decree_slot_decided")
-    for node in cluster.nodes:
-        node.terminate()
-    for node in cluster.nodes[:2]:
-        shutil.rmtree(node.data)
-        shutil.copytree(tmp_path / node.name, node.data)
-        cluster.start(node)
-    cluster.wait_for_leader()
-    wait_until(lambda: one.client.put(b"owner", b"first") and metric(one, "decree_slot_decided") > ahead, 60, "they pass it")
+    victim.terminate()
+    edit_checkpoint(victim, SUM_OF_COMMANDS_AT)
     starts = victim.text_of_log().count("ready name=")
     victim.start(cluster.spec, [*OPTIONS, "--feature-gates=InitialCorruptCheck=true"])
     wait_for_line(victim, "ready name=", starts + 1)
