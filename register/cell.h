@@ -57,7 +57,7 @@ struct cell {
     uint64_t record;  /* the last record that replies about this key must wait for */
 
     /* The proposer's part. */
-    uint64_t counter;                      /* of the ballots of this run; 0: none yet */
+    uint64_t counter;                      /* the round of this run's last ballot; 0: none yet */
     struct decree_ballot highest;          /* seen in a refusal */
     struct decree_ballot hold;             /* a prepare quorum promised it for every version */
     uint64_t hold_latest;                  /* the latest version then, which was chosen ... */

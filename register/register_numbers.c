@@ -7,6 +7,8 @@
 #include "registers_core.h"
 
 #define NUMBERS_AHEAD (UINT64_C(1) << 36) /* days under full load */
+#define LATE_ROUNDS (UINT64_C(1) << 62)
+#define LATE_BITS 16u
 #define MASKED_INCARNATION_BITS 7u
 
 void registers_extend_numbers(struct decree_registers *registers)
@@ -25,13 +27,20 @@ void registers_extend_numbers(struct decree_registers *registers)
         registers->outbox.wanted = record;
 }
 
-uint64_t registers_ballot_bits(const struct decree_registers *registers)
+static uint64_t registers_ballot_bits(const struct decree_registers *registers)
 {
     if (registers->ballot_mask == 0)
         return registers->incarnation;
     return UINT64_C(1) << (INCARNATION_BITS - 1) |
            registers->ballot_mask << MASKED_INCARNATION_BITS |
            registers->incarnation % (1u << MASKED_INCARNATION_BITS);
+}
+
+uint64_t registers_next_round(const struct decree_registers *registers, uint64_t above)
+{
+    uint64_t step = UINT64_C(1) << (above < LATE_ROUNDS ? INCARNATION_BITS : LATE_BITS);
+
+    return above - above % step + step + registers_ballot_bits(registers) % step;
 }
 
 void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,

@@ -8,6 +8,9 @@
  * The low 24 bits of a ballot's round only have to differ between the starts of a node. They are the incarnation,
  * which an old copy of the journal repeats. So while the engine cannot exclude such a copy, they are: a set bit,
  * 16 random bits, and the low 7 bits of the incarnation.
+ *
+ * A key for which members compete all the time reaches round 2^62 after some years. From there on a round has only
+ * the low 16 of these bits, so the rest lasts for more than a century.
  */
 #ifndef DECREE_REGISTER_NUMBERS_H
 #define DECREE_REGISTER_NUMBERS_H
@@ -19,7 +22,8 @@
 /* At the end of a step: records the next incarnation if the range of numbers nears its end. */
 void registers_extend_numbers(struct decree_registers *registers);
 
-uint64_t registers_ballot_bits(const struct decree_registers *registers);
+/* Returns a round for a ballot of this start, above the given one. */
+uint64_t registers_next_round(const struct decree_registers *registers, uint64_t above);
 
 /* ---- for the engine ---- */
 

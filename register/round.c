@@ -282,12 +282,10 @@ static struct decree_ballot round_new_ballot(const struct decree_registers *regi
 
     if (ballot_compare(cell->highest, above) > 0)
         above = cell->highest;
-    if (above.round >> INCARNATION_BITS > cell->counter)
-        cell->counter = above.round >> INCARNATION_BITS;
-    cell->counter++;
-    return (struct decree_ballot){.round = cell->counter << INCARNATION_BITS |
-                                           registers_ballot_bits(registers),
-                                  .node = registers->outbox.self};
+    if (above.round > cell->counter)
+        cell->counter = above.round;
+    cell->counter = registers_next_round(registers, cell->counter);
+    return (struct decree_ballot){.round = cell->counter, .node = registers->outbox.self};
 }
 
 void round_prepare(struct decree_registers *registers, struct cell *cell, struct round *round,

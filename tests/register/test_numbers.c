@@ -80,6 +80,23 @@ static void masked_ballots_differ_between_copies_and_between_starts(void **state
     }
 }
 
+static void late_rounds_last_for_a_century(void **state)
+{
+    const struct decree_registers *registers = ((struct bed *)*state)->nodes[1].registers;
+    uint64_t ballots = UINT64_C(20000) * 3600 * 24 * 365 * 100;
+    uint64_t round = (UINT64_C(1) << 62) - (UINT64_C(2) << INCARNATION_BITS), step = 0;
+
+    for (int i = 0; i < 5; i++) {
+        uint64_t next = registers_next_round(registers, round);
+
+        assert_true(next > round);
+        assert_int_equal(next % 65536, registers->incarnation);
+        step = next - round;
+        round = next;
+    }
+    assert_true((REGISTER_ROUND_SANE_MAX - round) / step > ballots);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +104,7 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(masked_ballots_differ_between_copies_and_between_starts,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(late_rounds_last_for_a_century, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
