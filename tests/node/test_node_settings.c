@@ -380,8 +380,8 @@ static void test_a_founder_that_comes_before_the_first_cut_needs_none(void **sta
     finish();
 }
 
-#define OVER(network, test)                                                  \
-    {                                                                        \
+#define OVER(network, test)                                                    \
+    {                                                                          \
 #test " over " network, test, NULL, NULL, (void *)(uintptr_t)(network) \
     }
 #define OVER_ALL(test) \
