@@ -121,7 +121,7 @@ static void greet_remember(struct engine *engine, struct engine_peer *peer,
     if (last->mark.run != greeting->mark.run) {
         peer->needs_answer = true;
         if (last->folder == peer->folder && (last->flags & GREETING_RELEASE_3) == 0)
-            marks_witness(engine, peer->id, last->mark);
+            marks_witness(engine, peer->id, last->mark, false);
     }
     if ((greeting->flags & GREETING_ASKS) != 0)
         peer->needs_answer = true;
@@ -235,7 +235,7 @@ void greet_on_message(struct engine *engine, const struct decree_message *messag
     if (!greet_check_peer_folder(engine, peer) || !marks_compare(engine, peer))
         return;
     if ((greeting.flags & GREETING_RECOGNISES) != 0)
-        marks_witness(engine, peer->id, greeting.mark);
+        marks_witness(engine, peer->id, greeting.mark, true);
     if (peer->state != PEER_RECOGNISED && members->marks.gives_marks)
         peer->needs_answer = true; /* the peer may keep this node's mark from now on */
     peer->state = PEER_RECOGNISED;

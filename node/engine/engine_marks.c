@@ -7,7 +7,7 @@
 
 #define MEMOS_PER_HEARTBEAT 10u /* of the peers, at most */
 #define RUN_STAMP_MASK ((UINT64_C(1) << 28) - 1)
-#define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX))
+#define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
 enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
 
@@ -20,6 +20,7 @@ static void marks_write_peers(const struct engine_marks *marks, struct writer *w
             continue;
         write_varint(writer, marks->peers[seat].id);
         mark_write(marks->peers[seat].mark, writer);
+        write_varint(writer, marks->peers[seat].has_release_3);
     }
 }
 
@@ -28,9 +29,10 @@ static void marks_read_peers(struct engine *engine, struct reader *reader)
     while (!reader->failed && reader_left(reader) > 0) {
         uint64_t id = read_varint(reader);
         struct greeting_mark mark = mark_read(reader);
+        bool has_release_3 = read_varint(reader) == 1;
 
         if (!reader->failed && id <= INT32_MAX)
-            marks_witness(engine, (decree_node_id)id, mark);
+            marks_witness(engine, (decree_node_id)id, mark, has_release_3);
     }
 }
 
@@ -226,8 +228,16 @@ struct greeting_mark marks_of_peer(const struct engine *engine, decree_node_id i
     return kept->id == id ? kept->mark : (struct greeting_mark){0, 0, 0};
 }
 
+bool marks_saw_release_3(const struct engine *engine, decree_node_id id)
+{
+    const struct peer_mark *kept = &engine->members->marks.peers[roster_seat(id)];
+
+    return kept->id == id && kept->has_release_3;
+}
+
 /* A later member at the same seat has a higher id. */
-void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mark mark)
+void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mark mark,
+                   bool has_release_3)
 {
     struct engine_marks *marks = &engine->members->marks;
     struct peer_mark *kept = &marks->peers[roster_seat(id)];
@@ -236,7 +246,7 @@ void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mar
     if (mark.incarnation == 0 || mark.incarnation >= GREETING_INCARNATION_MAX || id < kept->id ||
         !(is_new_start || (mark.run == kept->mark.run && mark.lsn > kept->mark.lsn)))
         return;
-    *kept = (struct peer_mark){id, mark};
+    *kept = (struct peer_mark){id, mark, has_release_3};
     marks->peers_due = !engine->members->config.is_volatile;
 }
 
@@ -247,7 +257,7 @@ void marks_on_vote(struct engine *engine, const struct engine_peer *peer, uint64
 
     mark.lsn = lsn;
     if (run == (mark.run & RUN_STAMP_MASK))
-        marks_witness(engine, peer->id, mark);
+        marks_witness(engine, peer->id, mark, true);
 }
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member)

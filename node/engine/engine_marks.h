@@ -29,11 +29,12 @@
  * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
  * the witnesses had. A witness that crashes forgets the marks of its last milliseconds.
  *
- * BYTES. A memo is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier
+ * BYTES. A memo is the value of a BOOT record, which earlier releases ignore.
+ * A later memo replaces an earlier
  * one of its kind. Each start and each checkpoint appends both kinds.
  *
  *     1, the lineage
- *     2, then for each peer: its id as a varint, and its mark
+ *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
  *
  * A p2a, p2b or decision has the lsn of its sender's mark in the field last, and the low 28 bits of the run in
  * age_ns. The answer ACCEPTED of a register has them in first and next. Earlier releases ignore these fields.
@@ -53,6 +54,7 @@ struct engine_peer;
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
     struct greeting_mark mark;
+    bool has_release_3; /* in the start of that mark */
 };
 
 struct engine_marks {
@@ -106,8 +108,12 @@ void marks_stamp(const struct engine *engine, uint64_t *lsn, uint64_t *run);
 /* All zero: none. */
 struct greeting_mark marks_of_peer(const struct engine *engine, decree_node_id id);
 
+/* Returns true if the peer ran 0.3.0 or later when this node last saw it, in any start. */
+bool marks_saw_release_3(const struct engine *engine, decree_node_id id);
+
 /* Keeps the mark, unless a later one is known. */
-void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mark mark);
+void marks_witness(struct engine *engine, decree_node_id id, struct greeting_mark mark,
+                   bool has_release_3);
 
 /* Such a message of a partner has arrived with these two fields. */
 void marks_on_vote(struct engine *engine, const struct engine_peer *peer, uint64_t lsn,

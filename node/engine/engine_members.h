@@ -147,7 +147,8 @@ bool engine_all_know_users(const struct engine *engine, const char **ret_name);
 /* Returns true if the last greeting of every other member says that it knows runs (register/run.h). */
 bool engine_all_know_runs(const struct engine *engine);
 
-/* Returns true if the last greeting of every other member says that it runs 0.3.0 or a later release. */
+/* Returns true if the last greeting of every other member says that it runs 0.3.0 or a later release.
+ * That greeting may have come before a restart of this node. */
 bool engine_all_have_release_3(const struct engine *engine);
 
 struct engine_recovery {

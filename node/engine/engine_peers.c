@@ -234,13 +234,17 @@ bool engine_all_know_users(const struct engine *engine, const char **ret_name)
     return roster->identity != 0;
 }
 
-static bool peers_all_have(const struct engine_members *members, enum greeting_flag flag)
+/* flag: one that 0.3.0 has. */
+static bool peers_all_have(const struct engine *engine, enum greeting_flag flag)
 {
+    const struct engine_members *members = engine->members;
+
     for (uint32_t i = 0; i < members->peer_count; i++) {
         const struct engine_peer *peer = &members->peers[i];
+        bool has_flag = peer->greeting.mark.run != 0 ? (peer->greeting.flags & flag) != 0
+                                                     : marks_saw_release_3(engine, peer->id);
 
-        if (peer->is_member &&
-            ((peer->greeting.flags & flag) == 0 || peer->state == PEER_OLD_RELEASE))
+        if (peer->is_member && (!has_flag || peer->state == PEER_OLD_RELEASE))
             return false;
     }
     return true;
@@ -248,10 +252,10 @@ static bool peers_all_have(const struct engine_members *members, enum greeting_f
 
 bool engine_all_know_runs(const struct engine *engine)
 {
-    return peers_all_have(engine->members, GREETING_RUNS);
+    return peers_all_have(engine, GREETING_RUNS);
 }
 
 bool engine_all_have_release_3(const struct engine *engine)
 {
-    return peers_all_have(engine->members, GREETING_RELEASE_3);
+    return peers_all_have(engine, GREETING_RELEASE_3);
 }

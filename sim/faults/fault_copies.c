@@ -11,6 +11,12 @@
 
 #define LONELY_STARTS_MAX 40u /* more than a lineage lists */
 
+/* A copy of a node that is a quorum by itself would ask no witness. */
+static bool copy_needs_peers(const struct sim_node *node)
+{
+    return node->member.can_repair && node->member.kept_epoch == node->cluster->roster.epoch;
+}
+
 static bool copy_is_refuted_by(const struct sim_node *node, const struct sim_node *other)
 {
     const struct sim_member *member = &node->member;
@@ -76,6 +82,7 @@ void fault_old_copy(struct faults *faults)
         return;
     if (copy_may_return(faults, node))
         copy_return(faults, node);
-    else if (node->member.copy_incarnation == 0 || prng_below(&faults->prng, 8) == 0)
+    else if (copy_needs_peers(node) &&
+             (node->member.copy_incarnation == 0 || prng_below(&faults->prng, 8) == 0))
         sim_member_copy(node);
 }

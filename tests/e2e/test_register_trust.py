@@ -61,6 +61,18 @@ def test_a_recovery_on_a_member_that_is_not_behind_loses_nothing(cluster):
     assert Registers(away).compare_and_set(b"gone", None, b"again").succeeded
 
 
+def test_a_member_deletes_after_a_restart_while_another_is_down(cluster):
+    one, other, away = cluster.nodes
+    Registers(one).set(b"gone", b"value")
+    wait_for_all(cluster)
+    away.terminate()
+    one.terminate()
+    cluster.start(one)
+    brought_up_to_date(one)
+    assert decree(one, "register", "del", "gone").stdout == "1\n"
+    assert code_of(Registers(other).get, b"gone") == "NOT_FOUND"
+
+
 def test_a_version_that_is_damaged_at_all_members_is_lost_for_good(cluster):
     one, other, _ = cluster.nodes
     wait_for_all(cluster)
