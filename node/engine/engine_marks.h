@@ -29,7 +29,7 @@
  * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
  * the witnesses had. A witness that crashes forgets the marks of its last milliseconds.
  *
- * BYTES. A memo is the value of a BOOT record, which earlier releases ignore.
+ * BYTES, as commit 56c9e1cc first writes them. A memo is the value of a BOOT record, which earlier releases ignore.
  * A later memo replaces an earlier
  * one of its kind. Each start and each checkpoint appends both kinds.
  *
