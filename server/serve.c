@@ -249,7 +249,7 @@ static uint64_t member_other_bytes(const struct member *member)
     struct ordered_log_stats log;
 
     ordered_log_stats(member->log_backend.items, &log);
-    return log.memory_bytes;
+    return log.memory_bytes + member->backend.quota.register_bytes;
 }
 
 /* Returns true if there is more to do at once. */
@@ -299,6 +299,7 @@ static void after_node_turn(void *context)
     struct member *member = context;
 
     kv_backend_follow_roster(&member->backend);
+    kv_backend_follow_registers(&member->backend);
     if (member_tidy(member))
         loop_part_stay_awake(&member->part, true);
     if (member_has_front(member))
@@ -465,6 +466,7 @@ static int open_front(struct member *member, char *error_text)
     const struct memory_budget *budget = &member->memory.budget;
     uint32_t election_ms = member_rules(options).election_ms;
     struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
+                                  .streams_max = budget->streams,
                                   .header_bytes_max = options->header_bytes_max,
                                   .header_count_max = options->header_count_max,
                                   .request_bytes_max = (size_t)budget->requests,

@@ -31,3 +31,5 @@ test('node_tls', executable('test_node_node_tls', 'test_node_tls.c', 'member_bed
 foreach name : ['memory_limit', 'spill_heap']
   test(name, executable('test_node_' + name, 'test_' + name + '.c', dependencies: [node_dep, cmocka_dep]), suite: 'node', timeout: 180)
 endforeach
+test('node_settings', executable('test_node_node_settings', 'test_node_settings.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep]), suite: ['node', 'threads'], timeout: 360)
