@@ -30,8 +30,7 @@
  * the witnesses had. A witness that crashes forgets the marks of its last milliseconds.
  *
  * BYTES, as commit 56c9e1cc first writes them. A memo is the value of a BOOT record, which earlier releases ignore.
- * A later memo replaces an earlier
- * one of its kind. Each start and each checkpoint appends both kinds.
+ * A later memo replaces an earlier one of its kind. Each start and each checkpoint appends both kinds.
  *
  *     1, the lineage
  *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
