@@ -34,6 +34,7 @@ struct deferred_calls {
     struct list_link working, waiting;
     /* Of answer.h: */
     unsigned large_answers;  /* being written now */
+    uint64_t spooled_bytes;  /* of answers whose clients are reading them */
     uint32_t pins;           /* of the store, by answers */
     uint64_t waits_since_ms; /* how long compaction has waited for them */
     bool compaction_first;   /* too long: it gets its turn before other large answers */

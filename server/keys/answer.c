@@ -21,7 +21,8 @@
 
 #define LENGTH_BYTES 5u
 #define COMPACTION_WAITS_MS 5000u
-#define UNREAD_MS 60000u                /* that a client may hold up a compaction without reading */
+#define UNREAD_MS 60000u /* that a client may hold up a compaction without reading */
+#define STALLED_MS 200u  /* without reading, after which an answer keeps no other one waiting */
 #define FRAME_BYTES ((size_t)256 << 10) /* of out, from which on pairs become parts */
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
@@ -292,10 +293,11 @@ struct large_answer { /* of a kept call */
     struct byte_buffer whole;
     size_t part, copied; /* parts that are whole; bytes of the frame */
     const struct kv *kv;
-    bool is_measured;   /* it is too large: the first reading only counts its bytes */
-    struct spool spool; /* while it is sent in pieces */
-    size_t size;        /* of the message, likewise; else 0 */
-    uint64_t read_ms;   /* when the client last took a piece */
+    bool is_measured;     /* it is too large: the first reading only counts its bytes */
+    struct spool spool;   /* while it is sent in pieces */
+    size_t size;          /* of the message, likewise; else 0 */
+    size_t counted_bytes; /* in deferred_calls.spooled_bytes */
+    uint64_t read_ms;     /* when the client last took a piece */
 };
 
 static void copy_frame(struct large_answer *large, size_t end)
@@ -405,6 +407,14 @@ static bool holds_up_compaction(const struct large_answer *large, uint64_t now_m
            (!kv_is_tidy(large->kv) || large->kv != call_kv(large->deferred.call));
 }
 
+static void count_spooled(struct large_answer *large, size_t bytes)
+{
+    struct deferred_calls *calls = call_services(large->deferred.call)->deferred_calls;
+
+    calls->spooled_bytes = calls->spooled_bytes - large->counted_bytes + bytes;
+    large->counted_bytes = bytes;
+}
+
 static enum deferred_state sending_step(struct deferred_call *deferred, bool stop)
 {
     struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
@@ -417,6 +427,8 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
         large->read_ms = now_ms;
     if (result > 0)
         return DEFERRED_WORKS;
+    if (result != DECREE_FULL || now_ms - large->read_ms > STALLED_MS)
+        count_spooled(large, 0);
     if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
         return DEFERRED_WAITS;
     assert(result != 0 || large->spool.sent == large->size);
@@ -464,6 +476,7 @@ static void begin_sending(struct large_answer *large)
         spool_whole(large, GRPC_ROOM_BYTES);
     }
     large->read_ms = uv_now(call_services(call)->deferred_calls->loop);
+    count_spooled(large, large->spool.size);
     large->deferred.step = sending_step;
     call->answer = on_room;
 }
@@ -553,6 +566,7 @@ static void answer_later(struct answer *answer)
 struct late_answer { /* of a kept call */
     struct deferred_call deferred;
     void (*again)(struct grpc_call *call);
+    bool has_parts;
 };
 
 /* Clients that ask for large ranges one after the other would hold up compaction for ever. */
@@ -569,10 +583,16 @@ static bool compaction_is_first(struct deferred_calls *calls, const struct kv *k
     return calls->compaction_first;
 }
 
-static bool has_room(struct grpc_call *call)
+/* A read that can wait does so, instead of filling the spools' files. */
+static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct deferred_calls *calls = call_services(call)->deferred_calls;
+    const struct member_memory *memory = call_backend(call)->memory;
 
+    if (memory != NULL && calls->spooled_bytes > memory->budget.spools / 2)
+        return false;
+    if (!has_parts)
+        return grpc_may_answer(call);
     return !compaction_is_first(calls, call_kv(call)) &&
            calls->large_answers < DEFERRED_LARGE_ANSWERS_MAX && grpc_may_answer(call);
 }
@@ -581,7 +601,7 @@ static enum deferred_state late_answer_step(struct deferred_call *deferred, bool
 {
     struct late_answer *late = list_owner(deferred, struct late_answer, deferred);
 
-    if (!stop && !has_room(deferred->call))
+    if (!stop && !has_room(deferred->call, late->has_parts))
         return DEFERRED_WAITS;
     if (deferred_call_resume(deferred, stop))
         late->again(deferred->call);
@@ -593,6 +613,7 @@ static void answer_again(struct answer *answer, void (*again)(struct grpc_call *
 {
     struct grpc_call *call = answer->call;
     struct late_answer *late = calloc(1, sizeof(*late));
+    bool has_parts = answer->part_count > 0;
 
     release(answer, call_kv(call));
     byte_buffer_reset(answer->out, 0);
@@ -601,7 +622,8 @@ static void answer_again(struct answer *answer, void (*again)(struct grpc_call *
         return;
     }
     *late = (struct late_answer){.deferred = {.call = call, .step = late_answer_step},
-                                 .again = again};
+                                 .again = again,
+                                 .has_parts = has_parts};
     grpc_keep(call);
     grpc_lift_own_deadline(call);
     deferred_calls_add(call_services(call)->deferred_calls, &late->deferred);
@@ -613,7 +635,7 @@ void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))
         (answer->part_count == 0 && !needs_spool(answer->call, answer->out->size))) {
         release(answer, call_kv(answer->call));
         grpc_reply_end(answer->call);
-    } else if (answer->part_count > 0 && again != NULL && !has_room(answer->call)) {
+    } else if (again != NULL && !has_room(answer->call, answer->part_count > 0)) {
         answer_again(answer, again);
     } else {
         answer_later(answer);
