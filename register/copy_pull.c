@@ -5,6 +5,7 @@
  */
 #include <assert.h>
 
+#include "floor.h"
 #include "registers_core.h"
 
 #define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a request */
@@ -74,6 +75,7 @@ static int pull_adopt_record(struct decree_registers *registers,
     if (cell == NULL)
         return DECREE_NOMEM;
     error = register_acceptor_adopt(&registers->acceptor, cell, record);
+    floor_count(registers, cell);
     registers_tidy_cell(registers, cell);
     return error;
 }
@@ -88,7 +90,7 @@ static bool pull_adopt_page(struct decree_registers *registers, struct copy_stre
     if (page->value != NULL && !copy_stream_put_bytes(stream, page->value->data, page->value->size))
         return false;
     do {
-        error = copy_stream_take_record(stream, registers->value_bytes_max, &record);
+        error = copy_stream_take_record(stream, COPY_VALUE_BYTES_MAX, &record);
         if (error == 0)
             error = pull_adopt_record(registers, &record);
     } while (error == 0);

@@ -39,12 +39,6 @@ static uint64_t register_bytes(struct backend *backend)
     return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
 }
 
-static struct kv_quota *current_quota(struct kv_backend *backend)
-{
-    backend->quota.register_bytes = register_bytes(&backend->base);
-    return &backend->quota;
-}
-
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
  * alone. */
 static int note_full(struct backend *backend, int error)
@@ -195,7 +189,7 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
 
 static bool room(struct backend *backend, size_t size)
 {
-    return kv_quota_room(current_quota(kv_backend_of(backend)), size);
+    return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -268,7 +262,9 @@ static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uin
     int64_t next = kv_revision(backend->stores.kv) + 1;
 
     kv_apply(backend->stores.kv, data, harm == FAILPOINT_SKIP ? 1 : size, &backend->result);
-    if (harm == FAILPOINT_FLIP)
+    if (harm == FAILPOINT_FLIP && kv_revision(backend->stores.kv) < next)
+        failpoints_plan_harm(backend->failpoints, harm);
+    else if (harm == FAILPOINT_FLIP)
         kv_changes(backend->stores.kv, next, next, flip_value, NULL);
 }
 
@@ -349,6 +345,11 @@ void kv_backend_follow_roster(struct kv_backend *backend)
     if (backend->era != roster->era)
         backend->electing_until_ns = uv_hrtime() + backend->rules.election_ms * MS_NS;
     backend->era = roster->era;
+}
+
+void kv_backend_follow_registers(struct kv_backend *backend)
+{
+    backend->quota.register_bytes = register_bytes(&backend->base);
 }
 
 /* ---- saving and loading; see struct decree_machine ---- */
@@ -439,7 +440,7 @@ bool kv_backend_tidy(struct kv_backend *backend)
     if (is_untidy)
         return true;
     if (backend->host != NULL)
-        kv_quota_check(current_quota(backend));
+        kv_quota_check(&backend->quota);
     return more;
 }
 

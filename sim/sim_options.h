@@ -82,6 +82,8 @@
     X(write_short, CHANCE, "share of writes and reads that transfer only a part")                 \
     X(sync_fails, CHANCE, "share of syncs that fail, which ends the node")                        \
     X(medium_fails, CHANCE, "share of direct writes that fail; 0: all writes are cached")         \
+    X(unequal, CHANCE, "share of starts at which a node draws limits and times of its own")       \
+    X(late_founder, COUNT, "1: the last founder does not start with the others; with a roster")   \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \
     X(log_slots_max, COUNT, "limit of slots in a node's memory")                                  \
     X(reads_max, COUNT, "limit of a node's unanswered reads")                                     \
@@ -103,6 +105,7 @@ struct sim_options {
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
     bool founders_have_quorums;          /* else fewer founders than nodes have majorities */
+    bool without_catch_up;               /* see struct engine_members_config */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD

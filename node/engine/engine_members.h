@@ -45,6 +45,7 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
     ENGINE_EVENT_REPAIR_WAITS,     /* for peer, or for a leader; repeated from time to time */
     ENGINE_EVENT_REPAIR_FAILS,     /* no member has a copy of slot; likewise */
+    ENGINE_EVENT_VERSIONS_LOST,    /* of registers, at all members; slot: their number */
     ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
     ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
     ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
@@ -62,7 +63,7 @@ struct engine_event {
 
 struct
     engine_numbers { /* that a start leaves out, against old copies of its folder; may all be 0 */
-    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^62 */
+    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^60 */
     uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
     uint64_t requests;  /* of the registers; below 2^40 */
     uint64_t ballots;   /* below 2^16 */
@@ -84,6 +85,8 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool lacks_base;
     /* A single founder, which has no peer to recognise, uses no slot for a roster before its first change. */
     bool saves_slots;
+    /* For the lab, where only the player begins requests: this node lists no versions of registers for its peers. */
+    bool without_catch_up;
     bool compares; /* see engine_compare.h */
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
@@ -122,6 +125,7 @@ struct engine_progress { /* of a member, as this node sees it */
     bool emptied;  /* it has come with another folder, and must be replaced */
     decree_slot applied;
     uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
+    uint64_t registers_lost;   /* of this node: versions that this run has learned to be lost */
     bool registers_are_late;   /* these are more than the writes of the last moments */
 };
 

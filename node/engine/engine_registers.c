@@ -265,7 +265,7 @@ int engine_register(struct engine *engine, const struct decree_register_request 
 
     assert(engine->started);
     assert(done != NULL);
-    if (registers == NULL)
+    if (registers == NULL || abilities_lack_registers(engine, request->operation))
         return DECREE_MISUSE;
     if (request->operation == DECREE_REGISTER_DELETE && !engine_registers_are_upgraded(engine))
         return DECREE_VERSION;
@@ -508,6 +508,21 @@ struct decree_registers *engine_register_core(const struct engine *engine)
 {
     assert(engine->registers != NULL);
     return engine->registers->core;
+}
+
+uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell == NULL ? 1 : cell->first;
+}
+
+bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
+                           uint64_t version)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell != NULL && cell_version_is_filled(cell_find(cell, version));
 }
 
 void engine_wake_cores(struct engine *engine)

@@ -68,6 +68,7 @@ struct sim_node {
     uint64_t turn_events[SIM_TURN_EVENTS_MAX]; /* times of events for turns, the earliest last */
     unsigned turn_event_count;
     unsigned restless_turns; /* in a row, after which the next one was due at once */
+    unsigned slowness;       /* multiplies its heartbeat and election timeout; 0: not */
     uint64_t boot_ns, clock_offset_ns;
     int64_t clock_skew;                        /* per million */
     struct sim_packet *waiting, **waiting_end; /* arrived while frozen */
@@ -118,7 +119,8 @@ struct sim_cluster {
     uint64_t crashes, checkpoints, transfers, disk_errors;
     uint64_t register_pages; /* sent, for moves and repairs */
     struct sim_member_counts counts;
-    bool has_spread; /* a checkpoint has given a wrong state to another node */
+    bool has_spread;     /* a checkpoint has given a wrong state to another node */
+    bool has_lacked_sum; /* a node has loaded a checkpoint without a sum of commands */
     struct sim_watch watch;
     struct sim_observer observer;
     struct roster roster; /* the latest that any node has applied */

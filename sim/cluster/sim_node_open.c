@@ -7,6 +7,7 @@
 
 #include "random_range.h"
 #include "salvage.h"
+#include "sim_settings.h"
 #include "sim_witness.h"
 
 #define REGISTER_REQUESTS_MAX 512u
@@ -88,6 +89,7 @@ static void node_open_engine(struct sim_node *node, const struct engine_members_
 
     for (unsigned i = 0; i < node->cluster->node_count; i++)
         members[i] = i + 1;
+    sim_settings_of_cores(node, &config.core, &registers);
     error = engine_open(&node->engine, &config);
     assert(error == 0);
     (void)error;
@@ -112,7 +114,10 @@ static int node_load(void *context, const uint8_t *data, size_t size, uint64_t b
 
 static int node_load_end(void *context)
 {
-    return engine_load_end(((struct sim_node *)context)->engine);
+    int error = engine_load_end(((struct sim_node *)context)->engine);
+
+    sim_tally_on_loaded(context);
+    return error;
 }
 
 static int node_open_journal(struct sim_node *node, struct store_error *ret_error)
@@ -128,6 +133,7 @@ static int node_open_journal(struct sim_node *node, struct store_error *ret_erro
     };
 
     snprintf(name, sizeof(name), "n%u", node->id);
+    sim_settings_of_journal(node, &options);
     return sim_journal_open(&node->journal, &options, ret_error);
 }
 
@@ -186,13 +192,15 @@ static int node_read_folder(struct sim_node *node, const struct standing *standi
                             decree_slot machine_slot, struct store_error *ret_error)
 {
     struct roster_contact contact = sim_member_contact(node->id);
-    struct engine_members_config config = {.standing = standing,
-                                           .contact = &contact,
-                                           .numbers = node_numbers(node, standing),
-                                           .machine_slot = machine_slot,
-                                           .compares = node->cluster->options->compare != 0,
-                                           .on_event = sim_member_on_event,
-                                           .context = node};
+    struct engine_members_config config = {
+        .standing = standing,
+        .contact = &contact,
+        .numbers = node_numbers(node, standing),
+        .machine_slot = machine_slot,
+        .without_catch_up = node->cluster->options->without_catch_up,
+        .compares = node->cluster->options->compare != 0,
+        .on_event = sim_member_on_event,
+        .context = node};
     struct engine_checks checks = sim_tally_checks(node);
     struct salvage_summary summary;
     int error = node_open_journal(node, ret_error);
