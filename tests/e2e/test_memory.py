@@ -114,7 +114,8 @@ def put_surely(client, number):
 
 def fill(nodes, numbers, writers=4):
     at_once(writers, lambda writer: on_own_connection(
-        nodes[writer % len(nodes)], lambda client: [put_surely(client, number) for number in numbers[writer::writers]]), range(writers))
+        nodes[writer % len(nodes)], lambda client: [put_surely(client, number) for number in numbers[writer::writers]]),
+        range(writers))
 
 
 def restart(cluster, node):
@@ -158,12 +159,16 @@ def text_of(data):
 
 
 def assert_range_in_json(node):
-    answer, text, number = post(node, "/v3/kv/range", key=text_of(b"k"), range_end=text_of(b"l")), b"", 0
-    while piece := answer.read(VALUE_BYTES):
-        *pairs, text = (text + piece).split(b"},{")
-        for pair in pairs:
-            assert pair.endswith(b'"value":"%s"' % base64.b64encode(value_of(number)))
-            number += 1
+    """curl reads it, because the server drops a client that pauses, as this process does while it parses 2 GB."""
+    path, text, number = node.data + ".json", b"", 0
+    subprocess.run(["curl", "--silent", "--show-error", "--output", path, f"http://{node.endpoint}/v3/kv/range",
+                    "--data", json.dumps({"key": text_of(b"k"), "range_end": text_of(b"l")})], check=True)
+    with open(path, "rb") as answer:
+        while piece := answer.read(VALUE_BYTES):
+            *pairs, text = (text + piece).split(b"},{")
+            for pair in pairs:
+                assert pair.endswith(b'"value":"%s"' % base64.b64encode(value_of(number)))
+                number += 1
     assert number == VALUES - 1 and text.endswith(b'%s"}],"count":"%d"}' % (base64.b64encode(value_of(number)), VALUES))
 
 
@@ -212,7 +217,8 @@ def test_answers_larger_than_the_memory(limited):
     peaks.report("burst")
     everything = {"key": text_of(b"k"), "range_end": text_of(b"l")}
     stalled = [ask_and_never_read(node, b"/v3/kv/range", **everything) for _ in range(8)]
-    stalled += [ask_and_never_read(node, b"/v3/kv/range", key=text_of(key_of(0)), range_end=text_of(key_of(8))) for _ in range(50)]
+    stalled += [ask_and_never_read(node, b"/v3/kv/range", key=text_of(key_of(0)), range_end=text_of(key_of(8)))
+                for _ in range(50)]
     stalled += [ask_and_never_read(node, b"/v3/watch", create_request={**everything, "start_revision": 1}) for _ in range(50)]
     at_once(2, lambda check: check(), [  # in two threads, because this process holds each answer several times
         lambda: [assert_range(node), assert_range(node, range(VALUES - 1, -1, -1), sort_order="DESCEND", sort_target="VALUE")],
@@ -243,10 +249,11 @@ def test_answers_larger_than_the_memory(limited):
     watch.create(b"k", b"l", prev_kv=True)
     lines = post(node, "/v3/watch", create_request={"key": text_of(key_of(0)), "range_end": text_of(key_of(20)), "prev_kv": True})
     assert json.loads(lines.readline())["result"]["created"]
-    assert_pairs(node.client.delete(b"k", b"l", prev_kv=True, timeout=SECONDS).prev_kvs, range(VALUES))
-    assert_pairs([event.prev_kv for event in watch.next().events], range(VALUES))
+    deleted = node.client.delete(b"k", b"l", prev_kv=True, timeout=SECONDS)
     assert [event["prev_kv"]["value"] for event in json.loads(lines.readline())["result"]["events"]] == [
         text_of(value_of(number)) for number in range(20)]
+    assert_pairs(deleted.prev_kvs, range(VALUES))
+    assert_pairs([event.prev_kv for event in watch.next().events], range(VALUES))
     watch.close()
     peaks.report("a deletion of all, with its previous values in the answer and in one event")
 
@@ -264,13 +271,15 @@ def test_answers_in_pieces_equal_whole_ones(limited):
 
     for _ in range(24):
         revision = txn(large, [
-            messages.RequestOp(request_put=messages.PutRequest(key=key_of(number), value=NOISE[draw.randrange(9):][:draw.choice([0, 9, 5000])]))
+            messages.RequestOp(request_put=messages.PutRequest(
+                key=key_of(number), value=NOISE[draw.randrange(9):][:draw.choice([0, 9, 5000])]))
             for number in draw.sample(range(3000), 128)]).header.revision
 
     def some_range():
         first = draw.randrange(1500)
         return dict(key=key_of(first), range_end=key_of(first + draw.choice([3, 3000])), limit=draw.choice([0, 0, 5, 1100]),
-                    revision=draw.choice([0, revision, revision - 3]), keys_only=draw.random() < 0.2, count_only=draw.random() < 0.1,
+                    revision=draw.choice([0, revision, revision - 3]), keys_only=draw.random() < 0.2,
+                    count_only=draw.random() < 0.1,
                     sort_order=draw.choice([0, 0, 1, 2]), sort_target=draw.choice([0, 0, 0, 1, 3, 4]))
 
     for _ in range(6):
@@ -279,9 +288,11 @@ def test_answers_in_pieces_equal_whole_ones(limited):
         ops[2:] = [messages.RequestOp(request_txn=messages.TxnRequest(success=ops[2:]))]
         answer = txn(small, ops)
         assert answer.responses == txn(large, ops).responses
-        in_json = [{"request_range": {**request, "key": text_of(request["key"]), "range_end": text_of(request["range_end"])}} for request in ranges]
+        in_json = [{"request_range": {**request, "key": text_of(request["key"]), "range_end": text_of(request["range_end"])}}
+                   for request in ranges]
         in_json[2:] = [{"request_txn": {"success": in_json[2:]}}]
-        assert json_format.Parse(post(small, "/v3/kv/txn", success=in_json).read(), messages.TxnResponse()).responses == answer.responses
+        text = post(small, "/v3/kv/txn", success=in_json).read()
+        assert json_format.Parse(text, messages.TxnResponse()).responses == answer.responses
 
 
 def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited):
@@ -335,7 +346,8 @@ def test_an_index_that_does_not_fit(limited):
     small, large = cluster.nodes
     large.prefix = ()
     cluster.started()
-    small.client.call("/etcdserverpb.Lease/LeaseGrant", messages.LeaseGrantRequest(ID=1, TTL=3600), messages.LeaseGrantResponse, 60)
+    small.client.call("/etcdserverpb.Lease/LeaseGrant", messages.LeaseGrantRequest(ID=1, TTL=3600),
+                      messages.LeaseGrantResponse, 60)
     batches, reason = put_until_refused(small, lambda batch: put_small_keys(small, batch))
     assert "memory limit" in reason and "delete keys and compact" in reason and "memory_full" in small.text_of_log()
     assert metric(small, "decree_memory_full") == 1 and metric(large, "decree_memory_full") == 0
@@ -388,6 +400,6 @@ def test_units_of_the_limit(make_cluster, text, size):
 @pytest.mark.parametrize("text, complaint", [("200", "at least 64MiB"), ("much", "a size such as"), ("-1G", "a size such as"),
                                              ("2GiBs", "a size such as"), ("nan", "a size such as")])
 def test_wrong_limits(tmp_path, text, complaint):
-    result = subprocess.run([DECREE, "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"], capture_output=True, text=True,
-                            env=dict(os.environ, DECREE_MEMORY_LIMIT=text), timeout=60, check=False)
+    result = subprocess.run([DECREE, "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"], capture_output=True,
+                            text=True, env=dict(os.environ, DECREE_MEMORY_LIMIT=text), timeout=60, check=False)
     assert result.returncode == 64 and "DECREE_MEMORY_LIMIT must be " + complaint in result.stderr
