@@ -13,12 +13,12 @@
 
 /* ---- the machine ---- */
 
-/* Now and then the digest is unknown, as during a compaction. */
+/* Now and then the digest is unknown, as during a compaction. That of an empty log must not be 0. */
 static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
 
-    return prng_below(&node->prng, 8) == 0 ? 0 : node->tally.sum + node->tally.error;
+    return prng_below(&node->prng, 8) == 0 ? 0 : ODD_FACTOR + node->tally.sum + node->tally.error;
 }
 
 static struct scrub_slice tally_scrub(void *context, uint64_t work)
