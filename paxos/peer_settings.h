@@ -10,7 +10,7 @@
  * All other limits of struct decree_config bound only what a node does itself. In particular a node takes
  * values of any size from its peers, because a command that it refused would stop the log.
  *
- * The field slot of a heartbeat has the settings, from release 0.3.0 on. 0 stands for unknown ones.
+ * The field slot of a heartbeat has the settings, from commit e59dd66a on. 0 stands for unknown ones.
  *
  *     bits 0 to 4     the binary logarithm of proposals_max
  *     bits 5 to 9     that of log_slots_max
