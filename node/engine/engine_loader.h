@@ -9,7 +9,7 @@
  *                 8  8  base
  *                16  8  sum; see engine_compare.h. Numbers are little-endian
  *
- * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
+ * Commit eca6e676 is the first that writes the sum. The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */
 #ifndef DECREE_NODE_ENGINE_LOADER_H
 #define DECREE_NODE_ENGINE_LOADER_H

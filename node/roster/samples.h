@@ -3,7 +3,7 @@
  *
  * BYTES. Varints: NOTE_SAMPLES, run, epoch, base, kind, the number of samples. Then, for each sample in the order
  * of slots: varints slot and backed; 8 bytes, little-endian, for each of its digests. Later releases may add
- * bytes at the end.
+ * bytes at the end. Commit eca6e676 is the first that sends these notes.
  */
 #ifndef DECREE_NODE_SAMPLES_H
 #define DECREE_NODE_SAMPLES_H

@@ -4,7 +4,8 @@
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
  *
- * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums.
+ * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit eca6e676 is the
+ * first that writes them.
  */
 #ifndef DECREE_NODE_STANDING_H
 #define DECREE_NODE_STANDING_H

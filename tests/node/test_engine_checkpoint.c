@@ -293,7 +293,7 @@ static void test_registers_count_as_state(void **state)
     sink->message(sink->context, &wrapped);
     decree_value_unref(accept.value);
     run(bed, SECOND);
-    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 200);
+    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 600); /* a key's cell */
     close_bed(bed);
 }
 

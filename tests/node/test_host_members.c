@@ -745,9 +745,13 @@ static void runs_wait_until_all_members_have_reported_them(void **state)
     peer->state = PEER_RECOGNISED;
     peer->greeting.flags &= ~(uint64_t)GREETING_RUNS;
     assert_false(engine_all_know_runs(host_engine(n1->host)));
+    UNTIL(engine_witness(host_engine(n1->host), 2).incarnation != 0 &&
+          engine_witness(host_engine(n1->host), 2).is_durable);
     stop(n2);
     stop(n1);
     start(n1);
+    assert_true(engine_all_have_release_3(host_engine(n1->host)));
+    host_engine(n1->host)->members->marks.peers[2].has_release_3 = false;
     assert_false(engine_all_know_runs(host_engine(n1->host)));
     start(n2);
     UNTIL(engine_all_know_runs(host_engine(n1->host)));
