@@ -171,13 +171,13 @@ static void limit_each_line(struct limit_search *search, const char *name,
     (void)fclose(file);
 }
 
-static uint64_t limit_of_resource(int resource)
+/* The C libraries do not agree on the type of a resource, so it is no argument. */
+static uint64_t limit_of_resource(bool is_address_space)
 {
     struct rlimit limit;
+    int result = is_address_space ? getrlimit(RLIMIT_AS, &limit) : getrlimit(RLIMIT_DATA, &limit);
 
-    if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
-        return UINT64_MAX;
-    return limit.rlim_cur;
+    return result != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
 }
 
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
@@ -186,8 +186,8 @@ struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
                                   .groups = {"/", "/"},
                                   .limit = {.bytes = UINT64_MAX,
                                             .source = MEMORY_MACHINE,
-                                            .data_bytes = limit_of_resource(RLIMIT_DATA),
-                                            .address_bytes = limit_of_resource(RLIMIT_AS)}};
+                                            .data_bytes = limit_of_resource(false),
+                                            .address_bytes = limit_of_resource(true)}};
 
     assert(root != NULL);
     limit_lower(&search.limit, option_bytes, MEMORY_OPTION);
