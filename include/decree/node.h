@@ -248,6 +248,8 @@ enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, cons
  * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
 
+typedef uint64_t decree_digest(void *context);
+
 /* Members always compare the commands that they have applied. After this call they compare their states too, at
  * equal slots, which finds an apply that is not deterministic. A node that differs from a majority of the voters
  * ends with DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
@@ -256,8 +258,7 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us);
  * if it has none at the moment. It is called on the loop thread, between commands, about six times in an election
  * timeout, so it should return a number that apply keeps current. Only members with equal versions compare: raise
  * the version when the digest changes. Any thread may call this. */
-void decree_node_compare_states(struct decree_node *node, uint64_t (*digest)(void *context),
-                                uint32_t version);
+void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version);
 
 /* Copies the members as this node knows them. Any thread may call this. */
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list);

@@ -392,8 +392,7 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
 
 /* ---- members ---- */
 
-void decree_node_compare_states(struct decree_node *node, uint64_t (*digest)(void *context),
-                                uint32_t version)
+void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version)
 {
     node_members_compare(&node->members, node->options.machine.context, digest, version);
 }

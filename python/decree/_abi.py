@@ -161,6 +161,7 @@ class decree_sim_result(Structure):
 
 decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)
 decree_register_done = CFUNCTYPE(None, c_void_p, POINTER(decree_register_answer))
+decree_digest = CFUNCTYPE(c_uint64, c_void_p)
 decree_change_done = CFUNCTYPE(None, c_void_p, c_int, c_uint32, c_char_p)
 decree_log_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64)
 decree_delivered = CFUNCTYPE(None, c_void_p, c_int)
@@ -179,7 +180,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_status": (None, c_void_p, POINTER(decree_status)),
     "decree_node_fate": (c_enum, c_void_p, POINTER(c_int), POINTER(c_char_p)),
     "decree_node_spin": (c_int, c_void_p, c_uint32),
-    "decree_node_compare_states": (None, c_void_p, CFUNCTYPE(c_uint64, c_void_p), c_uint32),
+    "decree_node_compare_states": (None, c_void_p, decree_digest, c_uint32),
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),
