@@ -75,7 +75,10 @@ static inline void write_little(struct writer *writer, uint64_t number, size_t s
 {
     uint8_t *space = write_space(writer, size);
 
-    for (size_t i = 0; space != NULL && i < size; i++)
+    if (space == NULL)
+        return;
+#pragma GCC unroll 8 /* the compiler then makes one store of it */
+    for (size_t i = 0; i < size; i++)
         space[i] = (uint8_t)(number >> (8 * i));
 }
 
@@ -96,11 +99,21 @@ static inline void write_u64(struct writer *writer, uint64_t number)
     write_little(writer, number, 8);
 }
 
+/* Far from the end, one look at it serves all bytes. */
 static inline void write_varint(struct writer *writer, uint64_t number)
 {
+    uint8_t *at = writer->at;
+
+    if (writer->failed || (size_t)(writer->end - at) < VARINT_BYTES_MAX) {
+        for (; number >= 0x80; number >>= 7)
+            write_u8(writer, (uint8_t)(number | 0x80));
+        write_u8(writer, (uint8_t)number);
+        return;
+    }
     for (; number >= 0x80; number >>= 7)
-        write_u8(writer, (uint8_t)(number | 0x80));
-    write_u8(writer, (uint8_t)number);
+        *at++ = (uint8_t)(number | 0x80);
+    *at = (uint8_t)number;
+    writer->at = at + 1;
 }
 
 /* The next size bytes, borrowed from the input, or NULL. */

@@ -419,6 +419,11 @@ const struct roster *engine_roster(const struct engine *engine)
     return &engine->members->standing.roster;
 }
 
+bool engine_takes_part(const struct engine *engine)
+{
+    return engine->members == NULL || members_takes_part(engine->members);
+}
+
 enum engine_fate engine_fate(const struct engine *engine)
 {
     return engine->members == NULL ? ENGINE_FATE_NONE : engine->members->fate;

@@ -111,6 +111,9 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 /* The latest roster that is known to be decided. */
 const struct roster *engine_roster(const struct engine *engine);
 
+/* Returns false while the node is a newcomer that lacks the slot that has added it, or is being repaired. */
+bool engine_takes_part(const struct engine *engine);
+
 enum engine_fate engine_fate(const struct engine *engine);
 
 /* The nodes that this one sends to, by index from 0: members, and for some seconds strangers that need an

@@ -162,10 +162,11 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 /* A new member takes part when it has applied the slot that has added it. */
 static bool describe_joining(const struct host *host, char *ret_text, size_t size)
 {
-    struct engine_progress own = host_progress(host, host->self);
+    struct engine_progress own;
 
-    if (own.caught_up || host->fate[0] != '\0')
+    if (engine_takes_part(host->engine) || host->fate[0] != '\0')
         return false;
+    own = host_progress(host, host->self);
     (void)snprintf(ret_text, size, "%s: at slot %" PRIu64,
                    own.in_doubt ? "repairing its data from its peers"
                                 : "fetching the log from its peers",
