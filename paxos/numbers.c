@@ -88,6 +88,11 @@ void paxos_hold_proposals(struct decree_paxos *paxos, bool hold)
     paxos->numbers.holds_proposals = hold;
 }
 
+void paxos_hold_reads(struct decree_paxos *paxos, bool hold)
+{
+    paxos->numbers.holds_reads = hold;
+}
+
 uint64_t paxos_last_incarnation(const struct decree_paxos *paxos)
 {
     return paxos->numbers.recorded;

@@ -23,7 +23,7 @@ struct numbers {
     decree_lsn recorded_lsn; /* of that record, until it is durable; else 0 */
     uint64_t round_end;      /* rounds and batches stay below it */
     uint64_t ballot_leap;    /* the next scout skips so many rounds */
-    bool holds_proposals;
+    bool holds_proposals, holds_reads;
 };
 
 /* ---- for the core ---- */
@@ -50,6 +50,9 @@ void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
 
 /* While they are held, this node's commands are neither proposed nor sent to the leader. */
 void paxos_hold_proposals(struct decree_paxos *paxos, bool hold);
+
+/* The same for reads. */
+void paxos_hold_reads(struct decree_paxos *paxos, bool hold);
 
 /* The highest incarnation that has a record. */
 uint64_t paxos_last_incarnation(const struct decree_paxos *paxos);

@@ -42,8 +42,8 @@ static void core_pump_reads(struct decree_paxos *paxos)
     struct reads *reads = &paxos->reads;
     decree_node_id route = election_route(&paxos->election, outbox);
 
-    if (!paxos->speaking || !reads_wait(reads) || !numbers_have_round(paxos) ||
-        !outbox_has_messages(outbox, OUTBOX_STEP_MESSAGES))
+    if (!paxos->speaking || !reads_wait(reads) || paxos->numbers.holds_reads ||
+        !numbers_have_round(paxos) || !outbox_has_messages(outbox, OUTBOX_STEP_MESSAGES))
         return;
     if (leader_is_current(&paxos->leader)) {
         if (reads->round_count == READ_ROUNDS_MAX)

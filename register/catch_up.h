@@ -76,6 +76,7 @@ struct decree_registers;
 
 struct catch_up { /* all zero: nothing has begun */
     struct catch_up_peer peers[DECREE_MEMBERS_MAX];
+    uint32_t places;                    /* of these, the first so many have ever been in use */
     uint64_t ripe, sampled, sampled_ns; /* positions: changes before ripe are old enough */
     bool has_notes;                     /* catch_up_next_note() may have one before the next tick */
 

@@ -57,6 +57,8 @@ static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_
     if (index == DECREE_MEMBERS_MAX)
         return NULL; /* until the next tick has dropped former members */
     peer = &catch_up->peers[index];
+    if (index >= catch_up->places)
+        catch_up->places = index + 1;
     if (peer->id == id && peer->run == run)
         return peer;
     peer_forget(registers, peer);
@@ -315,7 +317,7 @@ static struct catch_up_progress progress_of_self(const struct decree_registers *
 {
     struct catch_up_progress progress = {.behind = 0};
 
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+    for (uint32_t i = 0; i < registers->catch_up.places; i++) {
         const struct catch_up_incoming *in = &registers->catch_up.peers[i].in;
         uint64_t behind = in->later + (in->list != NULL ? in->listed : 0);
 

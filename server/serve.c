@@ -742,15 +742,17 @@ out:
 int serve_run(const struct serve_options *options, char *error_text)
 {
     struct repair_limit limit = {.count = 0};
+    struct serve_options present = *options;
 
     for (;;) {
         bool is_outdated = false;
-        int error = serve_once(options, &is_outdated, error_text);
+        int error = serve_once(&present, &is_outdated, error_text);
 
         if (!is_outdated)
             return error;
         if (!repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
+        present.force_new_cluster = false; /* the new cluster may have other members by now */
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

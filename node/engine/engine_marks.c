@@ -134,27 +134,37 @@ void marks_prepare(struct engine *engine)
     engine_registers_skip_numbers(engine, numbers->sequences, numbers->requests);
 }
 
+static void marks_begin_to_answer(struct engine *engine)
+{
+    struct engine_members *members = engine->members;
+
+    members->marks.answers = members->due = engine->stepped = true;
+    paxos_hold_reads(engine->paxos, false);
+}
+
 static void marks_confirm(struct engine *engine)
 {
     struct engine_marks *marks = &engine->members->marks;
 
     marks->has_heard = marks->is_confirmed = true;
     marks->read_due = false;
+    marks_begin_to_answer(engine);
     paxos_leap_ballot(engine->paxos, 0);
     engine_registers_mask_ballots(engine, 0);
     marks_on_read(engine);
 }
 
-/* A folder at its first start is no copy of a used one. */
+/* A folder at its first start is no copy of a used one, and a recovery makes a cluster without witnesses. */
 void marks_start(struct engine *engine)
 {
     const struct engine_numbers *numbers = &engine->members->config.numbers;
 
     (void)marks_rewrite(engine);
     paxos_hold_proposals(engine->paxos, true);
+    paxos_hold_reads(engine->paxos, true);
     paxos_leap_ballot(engine->paxos, numbers->ballots);
     engine_registers_mask_ballots(engine, numbers->ballots);
-    if (engine->incarnation == 1)
+    if (engine->incarnation == 1 || engine->members->standing.recovering)
         marks_confirm(engine);
     marks_hear(engine);
 }
@@ -310,16 +320,36 @@ void marks_on_read(struct engine *engine)
     engine->stepped = true;
 }
 
+/* When the present wait for the peers ends; UINT64_MAX: there is none. */
+static uint64_t marks_wait_ends_ns(const struct engine_members *members)
+{
+    const struct engine_marks *marks = &members->marks;
+
+    if (marks->has_heard)
+        return UINT64_MAX;
+    if (marks->hearing_ends_ns != 0)
+        return marks->hearing_ends_ns;
+    return marks->answers ? UINT64_MAX : members->started_ns + members->election_ns / 2;
+}
+
 uint64_t marks_wake_at(const struct engine *engine)
 {
     const struct engine_marks *marks = &engine->members->marks;
-    uint64_t at_ns = marks->peers_due ? marks->peers_at_ns : UINT64_MAX;
+    uint64_t memo_ns = marks->peers_due ? marks->peers_at_ns : UINT64_MAX;
+    uint64_t wait_ns = marks_wait_ends_ns(engine->members);
 
     if (marks->lineage_due)
         return engine->now_ns;
-    return !marks->has_heard && marks->hearing_ends_ns != 0 && marks->hearing_ends_ns < at_ns
-               ? marks->hearing_ends_ns
-               : at_ns;
+    return wait_ns < memo_ns ? wait_ns : memo_ns;
+}
+
+static void marks_end_wait(struct engine *engine)
+{
+    struct engine_marks *marks = &engine->members->marks;
+
+    marks->has_heard = marks->hearing_ends_ns != 0;
+    marks->read_due = marks->read_due || !marks->answers;
+    marks_begin_to_answer(engine);
 }
 
 void marks_turn(struct engine *engine)
@@ -334,9 +364,8 @@ void marks_turn(struct engine *engine)
     if (!marks->gives_marks && marks->listed_lsn != 0 &&
         marks->listed_lsn <= engine->persisted_stepped)
         marks->gives_marks = members->has_news = members->due = true;
-    if (!marks->has_heard && marks->hearing_ends_ns != 0 &&
-        engine->now_ns >= marks->hearing_ends_ns)
-        marks->has_heard = marks->read_due = members->due = true;
+    if (engine->now_ns >= marks_wait_ends_ns(members))
+        marks_end_wait(engine);
     if (marks->read_due) {
         struct decree_event event = {.type = DECREE_EVENT_READ, .u.read = MARKS_READ};
 

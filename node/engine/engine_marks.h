@@ -12,7 +12,8 @@
  *
  * THE HEARING. A member that was away is no witness, and may answer first. So a start takes no part until all
  * peers have answered, or for half an election timeout after the first answer. When all have answered, the
- * start is confirmed: it has no twin that any member knows.
+ * start is confirmed: it has no twin that any member knows. Some answers need no peer: those to outside proposers,
+ * and all of a node that is a quorum by itself. They wait likewise, or as long from the start if no peer answers.
  *
  * UNTIL IT IS CONFIRMED, a start assumes that it has twins:
  *
@@ -27,7 +28,8 @@
  *
  * BEYOND ANY PROTOCOL. If no witness answers, a copy and the members that were away look exactly like a cluster
  * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
- * the witnesses had. A witness that crashes forgets the marks of its last milliseconds.
+ * the witnesses had. So does a copy from a time when the member had no peers, until a later member greets it.
+ * A witness that crashes forgets the marks of its last milliseconds.
  *
  * BYTES, as commit 56c9e1cc first writes them. A memo is the value of a BOOT record, which earlier releases ignore.
  * A later memo replaces an earlier one of its kind. Each start and each checkpoint appends both kinds.
@@ -68,6 +70,7 @@ struct engine_marks {
     bool gives_marks;         /* that memo is durable */
     uint64_t hearing_ends_ns; /* 0: no peer has answered */
     bool has_heard, is_confirmed;
+    bool answers; /* it has heard, or no peer has answered for as long */
     bool read_due;
 };
 

@@ -113,12 +113,15 @@ void members_on_load(struct engine *engine)
     members_apply(engine, &configuration);
 }
 
-/* Returns true while the folder may be an emptied one: neither the roster nor a peer has accepted it. */
+/* Returns true while the folder may be an old copy (engine_marks.h), or an emptied one: neither the roster nor a
+ * peer has accepted it. */
 static bool members_is_unconfirmed(const struct engine_members *members)
 {
     const struct standing *standing = &members->standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
+    if (!members->marks.answers)
+        return true;
     if (self == NULL || self->folder == members->config.folder || !standing->fresh ||
         standing->roster.count == 1)
         return false;
@@ -400,6 +403,7 @@ void members_start(struct engine *engine)
     members->recent[0] = members->recent[1] = engine->applied;
     members_spread_roster(engine);
     marks_start(engine);
+    members_update_registers(engine);
     members->new_peers = false;
     members_report(engine, ENGINE_EVENT_PEERS, 0, 0);
 }

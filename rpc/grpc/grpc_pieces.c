@@ -53,6 +53,8 @@ static int piece_to_client(struct grpc_call *call, const struct grpc_piece *piec
 
     if (error != 0)
         return error;
+    if (!call->opened && piece->at == 0) /* a client that does not read keeps none of the budget */
+        http2_forget_request(stream);
     if (!stream->begun)
         http2_answer_begin(stream, grpc_reply_headers, 2);
     if (prefix_bytes > 0)

@@ -252,6 +252,8 @@ static bool flow_awaits_client(const struct http2_stream *stream)
 {
     if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))
         return false;
+    if (!list_alone(&stream->ready_link) && http2_may_answer(stream))
+        return false; /* its messages wait for the handler */
     if (stream->in_parts && stream->paused)
         return stream->wants_room;
     return !stream->complete || stream->in_parts;

@@ -201,8 +201,11 @@ static void journal_fetch(struct journal *port, const struct decree_fetch *fetch
     struct sim_journal *journal = journal_of(port);
     struct fetch_order order = {.fetch = *fetch, .after = journal->appended_lsn};
 
-    if (prng_below(&journal->prng, 20) != 0) /* else it is forgotten, as the port allows */
-        journal_order(journal, &order, random_between(&journal->prng, 0, SIM_MILLISECOND));
+    if (prng_below(&journal->prng, 20) == 0) /* it is forgotten, as the port allows */
+        return;
+    if (journal->count > 0 && !journal->troubled) /* as in store/journal_writer.c */
+        journal_ask_start(journal, journal->world->now_ns);
+    journal_order(journal, &order, random_between(&journal->prng, 0, SIM_MILLISECOND));
 }
 
 int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,

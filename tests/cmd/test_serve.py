@@ -199,7 +199,7 @@ class ServeTest(unittest.TestCase):
             if events[-1] == "leader_changed":
                 process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT), 0)
-        self.assertEqual(events[0], "replayed")
+        self.assertEqual(events[:2], ["memory_limit", "replayed"])
         self.assertEqual(events[-1], "stopped")
 
     def test_a_second_signal_ends_it_at_once(self):

@@ -169,6 +169,18 @@ def test_rot_in_memory_is_mended_from_the_folder_until_it_is_too_frequent(make_c
     assert "test the memory" in node.text_of_log()
 
 
+def test_a_repair_does_not_force_a_new_cluster_again(make_cluster):
+    options = [*OPTIONS, "--corrupt-check-time", "100ms"]
+    single = make_cluster(1, options).started()
+    node, = single.nodes
+    node.terminate()
+    node.start(single.spec, [*options, "--force-new-cluster"])
+    single.wait_for_leader()
+    harm(node, "flip", node)
+    wait_for_line(node, "ready name=", 3)
+    assert node.text_of_log().count(" recovered ") == 1
+
+
 def test_restarts_compactions_and_transfers_raise_no_alarm(make_cluster):
     cluster = make_cluster(arguments=[*OPTIONS, "--feature-gates", "CompactHashCheck=true"]).started()
     one, other, away = cluster.nodes

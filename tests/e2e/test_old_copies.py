@@ -4,11 +4,14 @@ import concurrent.futures
 import pathlib
 import shutil
 import signal
+import subprocess
 
 import pytest
 
 from etcd_operator import metric
 from load import Load, brought_up_to_date
+from nodes import DECREE
+from ports import free_ports
 from rpc import Failure
 from wait import wait_until
 
@@ -102,3 +105,13 @@ def test_the_same_copy_is_repaired_twice(cluster, victim):
         return_copy(victim)
         cluster.start(victim)
         assert_repaired(cluster, victim, keys)
+
+
+def test_the_only_voter_writes_after_a_restart_although_its_learner_is_silent(single):
+    node, = single.nodes
+    url = f"http://127.0.0.1:{free_ports(1)[0]}"
+    subprocess.run([DECREE, "member", "add", "absent", "--learner", "--peer-urls", url, "--endpoints", node.endpoint],
+                   check=True, timeout=60)
+    node.terminate()
+    single.started()
+    write_at(node, b"key")

@@ -757,6 +757,33 @@ static void runs_wait_until_all_members_have_reported_them(void **state)
     UNTIL(engine_all_know_runs(host_engine(n1->host)));
 }
 
+static void note_reply(void *argument, int error, const struct decree_register_message *reply)
+{
+    (void)reply;
+    *(int *)argument = error;
+}
+
+/* The folder might be an old copy, which only a peer can show. */
+static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
+{
+    struct decree_register_message prepare = {.type = DECREE_REGISTER_PREPARE,
+                                              .key = {.data = (const uint8_t *)"k", .size = 1},
+                                              .version = 1,
+                                              .ballot = {1, UINT32_C(1) << 31}};
+    int error = 1;
+
+    (void)state;
+    found(2);
+    stop(n2);
+    stop(n1);
+    start(n1);
+    assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error),
+                     DECREE_FULL);
+    UNTIL(host_engine(n1->host)->members->marks.answers);
+    assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error), 0);
+    UNTIL(error == 0);
+}
+
 static void an_incomplete_first_start_is_harmless(void **state)
 {
     struct disk_journal_options options = {
@@ -807,6 +834,7 @@ int main(void)
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
         OVER("tcp", users_wait_for_the_identity_and_for_old_members),
         OVER("tcp", runs_wait_until_all_members_have_reported_them),
+        OVER("tcp", an_outside_proposer_waits_for_the_peers_after_a_start),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };
 
