@@ -202,13 +202,14 @@ class Changed:
 
     def start(self, folder):
         _, second, third, *later = self.make_nodes(folder)
+        earlier = {node: node.text_of_log().count(" info serving ") if os.path.exists(node.log) else 0
+                   for node in (second, third, *later)}
         self.cluster.start(second, third)
         for node in later:
             self.join(node, second)
         self.voters = [second, third, later[0]]
         for node in (*self.voters, later[1]):
-            wait_until(lambda one=node: " info serving " in one.text_of_log().rpartition(" info started ")[2], TIMEOUT,
-                       f"{node.name} serves")
+            wait_until(lambda one=node: one.text_of_log().count(" info serving ") > earlier[one], TIMEOUT, f"{node.name} serves")
 
     def join(self, node, via):
         node.serve("--name", node.name, "--cluster", f"{node.name}={node.peer},{via.name}={via.peer}", "--initial-cluster-state",

@@ -12,7 +12,7 @@ from etcd_operator import metric
 from load import Load, brought_up_to_date
 from nodes import DECREE
 from ports import free_ports
-from rpc import Failure
+from rpc import Client, Failure
 from wait import wait_until
 
 
@@ -42,17 +42,20 @@ def write_at(node, prefix):
 
 
 def is_acknowledged(node, key):
+    client = Client(node.endpoint)
     try:
-        node.client.put(key, b"value")
+        client.put(key, b"value")
     except Failure:
         return False
+    finally:
+        client.close()
     return True
 
 
 def start_alone(cluster, node):
-    starts = node.text_of_log().count(" started ")
+    starts = node.text_of_log().count("ready name=")
     cluster.start(node)
-    wait_until(lambda: node.text_of_log().count(" started ") > starts, 60, f"{node.name} has started")
+    wait_until(lambda: node.text_of_log().count("ready name=") > starts, 60, f"{node.name} has started")
 
 
 def assert_repaired(cluster, victim, keys):
