@@ -9,6 +9,7 @@
 
 #include "ballot.h"
 #include "lab_cluster.h"
+#include "mark.h"
 #include "register_record.h"
 
 struct cluster_record {
@@ -120,7 +121,8 @@ static void records_read_register(struct lab_cluster *cluster, const struct sim_
         note.step = "promised";
     } else if (read->kind == REGISTER_VOTE || read->kind == REGISTER_LATE_VOTE) {
         record->type = DECREE_RECORD_ACCEPT;
-        record->tally = cluster_chosen_on_write(cluster, node, &record->vote, NULL);
+        if (!mark_is_blank(read->mark)) /* a blank is never chosen */
+            record->tally = cluster_chosen_on_write(cluster, node, &record->vote, NULL);
         note.step = "accepted";
     } else {
         record->type = DECREE_RECORD_DECIDE;
