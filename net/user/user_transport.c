@@ -280,7 +280,7 @@ static struct encoded_message *copy_frame(const uint8_t *frame, size_t size,
     return encoded;
 }
 
-void decree_transport_deliver(struct decree_transport *user, const uint8_t *frame, size_t size)
+void decree_transport_deliver(struct decree_transport *transport, const uint8_t *frame, size_t size)
 {
     struct encoded_message *encoded;
     struct user_frame_head head;
@@ -288,21 +288,21 @@ void decree_transport_deliver(struct decree_transport *user, const uint8_t *fram
     assert(frame != NULL || size == 0);
     if (!user_frame_read(&head, frame, size, FRAME_BYTES_MAX_DEFAULT) ||
         !user_frame_is_sound(frame, size)) {
-        user_drop(user, DROP_GARBAGE, 0, 1);
+        user_drop(transport, DROP_GARBAGE, 0, 1);
         return;
     }
     encoded = copy_frame(frame, size, &head);
-    user_lock(user);
-    if (!is_for_us(user, &head)) {
-        user_note_foreign(user, &head);
+    user_lock(transport);
+    if (!is_for_us(transport, &head)) {
+        user_note_foreign(transport, &head);
         encoded_message_free(encoded);
     } else if (encoded == NULL) {
-        user->counters.dropped++;
-        user_note_drop(user, DROP_NO_MEMORY, head.from, 1);
+        transport->counters.dropped++;
+        user_note_drop(transport, DROP_NO_MEMORY, head.from, 1);
     } else {
-        user_keep_frame(user, encoded);
+        user_keep_frame(transport, encoded);
     }
-    user_unlock(user);
+    user_unlock(transport);
 }
 
 static void hints_add(struct hints *hints, decree_node_id id)
@@ -314,14 +314,14 @@ static void hints_add(struct hints *hints, decree_node_id id)
         hints->ids[hints->count++] = id;
 }
 
-void decree_transport_unreachable(struct decree_transport *user, decree_node_id member)
+void decree_transport_unreachable(struct decree_transport *transport, decree_node_id member)
 {
-    user_lock(user);
-    if (user_is_peer(user, member)) {
-        hints_add(&user->unreachable, member);
-        user_wake(user);
+    user_lock(transport);
+    if (user_is_peer(transport, member)) {
+        hints_add(&transport->unreachable, member);
+        user_wake(transport);
     }
-    user_unlock(user);
+    user_unlock(transport);
 }
 
 /* Delivers one message of a batch in chunk. Returns its size, or 0 if the bytes are no message. */
@@ -520,9 +520,9 @@ int decree_transport_new(struct decree_transport **ret_transport,
     return 0;
 }
 
-void decree_transport_allow_any_id(struct decree_transport *user)
+void decree_transport_allow_any_id(struct decree_transport *transport)
 {
-    user->allows_any_id = true;
+    transport->allows_any_id = true;
 }
 
 bool user_transport_allows_any_id(struct decree_transport *user)
@@ -530,31 +530,31 @@ bool user_transport_allows_any_id(struct decree_transport *user)
     return user->allows_any_id;
 }
 
-void decree_transport_free(struct decree_transport *user)
+void decree_transport_free(struct decree_transport *transport)
 {
-    if (user == NULL)
+    if (transport == NULL)
         return;
-    assert(user->config.self == 0); /* its node was closed */
-    pthread_mutex_destroy(&user->lock);
-    free(user);
+    assert(transport->config.self == 0); /* its node was closed */
+    pthread_mutex_destroy(&transport->lock);
+    free(transport);
 }
 
-decree_node_id decree_transport_address(struct decree_transport *user)
+decree_node_id decree_transport_address(struct decree_transport *transport)
 {
     decree_node_id self;
 
-    user_lock(user);
-    self = user->config.self;
-    user_unlock(user);
+    user_lock(transport);
+    self = transport->config.self;
+    user_unlock(transport);
     return self;
 }
 
-void decree_transport_counters(struct decree_transport *user,
+void decree_transport_counters(struct decree_transport *transport,
                                struct decree_transport_counters *ret_counters)
 {
-    user_lock(user);
-    *ret_counters = user->counters;
-    user_unlock(user);
+    user_lock(transport);
+    *ret_counters = transport->counters;
+    user_unlock(transport);
 }
 
 uint32_t user_transport_frame_bytes_max(const struct decree_transport *user)

@@ -53,6 +53,14 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
+/* A compaction keeps the deletions of its own revision. So a fully compacted store takes one more write, or no later
+ * compaction could free them. */
+static bool is_out_of_memory(struct backend *backend)
+{
+    return member_memory_is_full(backend->memory) &&
+           kv_compacted(backend->ops->kv(backend)) < kv_revision(backend->ops->kv(backend));
+}
+
 /* Takes the reference to value, which is NULL when out of memory. */
 static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
@@ -60,7 +68,7 @@ static int offer_value(struct backend *backend, const struct command *command,
     int error = DECREE_NOMEM;
     bool grows = value != NULL && takes_room(command);
 
-    if (grows && member_memory_is_full(backend->memory))
+    if (grows && is_out_of_memory(backend))
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;

@@ -370,6 +370,23 @@ def test_an_index_that_does_not_fit(limited):
     peaks.report("deletion and compaction")
 
 
+def test_a_full_store_takes_the_write_that_lets_a_compaction_free_its_last_deletion(limited):
+    def compact(revision):
+        node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision, physical=True),
+                         messages.CompactionResponse, SECONDS)
+
+    cluster, _ = limited(1, 70 * 10**6)
+    node, = cluster.started().nodes
+    node.client.call("/etcdserverpb.Lease/LeaseGrant", messages.LeaseGrantRequest(ID=1, TTL=3600),
+                     messages.LeaseGrantResponse, 60)
+    put_until_refused(node, lambda batch: put_small_keys(node, batch))
+    compact(node.client.range(b"s").header.revision)
+    assert metric(node, "decree_memory_full") == 1
+    node.client.put(b"one", b"more")
+    with pytest.raises(rpc.Failure, match="memory limit"):
+        node.client.put(b"two", b"more")
+
+
 def test_registers_count_as_state(limited):
     cluster, peaks = limited(1, 70 * 10**6)
     node = cluster.started().nodes[0]
