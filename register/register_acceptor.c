@@ -565,6 +565,8 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
         /* This run keeps fewer versions than the one that wrote the record. */
         if (record->kind == REGISTER_VOTE)
             cell_promise(cell, NULL, true, record->ballot);
+        if (record->kind == REGISTER_COMPACT && record->version > cell->forgotten)
+            cell->forgotten = record->version; /* peers that keep more learn it from this node */
         return 0;
     }
     if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)

@@ -119,6 +119,28 @@ static void test_dropped_changes_are_found_by_a_scan(void **state)
     assert_caught_up(bed);
 }
 
+/* At their restart, nodes 1 and 2 drop the versions by their number before they read the compaction. */
+static void test_a_compaction_reaches_a_node_that_keeps_more_after_restarts(void **state)
+{
+    struct bed *bed = *state;
+
+    for (unsigned i = 0; i < 6; i++)
+        assert_non_null(bed_await(bed, 1, bed_set(bed, 1, "k", "value", 0)));
+    (void)run_ticks(bed);
+    bed->config.keep_versions = 1;
+    bed->links[1][3].cut = true;
+    assert_int_equal(bed_await(bed, 1, bed_forget(bed, 1, "k", 3))->error, 0);
+    bed->links[1][3].cut = false;
+    for (decree_node_id id = 1; id <= 2; id++) {
+        assert_int_equal(bed_persist(bed, id, 0), 0);
+        bed_crash(bed, id);
+        assert_int_equal(bed_start(bed, id), 0);
+    }
+    assert_int_equal(registers_find_cell(bed->nodes[3].registers, bed_key("k"))->first, 1);
+    (void)run_ticks(bed);
+    assert_int_equal(registers_find_cell(bed->nodes[3].registers, bed_key("k"))->first, 3);
+}
+
 static void test_garbage_makes_a_node_learn_nothing(void **state)
 {
     struct bed *bed = *state;
@@ -145,6 +167,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_cost_follows_the_changes, open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_dropped_changes_are_found_by_a_scan, open_bed,
                                         close_bed),
+        cmocka_unit_test_setup_teardown(
+            test_a_compaction_reaches_a_node_that_keeps_more_after_restarts, open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_garbage_makes_a_node_learn_nothing, open_bed,
                                         close_bed),
     };
