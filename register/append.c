@@ -218,6 +218,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
 
     if (round_vote_is_filled(best) && best->version == operation->tried)
         return *best;
+    if (operation->kind == DECREE_REGISTER_DELETE) /* only a round for its version compacts */
+        return (struct round_vote){.value = NULL};
     if (in_round != NULL && in_round->vote.decided)
         return in_round->vote;
     known = operation->in_run ? cell_find(operation->cell, operation->tried) : NULL;

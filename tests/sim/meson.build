@@ -39,6 +39,9 @@ foreach name : ['old_folder', 'late_witness', 'no_witness']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..24'], suite: unsanitized, timeout: 300)
 endforeach
 
+# A deletion is chosen inside a rival's run, which its proposer completes. The lower versions must be gone before the answer.
+test('sim-deletion-in-a-run', simulate, args: ['--registers', '--seed', '8205057'], suite: unsanitized, timeout: 120)
+
 foreach wire : ['1', '2']
   test('sim-wire-' + wire, simulate, args: ['--wire', wire, '--seeds', '1..25'], suite: unsanitized, timeout: 180)
 endforeach
