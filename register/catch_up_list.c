@@ -331,12 +331,13 @@ static struct catch_up_progress progress_of_self(const struct decree_registers *
 struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
                                            decree_node_id member)
 {
-    uint32_t index = peer_index(&registers->catch_up, member);
     const struct catch_up_outgoing *out;
     uint64_t behind;
+    uint32_t index;
 
     if (member == registers->outbox.self)
         return progress_of_self(registers);
+    index = peer_index(&registers->catch_up, member);
     if (index == DECREE_MEMBERS_MAX) /* nothing is listed yet */
         return (struct catch_up_progress){.behind = registers->cells.count};
     out = &registers->catch_up.peers[index].out;

@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine_registers.h"
 #include "host_metrics.h"
 #include "image.h"
 #include "snapshot_file.h"
@@ -34,9 +33,9 @@ static struct engine *backend_engine(struct backend *backend)
 
 static uint64_t register_bytes(struct backend *backend)
 {
-    const struct engine *engine = backend_engine(backend);
+    const struct host *host = kv_backend_of(backend)->host;
 
-    return engine == NULL ? 0 : engine_registers_kept_bytes(engine);
+    return host == NULL ? 0 : host_kept_register_bytes(host);
 }
 
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that

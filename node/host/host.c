@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine_registers.h"
 #include "host_inside.h"
 
 #define ROUNDS_PER_TURN_MAX \
@@ -173,6 +174,11 @@ struct engine *host_engine(struct host *host)
     loop_part_stay_awake(&host->common.part, true);
     engine_set_now(host->engine, uv_hrtime());
     return host->engine;
+}
+
+uint64_t host_kept_register_bytes(const struct host *host)
+{
+    return host->engine == NULL ? 0 : engine_registers_kept_bytes(host->engine);
 }
 
 void host_not_taken(struct host *host)

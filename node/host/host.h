@@ -95,6 +95,9 @@ int host_submit(struct host *host, struct request *request);
  * has met its fate (host_members.h). */
 struct engine *host_engine(struct host *host);
 
+/* About the size of all registers. Unlike host_engine(), it causes no further iteration of the loop. */
+uint64_t host_kept_register_bytes(const struct host *host);
+
 /* After host_engine(): what was asked found no room, so the loop need not stay awake for it. */
 void host_not_taken(struct host *host);
 
