@@ -116,7 +116,7 @@ bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, c
 /* Frees the memory that the body does not use, and counts the rest in the claim's pool. */
 void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
 
-/* The body is whole: the claim waits no longer, and gives back the part of its grant that the body does not use. */
+/* The body is whole: the claim stops waiting, and gives back the part of its grant that the body does not use. */
 void budget_claim_end_body(struct budget_claim *claim, struct byte_buffer *body);
 
 /* These wait. The first two then have so many bytes in their pool, in place of the earlier ones. */

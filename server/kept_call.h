@@ -54,7 +54,7 @@ uint64_t kept_call_register_ms(const struct grpc_call *call);
 /* Whether a call of a register that finds no room may wait for it. */
 bool kept_call_may_wait(const struct grpc_call *call);
 
-/* Answers a call of a register that may wait no longer, and logs that. */
+/* Answers a call of a register that has waited too long, and logs that. */
 void kept_call_refuse_flood(struct grpc_call *call);
 
 /* etcd's error for an error of the backend. */

@@ -47,7 +47,7 @@ static inline bool member_memory_is_full(const struct member_memory *memory)
 /* Logs the limit, its source and the main parts. */
 void member_memory_log(const struct member_memory *memory);
 
-/* Compares the state with its part, and logs when it no longer fits, or fits again. */
+/* Compares the state with its part, and logs when it exceeds it, or fits again. */
 void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats);
 
 #endif

@@ -78,7 +78,7 @@ enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum f
  * last: what is sent to them then does not wait in this process when it dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
-/* What happens to the store's next command, at this member only. */
+/* The fault for the store's next command, at this member only. */
 enum failpoint_harm {
     FAILPOINT_SKIP = 1, /* it counts as an unknown one */
     FAILPOINT_FLIP      /* a bit flips in the value that it has put */

@@ -20,7 +20,7 @@ struct register_load {                     /* all zero at first */
     uint64_t bytes;                        /* of all values */
 };
 
-/* What one request adds. */
+/* The share of one request. */
 struct register_work {
     uint32_t bucket, parts, bytes;
 };
