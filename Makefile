@@ -34,7 +34,7 @@ endef
 give_to_owner = if [ "$$(id -u)" = 0 ]; then chown -R --reference=. $(BUILD)-release; fi
 
 # Once `make lab` or `make test` has built the lab and the console, installations and packages include them.
-has_pages = $(wildcard $(BUILD)/ui/pages.c)
+has_pages = $(wildcard $(BUILD)/web/ui/pages.c)
 without_pages = The lab and the console are left out. To include them, run make lab, and then make $@ again.
 note_pages = $(if $(has_pages)$(findstring -Dpages=,$(MESON_OPTIONS)),,@echo "$(without_pages)")
 
@@ -45,27 +45,27 @@ all: $(BUILD)/build.ninja
 demo:
 	scripts/install-deps build
 	$(MAKE) $(BUILD)/build.ninja
-	ninja -C $(BUILD) cmd/decree
-	$(BUILD)/cmd/decree demo
+	ninja -C $(BUILD) decree
+	$(BUILD)/decree demo
 
 lab:
 	scripts/install-deps build lab
-	ui/install-modules
+	web/ui/install-modules
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dpages=build
-	ninja -C $(BUILD) cmd/decree
+	ninja -C $(BUILD) decree
 	@printf '%s\n' "" "decree now has the lab and the console:" \
-		"  $(BUILD)/cmd/decree lab      opens the lab in your browser" \
-		"  $(BUILD)/cmd/decree serve    starts a store, with its console at http://127.0.0.1:2379/console" \
-		"The folder $(BUILD)/ui/lab holds the lab for any static web server."
+		"  $(BUILD)/decree lab      opens the lab in your browser" \
+		"  $(BUILD)/decree serve    starts a store, with its console at http://127.0.0.1:2379/console" \
+		"The folder $(BUILD)/web/ui/lab holds the lab for any static web server."
 
 # Without the npm registry, the results list the tests of the pages as skipped.
 test:
 	scripts/install-deps build test lab browser
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
-	meson configure $(BUILD) -Dtests=enabled -Dpages=$$(ui/install-modules >&2 && echo build || echo none)
+	meson configure $(BUILD) -Dtests=enabled -Dpages=$$(web/ui/install-modules >&2 && echo build || echo none)
 	ninja -C $(BUILD)
 	meson test -C $(BUILD) --print-errorlogs; status=$$?; scripts/test-results $(BUILD); exit $$status
 
@@ -104,14 +104,14 @@ tsan:
 bench:
 	scripts/install-deps build bench
 	meson setup $$(test ! -f $(BUILD)-release/build.ninja || echo --reconfigure) $(BUILD)-release $(RELEASE) >/dev/null
-	ninja -C $(BUILD)-release cmd/decree benchmarks
+	ninja -C $(BUILD)-release decree benchmarks
 	bench/run --build $(BUILD)-release --csv $(BUILD)-release/bench.csv $(BENCH_OPTIONS)
 
 soak:
 	scripts/install-deps build
 	test -f $(BUILD)-release/build.ninja || meson setup $(BUILD)-release $(RELEASE) $(MESON_OPTIONS)
-	ninja -C $(BUILD)-release cmd/decree
-	exec $(BUILD)-release/cmd/decree sim $(if $(TIME),--for $(TIME),--forever) $(SIM_OPTIONS)
+	ninja -C $(BUILD)-release decree
+	exec $(BUILD)-release/decree sim $(if $(TIME),--for $(TIME),--forever) $(SIM_OPTIONS)
 
 install:
 	$(call check_rights,install)

@@ -92,27 +92,24 @@ endif
 
 # ---- the layers ----
 
-subdir('base')
-subdir('paxos')
-subdir('register')
-subdir('broadcast')
-subdir('log')
-subdir('port')
-subdir('store')
-subdir('proto')
-subdir('loop')
-subdir('tls')
-subdir('rpc')
-subdir('net')
-subdir('node')
-subdir('sim')
+subdir('src/base')
+subdir('src/paxos')
+subdir('src/register')
+subdir('src/machines/broadcast')
+subdir('src/machines/log')
+subdir('src/member')
+subdir('src/journal')
+subdir('src/proto')
+subdir('src/io')
+subdir('src/api')
+subdir('src/sim')
 
 # ---- libdecree: the layers so far, which show decree_* and nothing else ----
 
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
-archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, node_lib], 'sim': [sim_lib]}
-decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, store_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, node_lib, sim_lib] + (with_calls ? [proto_lib] : [])
+archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
+decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
+  engine_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.
@@ -135,16 +132,21 @@ endforeach
 decree_archive = custom_target('libdecree.a', output: 'libdecree.a', command: archive_command,
   build_by_default: is_top, install: is_top, install_dir: get_option('libdir'), install_tag: 'devel')
 installed = [decree_shared, decree_archive]
-subdir('link')
+subdir('packaging/link')
 
 # ---- the rest ----
 
 if with_program
-  subdir('kv')
-  subdir('client')
-  subdir('server')
-  subdir('ui')
-  subdir('cmd')
+  subdir('src/machines/kv')
+  subdir('src/client')
+  subdir('src/server')
+  subdir('web/ui')
+  subdir('src/cmd')
+  decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_rooms,
+    dependencies: cmd_dependencies, install: true)
+  # Scripts that were written for earlier releases run the program as build/cmd/decree.
+  run_command('sh', '-c', 'mkdir -p "$0/cmd" && ln -sf ../decree "$0/cmd/decree"', meson.current_build_dir(), check: false)
+  subdir('src/cmd/completions')
   subdir('packaging')
   installed += [decree_exe, completions]
 endif
@@ -161,7 +163,7 @@ if with_python
   subdir('python')
 endif
 if with_tests
-  subdir('lab')
+  subdir('web/lab')
   subdir('tests')
 endif
 

@@ -30,7 +30,7 @@ class LogMembers(Cluster):
             json.dump({"selfid": i + 1, "path": self.data_folder(i),
                        "groups": [{"id": j + 1, "ip": self.places[j].host, "port": self.peer_ports[j]} for j in self.members],
                        "stimeout": {"heartbeat": HEARTBEAT_MS, "instimeoutbase": ELECTION_MS, "instimeoutrange": 1}}, file)
-        return [self.bench.built("cmd/decree"), "log", file.name, self.endpoint(i)]
+        return [self.bench.built("decree"), "log", file.name, self.endpoint(i)]
 
     def leads(self, i: int) -> bool:
         try:

@@ -66,7 +66,7 @@ class Cluster:
         self.ports, self.peer_ports = [free_port() for _ in places], [free_port() for _ in places]
         self.channels: dict[int, Any] = {}
         if tls:
-            bench.workspace.output(bench.built("cmd/decree"), "cert", "init", "--dir", f"{self.folder}/certs",
+            bench.workspace.output(bench.built("decree"), "cert", "init", "--dir", f"{self.folder}/certs",
                                    *(f"n{i}={places[i].host}" for i in self.members))
         self.processes = {i: self.spawn(i) for i in self.members}
 
@@ -215,7 +215,7 @@ class Decree(Cluster):
 
     def command(self, i: int) -> list[object]:
         cluster = ",".join(f"n{j}={self.peer_endpoint(j)}" for j in self.members)
-        return [self.bench.built("cmd/decree"), "serve", "--name", f"n{i}", "--cluster", cluster, "--listen", self.endpoint(i),
+        return [self.bench.built("decree"), "serve", "--name", f"n{i}", "--cluster", cluster, "--listen", self.endpoint(i),
                 "--data", self.data_folder(i), "--heartbeat-ms", HEARTBEAT_MS, "--election-ms", ELECTION_MS,
                 "--quota-backend-bytes", QUOTA_BYTES, "--max-txn-ops", TXN_OPS_MAX, "--log-level", "warn"]
 

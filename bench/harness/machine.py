@@ -53,7 +53,7 @@ def describe(options: Options) -> dict[str, str]:
         "system": search_file("/etc/os-release", r'^PRETTY_NAME="(.*)"') + f", Linux {platform.release()}",
         "file system": f"{system}: in memory, so syncs cost nothing" if system in IN_MEMORY else f"{system} on {device}",
         "load average before the run": f"{os.getloadavg()[0]:.2f}",
-        "decree": f"{first_line(os.path.join(options.build, 'cmd', 'decree'), '--version')} ({build_kind(options.build)})",
+        "decree": f"{first_line(os.path.join(options.build, 'decree'), '--version')} ({build_kind(options.build)})",
         "commit": first_line("git", "-C", os.path.dirname(__file__), "describe", "--always", "--dirty", "--exclude=*"),
         "etcd": first_line("etcd", "--version").removeprefix("etcd Version: "),
         "libraft": first_line("pkg-config", "--modversion", "raft"),

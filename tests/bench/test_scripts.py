@@ -99,7 +99,7 @@ class Scripts(unittest.TestCase):
         self.program("node_bench", figures(250))
         self.program("floor", "echo the disk is full >&2; exit 3")
         out = self.finish(self.start_run("puts,library"), 1)
-        for words in ("cmd/decree is missing", "raft_bench is missing", "exited with 3: the disk is full"):
+        for words in ("decree is missing", "raft_bench is missing", "exited with 3: the disk is full"):
             self.assertIn(words, out)
             self.assertIn(words, "".join(self.tables()))
         self.assertIn("library, 1000 outstanding: rate", [row["case"] for row in self.rows()])

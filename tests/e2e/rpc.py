@@ -9,7 +9,7 @@ import tempfile
 
 import grpc
 
-PROTO = os.path.join(os.environ["DECREE_SOURCE"], "proto")
+PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 
 
 def load_messages(*names):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """stalls.py -- how long other clients wait while one client asks for very much.
 
-    DECREE=build/cmd/decree DECREE_SOURCE=. /usr/bin/python3 tests/e2e/stalls.py KEYS [CASE...]
+    DECREE=build/decree DECREE_SOURCE=. /usr/bin/python3 tests/e2e/stalls.py KEYS [CASE...]
 
 This is no test of the suite, because its figures depend on the machine. It starts three nodes with a store of so many keys,
 and runs the cases one after the other. Meanwhile another process sends a put and a linearizable get every 5 ms to the
@@ -270,7 +270,7 @@ def connections(client, count):
 
 @case
 def watchers(client, count):
-    build = os.path.dirname(os.path.dirname(os.environ["DECREE"]))
+    build = os.path.dirname(os.environ["DECREE"])
     host, port = client.node.endpoint.split(":")
     client.probe.longest()
     done = subprocess.run([os.path.join(build, "bench", "watch_load"), host, port, "10", "100000", "latency", "10"],

@@ -123,7 +123,7 @@ def test_without_a_majority_the_cluster_raises_corrupt_and_a_third_member_decide
 
 
 def edit_checkpoint(node, offset):
-    """Flips a bit of the contents, and mends the checksums of store/checkpoint.h."""
+    """Flips a bit of the contents, and mends the checksums of src/journal/checkpoint.h."""
     xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
     xxh3.restype, xxh3.argtypes = ctypes.c_uint64, (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64)
     path = max(pathlib.Path(node.data).glob("*.checkpoint"))

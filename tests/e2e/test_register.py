@@ -19,7 +19,7 @@ from nodes import DECREE
 from registers import NoQuorum, Proposer, RegisterLoad, Registers, paxoskv, register
 from wait import pass_time, wait_until
 
-sys.path.append(os.path.join(os.environ["DECREE_SOURCE"], "tests", "rpc"))
+sys.path.append(os.path.join(os.environ["DECREE_SOURCE"], "tests", "io", "rpc"))
 import h2  # noqa: E402 -- frames by hand
 
 SEED = int(os.environ.get("DECREE_TEST_SEED", random.SystemRandom().randrange(1 << 32)))

@@ -15,7 +15,7 @@ from load import Load
 from nodes import DECREE
 from wait import wait_until
 
-PROTO = os.path.join(os.environ["DECREE_SOURCE"], "proto")
+PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 KINDS = ["http", "grpc"]
 
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lab_play.c -- reads a script of lab/lab.h, and prints its events.
+/* lab_play.c -- reads a script of web/lab/lab.h, and prints its events.
  *
  *     lab-play [UNTIL_MS [FROM_MS]] < script
  *

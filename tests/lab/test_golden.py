@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-REFUSALS = json.loads((HERE / "../../ui/words/en/refusals.json").read_text(encoding="utf-8"))
+REFUSALS = json.loads((HERE / "../../web/ui/words/en/refusals.json").read_text(encoding="utf-8"))
 
 
 def play(program, script):

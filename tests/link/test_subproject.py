@@ -17,9 +17,8 @@ def make_repository(folder):
     """It has the sources as they are now, committed or not."""
     git = ["git", f"--git-dir={folder}", f"--work-tree={SOURCE}", "-c", "user.name=test", "-c", "user.email=test@example.org",
            "-c", "commit.gpgsign=false", "-c", "core.compression=0"]
-    layers = [path.parent.name for path in SOURCE.glob("*/meson.build") if path.parent.name != "tests"]
     run("git", "init", "--bare", folder)
-    run(*git, "add", *layers, "include", "scripts", "meson.build", "meson_options.txt", "decree.map", cwd=SOURCE)
+    run(*git, "add", "src", "packaging", "include", "scripts", "meson.build", "meson_options.txt", "decree.map", cwd=SOURCE)
     run(*git, "commit", "-m", "sources", cwd=SOURCE)
 
 

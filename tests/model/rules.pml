@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* rules.pml -- the protocol of paxos/, with changes of members: its state, its steps and its invariants.
+/* rules.pml -- the protocol of src/paxos/, with changes of members: its state, its steps and its invariants.
  *
  * A step X has a guard, may_X, and an action, X. search.pml takes all steps in all orders. replay.pml takes the steps of a
  * trace of the simulator. Both include this file, after they have defined the bounds, the types and these words:

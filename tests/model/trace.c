@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* trace.c -- trace FILE [OPTION...]: one run of `decree sim`, which also writes to FILE what the cores do.
  *
- * The linker leads some calls of paxos/ through the functions below (--wrap). They report the call, and judge nothing. So
+ * The linker leads some calls of src/paxos/ through the functions below (--wrap). They report the call, and judge nothing. So
  * the core and the simulator are the shipped objects, and a seed gives the same run as in `decree sim`.
  */
 #include <assert.h>
@@ -15,7 +15,7 @@
 #include "events.h"
 #include "sim_cluster.h"
 
-/* Declares the function of paxos/ as __real_NAME, and begins the one that takes its calls. */
+/* Declares the function of src/paxos/ as __real_NAME, and begins the one that takes its calls. */
 #define WRAP(result, name, ...)        \
     result __real_##name(__VA_ARGS__); \
     result __wrap_##name(__VA_ARGS__); \

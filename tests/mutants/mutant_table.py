@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Reads a table of mutants and applies its changes, for the tests and for lab/build-wasm. mutants.txt defines the form."""
+"""Reads a table of mutants and applies its changes, for the tests and for web/lab/build-wasm. mutants.txt defines the form."""
 import re
 import shlex
 import sys

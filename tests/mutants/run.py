@@ -17,9 +17,9 @@ import time
 
 from mutant_table import mutate, parse
 
-LIBRARIES = ["sim/libsim.a", "node/libengine.a", "paxos/libpaxos.a", "broadcast/libbroadcast.a",
-             "register/libregister.a", "store/libstore.a", "net/libnet.a", "rpc/librpc.a", "proto/libproto.a",
-             "base/libbase.a"]
+LIBRARIES = ["src/sim/libsim.a", "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
+             "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
+             "src/proto/libproto.a", "src/base/libbase.a"]
 SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]
 TIMEOUT_S = 960
 

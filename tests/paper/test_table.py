@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_table.py ROOT -- the table at the head of paxos/paxos.c names a place for each part of the paper, and it is there."""
+"""test_table.py ROOT -- the table at the head of src/paxos/paxos.c names a place for each part of the paper, and it is there."""
 import os
 import re
 import sys
@@ -37,7 +37,7 @@ def places(text):
     """(file, name) for "file.c: name, name" and "file.c: name; file.h: name"."""
     for path, names in re.findall(r"([\w/]+\.[ch]): (\w+(?:, \w+)*)", text):
         for name in names.split(", "):
-            yield path if "/" in path else "paxos/" + path, name
+            yield "src/" + path if "/" in path else "src/paxos/" + path, name
 
 
 def is_there(root, path, name):
@@ -49,7 +49,7 @@ def is_there(root, path, name):
 
 
 def main(root):
-    table = list(rows(read(root, "paxos/paxos.c").split("*/\n#include")[0]))
+    table = list(rows(read(root, "src/paxos/paxos.c").split("*/\n#include")[0]))
     faults = []
     for process, parts in PAPER.items():
         words = " ".join(part for owner, part, _ in table if owner == process)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_contention.c -- many operations of one key end, although their ballots defeat each other.
  *
- * See CONTENDERS in register/operation.h and ORDER in register/copy.c. Ballots meet only on a network
+ * See CONTENDERS in src/register/operation.h and ORDER in src/register/copy.c. Ballots meet only on a network
  * that takes time, so here each message takes half of a retransmission interval.
  */
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_marks.c -- appends beside named versions, absent keys, deletions and losses; see register/mark.h. */
+/* test_marks.c -- appends beside named versions, absent keys, deletions and losses; see src/register/mark.h. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 /* test_no_memory.c -- each allocation of the registers fails once: an error, or something that is
  * lost as on a wire, never more; and afterwards all goes on.
  *
- * The linker sends the allocations of register/ and of the bed through the functions below; only
+ * The linker sends the allocations of src/register/ and of the bed through the functions below; only
  * those made inside decree_registers_step() can fail.
  */
 #include <setjmp.h>

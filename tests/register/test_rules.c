@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_rules.c -- each sentence of register.h and of the essays in register/ that is a promise, as
+/* test_rules.c -- each sentence of register.h and of the essays in src/register/ that is a promise, as
  * a test that is named by it.
  */
 #include <setjmp.h>

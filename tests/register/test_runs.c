@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_runs.c -- sets that wait for one key are proposed together; see register/run.h.
+/* test_runs.c -- sets that wait for one key are proposed together; see src/register/run.h.
  *
  * In most stories node 1 has set "a" as version 1, and has just sent the run "b", "c", "d".
  */

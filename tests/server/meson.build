@@ -11,10 +11,10 @@ endforeach
 
 # They name their sources, so that `make tsan` does not compile the whole server.
 foreach name, sources : {
-    'audit_log': files('../../server/auth/audit_log.c'),
-    'auth_workers': files('../../server/auth/auth_workers.c'),
-    'metrics_space': files('../../server/web/metrics_space.c', '../../server/web/metrics_text.c'),
-    'start_report': files('../../server/start_report.c', '../../server/notify.c')}
+    'audit_log': files('../../src/server/auth/audit_log.c'),
+    'auth_workers': files('../../src/server/auth/auth_workers.c'),
+    'metrics_space': files('../../src/server/web/metrics_space.c', '../../src/server/web/metrics_text.c'),
+    'start_report': files('../../src/server/start_report.c', '../../src/server/notify.c')}
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', sources, include_directories: server_rooms,
       dependencies: [kv_dep, node_dep, cmocka_dep]),
     suite: ['server', 'threads'], timeout: 60)
@@ -33,7 +33,7 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
     priority: name in ['lease', 'lock'] ? 1 : 0, # what takes long begins first
     env: {
       'MEMORY_SERVER': memory_server.full_path(),
-      'RPC_TESTS': meson.project_source_root() / 'tests' / 'rpc',
+      'RPC_TESTS': meson.project_source_root() / 'tests' / 'io' / 'rpc',
       'E2E_FOLDER': meson.project_source_root() / 'tests' / 'e2e',
       'LIKE_ETCD_SEEDS': get_option('b_sanitize') == 'none' ? '5' : '1',
       'DECREE_SOURCE': meson.project_source_root(),

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_every_field.py -- hostile bytes in every field of every method: each call ends, and nobody else is harmed.
 
-What is sent is made from the descriptors of proto/ (fields.py), so a method that is new is attacked without a line here.
+What is sent is made from the descriptors of src/proto/ (fields.py), so a method that is new is attacked without a line here.
 """
 import os
 import re
@@ -14,7 +14,7 @@ import fields
 import h2
 from hostile_calls import Caller
 
-PROTO = os.path.join(os.environ["DECREE_SOURCE"], "proto")
+PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 BATCH_BYTES = 1_000_000  # what may be under way without a look at the server's windows
 MALFORMED, UNIMPLEMENTED, DEADLINE = 13, 12, 4
 SURELY_BAD = re.compile(r"(a tag alone|length cut|open groups?|nothing but ff|field 0|wire type [67]|packed and cut|packed lie"

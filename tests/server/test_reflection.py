@@ -13,7 +13,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 from h2 import Connection, DATA, END_HEADERS, HEADERS, frame, message, request, request_fields
 
-PROTO = os.path.join(os.environ["DECREE_SOURCE"], "proto")
+PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 VERSIONS = ["v1", "v1alpha"]
 NOT_FOUND = 5
 

@@ -11,11 +11,11 @@ HEAD = "/* SPDX-License-Identifier: MIT */\n/* %s -- a file of this test. */\n"
 CLEAN = {
     "base/bytes.h": HEAD % "bytes.h" + "int bytes_count(void);\n",
     "base/bytes.c": HEAD % "bytes.c" + '#include "bytes.h"\n\nint bytes_count(void)\n{\n    return 0;\n}\n',
-    "node/host.h": HEAD % "host.h" + '#include "bytes.h"\n',
-    "node/host.c": HEAD % "host.c" + '#include "host.h"\n#include <uv.h>\n',
+    "src/io/host/host.h": HEAD % "host.h" + '#include "bytes.h"\n',
+    "src/io/host/host.c": HEAD % "host.c" + '#include "host.h"\n#include <uv.h>\n',
     "include/decree/paxos.h": HEAD % "paxos.h" + "/* Opens it. */\nint decree_open(void);\n",
-    "ARCHITECTURE.md": "The map.\n",
-    "node/meson.build": "node_lib = static_library('node', 'host.c')\nx = library('base', '../base/bytes.c')\n",
+    "ARCHITECTURE.md": "The map: `src/io/host/`.\n",
+    "src/io/host/meson.build": "node_lib = static_library('node', 'host.c')\nx = library('base', '../base/bytes.c')\n",
 }
 
 
@@ -34,23 +34,23 @@ class TidyTest(unittest.TestCase):
         self.assertTrue(any(words in offence for offence in found), f"{check} found {found}, not {words!r}")
 
     def test_clean_tree_passes(self):
-        with_header = {"node/more.c": HEAD % "more.c" + "#include <decree/paxos.h>\n",
-                       "node/meson.build": CLEAN["node/meson.build"] + "'more.c'\n"}
+        with_header = {"src/io/host/more.c": HEAD % "more.c" + "#include <decree/paxos.h>\n",
+                       "src/io/host/meson.build": CLEAN["src/io/host/meson.build"] + "'more.c'\n"}
         for check in ("layers", "rooms", "names", "banned", "heads", "sizes", "leftovers", "dead", "public", "pages", "wording"):
             self.assertEqual(self.offences(check, with_header), [], check)
 
     def test_layers(self):
-        self.assert_finds("layers", {"base/bytes.c": '#include "host.h"\n'}, "base/ must not know node/")
-        self.assert_finds("layers", {"kv/kv.c": "#include <time.h>\n"}, "must not know <time.h>")
+        self.assert_finds("layers", {"base/bytes.c": '#include "host.h"\n'}, "base/ must not know io/host/")
+        self.assert_finds("layers", {"src/machines/kv/kv.c": "#include <time.h>\n"}, "must not know <time.h>")
 
     def test_rooms(self):
-        map_of_rooms = {"ARCHITECTURE.md": "`server/web/` and `server/keys/`", "server/web/web.h": ""}
-        self.assertEqual(self.offences("rooms", {**map_of_rooms, "server/web/web.c": '#include "web.h"\n'}), [])
-        self.assert_finds("rooms", {**map_of_rooms, "server/cellar/a.h": ""}, "server/cellar/: the map")
-        self.assert_finds("rooms", {**map_of_rooms, "server/web/web.h": '#include "key.h"\n',
-                                    "server/keys/key.h": '#include "top.h"\n', "server/top.c": '#include "web.h"\n',
-                                    "server/top.h": ""},
-                          "server/keys -> server/top -> server/web -> server/keys")
+        map_of_rooms = {"ARCHITECTURE.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`", "src/server/web/web.h": ""}
+        self.assertEqual(self.offences("rooms", {**map_of_rooms, "src/server/web/web.c": '#include "web.h"\n'}), [])
+        self.assert_finds("rooms", {**map_of_rooms, "src/server/cellar/a.h": ""}, "src/server/cellar/: the map")
+        self.assert_finds("rooms", {**map_of_rooms, "src/server/web/web.h": '#include "key.h"\n',
+                                    "src/server/keys/key.h": '#include "top.h"\n', "src/server/top.c": '#include "web.h"\n',
+                                    "src/server/top.h": ""},
+                          "src/server/keys -> src/server/top -> src/server/web -> src/server/keys")
 
     def test_names(self):
         self.assert_finds("names", {"kv/bytes.h": ""}, "same name")
@@ -72,14 +72,14 @@ class TidyTest(unittest.TestCase):
 
     def test_typescript(self):
         def function(lines):
-            return {"ui/a.tsx": "class A {\n  f(): void {\n" + "    g();\n" * lines + "  }\n}\n"}
-        self.assert_finds("sizes", function(71), "ui/a.tsx:2: a function of 71 lines")
+            return {"web/ui/a.tsx": "class A {\n  f(): void {\n" + "    g();\n" * lines + "  }\n}\n"}
+        self.assert_finds("sizes", function(71), "web/ui/a.tsx:2: a function of 71 lines")
         self.assertEqual(self.offences("sizes", function(70)), [])
-        self.assert_finds("heads", {"ui/a.ts": "// SPDX-License-Identifier: MIT\nf();\n"}, "does not say what it is")
-        self.assertEqual(self.offences("heads", {"ui/node_modules/a/a.ts": "f();\n"}), [])
-        self.assert_finds("banned", {"ui/a.ts": "a.innerHTML = b;\n"}, "shows data as text")
-        self.assert_finds("banned", {"ui/tests/a.ts": "page.waitForTimeout(1);\n"}, "a wait for the event")
-        self.assert_finds("wording", {"ui/words/en/a.json": '{\n  "a": "{node} said no."\n}\n'}, "a.json:2: 'said'")
+        self.assert_finds("heads", {"web/ui/a.ts": "// SPDX-License-Identifier: MIT\nf();\n"}, "does not say what it is")
+        self.assertEqual(self.offences("heads", {"web/ui/node_modules/a/a.ts": "f();\n"}), [])
+        self.assert_finds("banned", {"web/ui/a.ts": "a.innerHTML = b;\n"}, "shows data as text")
+        self.assert_finds("banned", {"web/ui/tests/a.ts": "page.waitForTimeout(1);\n"}, "a wait for the event")
+        self.assert_finds("wording", {"web/ui/words/en/a.json": '{\n  "a": "{node} said no."\n}\n'}, "a.json:2: 'said'")
 
     def test_leftovers(self):
         self.assert_finds("leftovers", {"kv/kv.c": "/* TO" + "DO: this */\n"}, "a leftover")

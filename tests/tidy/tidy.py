@@ -14,33 +14,38 @@ import wording
 LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 
-# Who may include whom: the picture in ARCHITECTURE.md. A folder that is not named here may include every folder.
-# 'include' stands for the public headers, <decree/...>.
+# Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
+# named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
+WIRES = {"io/loop", "io/tls", "io/rpc"}
+HOSTS = {"io/host", "io/synod", "io/members", "io/system", "io/failpoints"}
+CORES = {"base", "base/port", "paxos", "register"}
 LAYERS = {
-    "include": {"include"},
-    "base": {"include", "base"},
-    "paxos": {"include", "base", "paxos"},
-    "register": {"include", "base", "register"},
-    "broadcast": {"include", "base", "broadcast"},
-    "log": {"include", "base", "log"},
-    "kv": {"include", "base", "kv"},
-    "port": {"include", "base", "port"},
-    "store": {"include", "base", "port", "store"},
-    "loop": {"include", "base", "loop"},
-    "tls": {"include", "base", "loop", "tls"},
-    "rpc": {"include", "base", "loop", "tls", "rpc"},
-    "net": {"include", "base", "port", "proto", "loop", "tls", "rpc", "net"},
-    "node": {"include", "base", "port", "paxos", "register", "broadcast", "log", "store", "loop", "tls", "net", "node"},
-    "proto": {"proto"},
-    "server": {"include", "base", "proto", "loop", "tls", "rpc", "kv", "log", "node", "server"},
-    "client": {"include", "base", "proto", "loop", "tls", "rpc", "client"},
-    "sim": {"include", "base", "port", "proto", "rpc", "paxos", "broadcast", "kv", "store", "net", "node", "sim"},
-    "lab": {"include", "base", "port", "paxos", "register", "broadcast", "kv", "store", "net", "node", "sim", "lab"},
-    "examples": {"include", "examples"},
+    "include": set(),
+    "base": set(),
+    "base/port": {"base"},
+    "paxos": {"base"},
+    "register": {"base"},
+    "machines/broadcast": {"base"},
+    "machines/log": {"base"},
+    "machines/kv": {"base"},
+    "member": CORES,
+    "journal": {"base", "base/port"},
+    "io/loop": {"base"},
+    "io/tls": {"base", "io/loop"},
+    "io/rpc": {"base", *WIRES},
+    "io/net": {"base", "base/port", "proto", *WIRES},
+    **dict.fromkeys(HOSTS, {*CORES, "member", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
+    "api": {*CORES, "machines/broadcast", "machines/log", "member", "journal", "io/loop", "io/tls", "io/net", *HOSTS},
+    "proto": set(),
+    "server": {"base", "proto", "machines/kv", "machines/log", "member", *WIRES, *HOSTS, "api"},
+    "client": {"base", "proto", *WIRES},
+    "sim": {"base", "base/port", "proto", "paxos", "machines/broadcast", "machines/kv", "member", "journal", "io/rpc", "io/net"},
+    "web/lab": {*CORES, "machines/broadcast", "machines/kv", "member", "journal", "io/net", "sim"},
+    "examples": set(),
 }
 # Folders with rooms: each room is in the map of ARCHITECTURE.md, and rooms have an order too.
-WITH_ROOMS = ("cmd", "lab", "net", "node", "rpc", "server", "sim")
-PURE = ("base", "paxos", "register", "broadcast", "log", "kv")
+WITH_ROOMS = ("src/cmd/", "src/io/", "src/member/", "src/server/", "src/sim/", "web/lab/")
+PURE = ("base", "paxos", "register", "machines/broadcast", "machines/log", "machines/kv")
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
 PURE_SYSTEM = {"assert.h", "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
@@ -137,11 +142,16 @@ def line_of(text, offset):
     return text.count("\n", 0, offset) + 1
 
 
+def layer_of(path):
+    path = path.removeprefix("src/")
+    return max((layer for layer in LAYERS if path.startswith(layer + "/")), key=len, default=path.split("/")[0])
+
+
 def check_layers(root):
-    owner = {os.path.basename(path): path.split("/")[0] for path in sources(root, ".h")
+    owner = {os.path.basename(path): layer_of(path) for path in sources(root, ".h")
              if not path.startswith(("tests/", "include/"))}
     for path in sources(root, ".c", ".h"):
-        folder = path.split("/")[0]
+        folder = layer_of(path)
         allowed = LAYERS.get(folder)
         text = read(root, path)
         for match in re.finditer(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]', text, re.MULTILINE):
@@ -149,16 +159,16 @@ def check_layers(root):
             name = match.group(2)
             if match.group(1) == '"':
                 target = owner.get(name, folder)
-                if allowed is not None and target not in allowed:
+                if allowed is not None and target != folder and target not in allowed:
                     yield f"{where}: {folder}/ must not know {target}/: {name}"
             elif folder in PURE and not name.startswith("decree/") and name not in PURE_SYSTEM:
                 yield f"{where}: {folder}/ is pure and must not know <{name}>"
 
 
 def room_of(path):
-    """A room, or one module at the top of its folder with its inner header: "server/web", "net/codec"."""
+    """A room, or one module at the top of its layer with its inner header: "src/server/web", "src/io/net/codec"."""
     folder, name = os.path.split(path)
-    if "/" in folder:
+    if folder.removeprefix("src/") != layer_of(path) or layer_of(path) in HOSTS | {"io/loop", "io/tls"}:
         return folder
     return folder + "/" + re.sub(r"_(inside|parts|fields)$", "", os.path.splitext(name)[0])
 
@@ -184,9 +194,9 @@ def find_circle(graph):
 
 def check_rooms(root):
     """The map shows each room, and no rooms include each other in a circle."""
-    paths = [path for path in sources(root, ".c", ".h") if path.split("/")[0] in WITH_ROOMS]
+    paths = [path for path in sources(root, ".c", ".h") if path.startswith(WITH_ROOMS)]
     architecture = read(root, "ARCHITECTURE.md")
-    for room in sorted({os.path.dirname(path) for path in paths if path.count("/") > 1}):
+    for room in sorted({os.path.dirname(path) for path in paths if room_of(path) == os.path.dirname(path)}):
         if f"`{room}/`" not in architecture:
             yield f"{room}/: the map in ARCHITECTURE.md does not show this room"
     headers = {os.path.basename(path): path for path in paths if path.endswith(".h")}
@@ -194,7 +204,7 @@ def check_rooms(root):
     for path in paths:
         for name in re.findall(r'^\s*#\s*include\s+"([^"]+)"', read(root, path), re.MULTILINE):
             target = headers.get(name)
-            if target and target.split("/")[0] == path.split("/")[0] and room_of(target) != room_of(path):
+            if target and room_of(target) != room_of(path):
                 graph.setdefault(room_of(path), set()).add(room_of(target))
     circle = find_circle(graph)
     if circle:
@@ -229,7 +239,7 @@ def check_banned(root):
                     yield f"{path}:{number}: sleep() is banned in tests: wait for the event, with wait.py"
     for path in sources(root, *TYPESCRIPT):
         text = read(root, path)
-        banned = BANNED_IN_PAGE_TESTS if path.startswith("ui/tests/") else BANNED_IN_PAGES
+        banned = BANNED_IN_PAGE_TESTS if path.startswith("web/ui/tests/") else BANNED_IN_PAGES
         for match in re.finditer(r"\.(" + "|".join(banned) + r")\b", text):
             yield f"{path}:{line_of(text, match.start())}: {match[1]} is banned: use {banned[match[1]]}"
 
@@ -325,7 +335,7 @@ def check_pages(root):
         for folder, first, rest in re.findall(
                 r"`([a-z0-9_/]+/)([\w.]+\.(?:c|h|txt|py|proto|tsx?))`((?:,\s+`[\w.]+\.(?:c|h|txt|py)`)*)", text):
             for name in [first, *re.findall(r"`([\w.]+)`", rest)]:
-                if not any(os.path.exists(os.path.join(root, place, folder, name)) for place in ("", "include")):
+                if not any(os.path.exists(os.path.join(root, place, folder, name)) for place in ("", "include", "src")):
                     yield f"{path}: {folder}{name} does not exist"
 
 

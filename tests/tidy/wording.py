@@ -2,7 +2,7 @@
 """wording.py -- finds phrases that a reader has to read twice, and names a plain alternative.
 
 It reads what users read: the Markdown pages, the manual page, the comments of the public headers, and the strings of the
-sources, which hold the helps, error texts and log messages. The texts of the pages are in the tables of ui/words/en/.
+sources, which hold the helps, error texts and log messages. The texts of the pages are in the tables of web/ui/words/en/.
 """
 import re
 from typing import Callable, Iterator, NamedTuple, Optional
@@ -88,7 +88,7 @@ def read_table(text: str) -> Iterator[tuple[int, str]]:
 def reader_of(path: str) -> Optional[Callable[[str], Iterator[tuple[int, str]]]]:
     if path.endswith(".md"):
         return read_markdown
-    if path.startswith("ui/words/en/"):
+    if path.startswith("web/ui/words/en/"):
         return read_table
     if path.endswith(".1.in"):
         return read_manual

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: MIT
-# The lab and the console. The tests in a browser are in ui/tests/, beside the modules that they import.
-decree_without_pages = executable('decree_without_pages', objects: decree_exe.extract_objects('main.c'), dependencies: cmd_dep)
+# The lab and the console. The tests in a browser are in web/ui/tests/, beside the modules that they import.
+decree_without_pages = executable('decree_without_pages', objects: decree_exe.extract_objects(cmd_main), dependencies: cmd_dep)
 ui_environment = e2e_environment + {'DECREE_UI': pages_folder, 'DECREE_WITHOUT_PAGES': decree_without_pages.full_path()}
 
 if with_pages
   test('ui-serving', e2e_python, suite: ['ui', 'processes'], timeout: 180, depends: [decree_exe, decree_without_pages],
     env: ui_environment, args: [pytest, files('../e2e/test_pages.py')])
-  foreach name : ['lab', 'lessons', 'console'] # the projects of ui/playwright.config.ts
+  foreach name : ['lab', 'lessons', 'console'] # the projects of web/ui/playwright.config.ts
     test('ui-' + name, find_program('env'), suite: ['ui', 'processes'], timeout: 900, depends: decree_exe, env: ui_environment,
-      workdir: meson.project_source_root() / 'ui', args: ['node_modules/.bin/playwright', 'test', '--project', name])
+      workdir: meson.project_source_root() / 'web/ui', args: ['node_modules/.bin/playwright', 'test', '--project', name])
   endforeach
 else
   test('ui', find_program('sh'), suite: 'ui', args: ['-c', 'echo "SKIPPED: this build has no pages; make lab builds them"; exit 77'])

@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: MIT */
+/* broadcast.c -- the public face of total order broadcast: a node with machines/broadcast/ as its machine.
+ *
+ *     any thread                                 loop thread
+ *     decree_broadcast_send: name it, propose -> ... decided ... -> apply: hold back, deliver,
+ *         keep who waits, in that order                             complete the oldest if it is ours
+ *
+ * The saved state consists of the program's and of what is held back (machines.h). Without functions
+ * for the program's state nothing is saved, and the journal keeps all messages.
+ *
+ * One lock guards the names and who waits: it is held while a message is handed to the node, so that
+ * messages are proposed in the order of their names, and never during a callback. Own messages are
+ * delivered in the order of their names, so who waits is a queue.
+ */
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <decree/broadcast.h>
+#include <uv.h>
+
+#include "holdback_state.h"
+#include "machines.h"
+#include "node_failure.h"
+#include "sender.h"
+
+#define PROGRAM_MACHINE 0x01u /* names the program's state; no command begins with it */
+
+struct waiting { /* for the delivery of a message of this member */
+    struct waiting *next;
+    decree_delivered *delivered; /* may be NULL */
+    void *argument;
+    uint32_t size; /* of the message */
+};
+
+struct reading { /* under way */
+    const struct decree_broadcast *broadcast;
+    decree_done *done;
+    void *argument;
+};
+
+struct decree_broadcast {
+    struct decree_node *node;
+    struct machines machines;
+    decree_deliver *deliver;
+    void *context;
+    struct decree_member_options members; /* the program's */
+    struct holdback holdback;             /* the loop thread's */
+    bool lacks_message;                   /* for lack of memory; likewise */
+    uv_mutex_t lock;
+    /* Under the lock: */
+    struct sender sender;
+    struct waiting *first, **last;
+};
+
+/* ---- the loop thread ---- */
+
+/* Who waits for this message, taken off the queue; NULL when it is not of this run of this member. */
+static struct waiting *waiting_for(struct decree_broadcast *broadcast,
+                                   const struct envelope *message)
+{
+    struct waiting *waiting = NULL;
+
+    uv_mutex_lock(&broadcast->lock);
+    if (sender_delivered(&broadcast->sender, message)) {
+        waiting = broadcast->first;
+        assert(waiting != NULL);
+        broadcast->first = waiting->next;
+        if (broadcast->first == NULL)
+            broadcast->last = &broadcast->first;
+    }
+    uv_mutex_unlock(&broadcast->lock);
+    return waiting;
+}
+
+static void complete(struct waiting *waiting, int error)
+{
+    if (waiting->delivered != NULL)
+        waiting->delivered(waiting->argument, error);
+    free(waiting);
+}
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    struct decree_broadcast *broadcast = context;
+    struct envelope message;
+
+    assert(slot > 0);
+    if (broadcast->lacks_message || !holdback_take_in(&broadcast->holdback, data, size)) {
+        broadcast->lacks_message = true;
+        node_fail_for_memory();
+        return NULL;
+    }
+    while (holdback_next(&broadcast->holdback, &message)) {
+        struct waiting *waiting;
+
+        broadcast->deliver(broadcast->context, envelope_member(&message), message.message,
+                           message.size);
+        waiting = waiting_for(broadcast, &message);
+        if (waiting != NULL)
+            complete(waiting, 0);
+    }
+    return NULL;
+}
+
+/* The node refuses new messages already. */
+static void lose_waiting(struct decree_broadcast *broadcast)
+{
+    struct waiting *waiting;
+
+    uv_mutex_lock(&broadcast->lock);
+    waiting = broadcast->first;
+    broadcast->first = NULL;
+    broadcast->last = &broadcast->first;
+    sender_give_up(&broadcast->sender);
+    uv_mutex_unlock(&broadcast->lock);
+    for (struct waiting *next; waiting != NULL; waiting = next) {
+        next = waiting->next;
+        complete(waiting, DECREE_LOST);
+    }
+}
+
+static void broadcast_on_changed(void *context, const struct decree_member_list *list)
+{
+    const struct decree_broadcast *broadcast = context;
+
+    if (broadcast->members.changed != NULL)
+        broadcast->members.changed(broadcast->members.context, list);
+}
+
+static void broadcast_on_ended(void *context, enum decree_fate fate, const char *text)
+{
+    struct decree_broadcast *broadcast = context;
+
+    lose_waiting(broadcast);
+    if (broadcast->members.ended != NULL)
+        broadcast->members.ended(broadcast->members.context, fate, text);
+}
+
+/* ---- the state ---- */
+
+static void *save_begin(void *context)
+{
+    struct decree_broadcast *broadcast = context;
+
+    return broadcast->lacks_message ? NULL : holdback_save_new(&broadcast->holdback);
+}
+
+static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+{
+    assert(context != NULL);
+    return holdback_save_next(save, data, size, ret_size);
+}
+
+static void save_end(void *context, void *save)
+{
+    assert(context != NULL);
+    holdback_save_free(save);
+}
+
+static void *load_begin(void *context)
+{
+    assert(context != NULL);
+    return holdback_load_new();
+}
+
+static int load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    assert(context != NULL);
+    return holdback_load_next(load, data, size);
+}
+
+/* Returns true if the loaded state contains the oldest message that is under way. */
+static bool broadcast_find_loaded(struct decree_broadcast *broadcast, struct envelope *ret_message)
+{
+    const struct sender *sender = &broadcast->sender;
+    const struct holdback_origin *self;
+    bool is_loaded;
+
+    uv_mutex_lock(&broadcast->lock);
+    self = &broadcast->holdback.origins[sender->self];
+    is_loaded = self->incarnation == sender->incarnation && sender->first < self->next &&
+                broadcast->first != NULL;
+    if (is_loaded)
+        *ret_message = (struct envelope){.origin = sender->self,
+                                         .incarnation = sender->incarnation,
+                                         .sequence = sender->first,
+                                         .size = broadcast->first->size};
+    uv_mutex_unlock(&broadcast->lock);
+    return is_loaded;
+}
+
+/* Completes the messages of this run that the loaded state contains: deliver is not called for them,
+ * but the state has their effects. */
+static void complete_loaded(struct decree_broadcast *broadcast)
+{
+    struct envelope message;
+
+    while (broadcast_find_loaded(broadcast, &message))
+        complete(waiting_for(broadcast, &message), 0);
+}
+
+static int load_end(void *context, void *load, bool accept)
+{
+    struct decree_broadcast *broadcast = context;
+    int error = accept ? holdback_load_apply(load, &broadcast->holdback) : 0;
+
+    holdback_load_free(load);
+    if (accept && error == 0)
+        complete_loaded(broadcast);
+    return error;
+}
+
+static void *ignore(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)context, (void)slot, (void)data, (void)size;
+    return NULL;
+}
+
+static void add_machines(struct decree_broadcast *broadcast,
+                         const struct decree_broadcast_options *options)
+{
+    struct decree_machine messages = {.context = broadcast,
+                                      .apply = apply,
+                                      .save_begin = save_begin,
+                                      .save_next = save_next,
+                                      .save_end = save_end,
+                                      .load_begin = load_begin,
+                                      .load_next = load_next,
+                                      .load_end = load_end};
+    struct decree_machine program = {.context = options->context,
+                                     .apply = ignore,
+                                     .save_begin = options->save_begin,
+                                     .save_next = options->save_next,
+                                     .save_end = options->save_end,
+                                     .load_begin = options->load_begin,
+                                     .load_next = options->load_next,
+                                     .load_end = options->load_end};
+
+    machines_init(&broadcast->machines);
+    machines_add(&broadcast->machines, PROGRAM_MACHINE, &program);
+    machines_add(&broadcast->machines, ENVELOPE_MACHINE, &messages);
+}
+
+/* That a message was decided completes nothing: it may be held back. */
+static void decided(void *argument, int error, decree_slot slot, void *result)
+{
+    assert(error != 0 || slot > 0);
+    assert(result == NULL);
+    (void)argument;
+}
+
+static void broadcast_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct reading reading = *(struct reading *)argument;
+
+    free(argument);
+    if (reading.broadcast->lacks_message)
+        reading.done(reading.argument, DECREE_LOST, 0, NULL);
+    else
+        reading.done(reading.argument, error, slot, result);
+}
+
+/* ---- any thread ---- */
+
+/* Under the lock. */
+static int propose(struct decree_broadcast *broadcast, const void *message, uint32_t size)
+{
+    struct envelope envelope = {0};
+    uint32_t head_size;
+    uint8_t *command;
+    int error = sender_name(&broadcast->sender, size, &envelope);
+
+    if (error != 0)
+        return error;
+    command = malloc(ENVELOPE_BYTES_MAX + (size_t)size);
+    if (command == NULL)
+        return DECREE_NOMEM;
+    head_size = envelope_write(&envelope, command);
+    if (size > 0)
+        memcpy(command + head_size, message, size);
+    error = decree_node_propose(broadcast->node, command, (size_t)head_size + size, decided,
+                                broadcast);
+    free(command);
+    return error;
+}
+
+int decree_broadcast_send(struct decree_broadcast *broadcast, const void *message, size_t size,
+                          decree_delivered *delivered, void *argument)
+{
+    struct waiting *waiting;
+    int error;
+
+    assert(message != NULL || size == 0);
+    if (size > UINT32_MAX - ENVELOPE_BYTES_MAX)
+        return DECREE_TOO_LARGE;
+    waiting = malloc(sizeof(*waiting));
+    if (waiting == NULL)
+        return DECREE_NOMEM;
+    *waiting = (struct waiting){
+        .delivered = delivered, .argument = argument, .size = (uint32_t)size};
+    uv_mutex_lock(&broadcast->lock);
+    error = propose(broadcast, message, (uint32_t)size);
+    if (error == 0) {
+        sender_sent(&broadcast->sender, (uint32_t)size);
+        *broadcast->last = waiting;
+        broadcast->last = &waiting->next;
+    }
+    uv_mutex_unlock(&broadcast->lock);
+    if (error != 0)
+        free(waiting);
+    return error;
+}
+
+int decree_broadcast_read(struct decree_broadcast *broadcast, decree_done *done, void *argument)
+{
+    struct reading *reading = malloc(sizeof(*reading));
+    int error;
+
+    assert(done != NULL);
+    if (reading == NULL)
+        return DECREE_NOMEM;
+    *reading = (struct reading){.broadcast = broadcast, .done = done, .argument = argument};
+    error = decree_node_read(broadcast->node, broadcast_on_read, reading);
+    if (error != 0)
+        free(reading);
+    return error;
+}
+
+decree_node_id decree_broadcast_self(const struct decree_broadcast *broadcast)
+{
+    return decree_node_self(broadcast->node);
+}
+
+struct decree_node *decree_broadcast_node(struct decree_broadcast *broadcast)
+{
+    return broadcast->node;
+}
+
+void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_status *ret_status)
+{
+    decree_node_status(broadcast->node, ret_status);
+}
+
+/* ---- open and close ---- */
+
+/* The names of this run can be given out: the node knows its incarnation. */
+static void start_sender(struct decree_broadcast *broadcast)
+{
+    struct decree_status status;
+
+    decree_node_status(broadcast->node, &status);
+    assert(status.incarnation > 0);
+    uv_mutex_lock(&broadcast->lock);
+    sender_init(&broadcast->sender, decree_node_self(broadcast->node), status.incarnation);
+    uv_mutex_unlock(&broadcast->lock);
+}
+
+static void release(struct decree_broadcast *broadcast)
+{
+    holdback_release(&broadcast->holdback);
+    uv_mutex_destroy(&broadcast->lock);
+    free(broadcast);
+}
+
+int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
+                          const struct decree_broadcast_options *options, char **ret_error_text)
+{
+    struct decree_broadcast *broadcast;
+    struct decree_node_options node;
+    int error;
+
+    assert(ret_broadcast != NULL);
+    assert(options != NULL && options->deliver != NULL);
+    if (ret_error_text != NULL)
+        *ret_error_text = NULL;
+    broadcast = calloc(1, sizeof(*broadcast));
+    if (broadcast == NULL || uv_mutex_init(&broadcast->lock) != 0) {
+        free(broadcast);
+        return DECREE_NOMEM;
+    }
+    broadcast->deliver = options->deliver;
+    broadcast->context = options->context;
+    broadcast->last = &broadcast->first;
+    holdback_init(&broadcast->holdback);
+    broadcast->members = options->node.members;
+    node = options->node;
+    node.members.changed = broadcast_on_changed;
+    node.members.ended = broadcast_on_ended;
+    node.members.context = broadcast;
+    add_machines(broadcast, options);
+    if (!machines_is_complete(&broadcast->machines.by_byte[PROGRAM_MACHINE])) {
+        if (ret_error_text != NULL)
+            *ret_error_text = strdup(MACHINES_INCOMPLETE);
+        release(broadcast);
+        return DECREE_INVALID;
+    }
+    node.machine = machines_all(&broadcast->machines);
+    error = decree_node_open(&broadcast->node, &node, ret_error_text);
+    if (error != 0) {
+        release(broadcast);
+        return error;
+    }
+    start_sender(broadcast);
+    *ret_broadcast = broadcast;
+    return 0;
+}
+
+void decree_broadcast_close(struct decree_broadcast *broadcast)
+{
+    if (broadcast == NULL)
+        return;
+    decree_node_close(broadcast->node);
+    lose_waiting(broadcast);
+    release(broadcast);
+}

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: MIT
+version_header = configure_file(input: 'version.h.in', output: 'version.h',
+  configuration: {'DECREE_VERSION': meson.project_version()})
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+# The tests and the mutants link these into a program of their own.
+cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
+  'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
+cmd_sources = cmd_sim_sources + files(
+  'command_hints.c', 'commands.c', 'exit_status.c',
+  'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
+  'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
+  'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
+  'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c',
+  'chat/master_child.c', 'chat/master_play.c', 'chat/master_script.c', 'chat/pid_end.c', 'chat/pid_file.c', 'chat/process_lines.c',
+  'chat/process_server.c', 'chat/process_work.c', 'chat/run_folder.c',
+  'check/check_load.c', 'check/check_tally.c', 'check/cmd_check.c',
+  'completions/cmd_completion.c', 'completions/completion_words.c',
+  'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_kept.c', 'demo/demo_load.c', 'demo/demo_next.c', 'demo/demo_screen.c',
+  'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/txn_lines.c',
+  'lab/cmd_lab.c', 'lab/lab_arguments.c', 'lab/lab_export.c',
+  'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lease_print.c', 'lease/lock_session.c',
+  'log/cmd_log.c', 'log/json_text.c', 'log/log_config.c', 'log/log_tls.c',
+  'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
+  'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
+  'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
+  'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c', 'maintenance/snapshot_target.c',
+  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
+  'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
+  'mirror/cmd_make_mirror.c', 'mirror/mirror.c',
+  'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
+  'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',
+  'options/client_access.c', 'options/client_hints.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
+  'options/command_words.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/line_words.c',
+  'keys/key_request.c', 'keys/txn_compare.c',
+  'print/fields_table.c', 'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c',
+  'print/output_finish.c', 'print/short_text.c', 'print/table.c', 'print/table_cell.c',
+  'registers/cmd_register.c', 'registers/register_arguments.c',
+  'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/founders_file.c', 'serve/etcd_config_file.c', 'serve/etcd_flags.c', 'serve/etcd_urls.c',
+  'serve/security_arguments.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
+  'serve/peer_listener.c', 'serve/serve_checks.c', 'serve/serve_limits.c', 'serve/shared_flags.c', 'serve/tls_flags.c', 'serve/yaml_text.c',
+  'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_ask.c', 'synod/synod_get.c', 'synod/synod_json.c',
+  'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',
+  'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
+  'watch/cmd_watch.c', 'watch/watch_lines.c', 'watch/watch_program.c', 'watch/watch_task.c',
+)
+cmd_dependencies = [client_dep, server_dep, sim_dep, journal_dep, jansson_dep, yaml_dep, thread_dep,
+  meson.get_compiler('c').find_library('m', required: false)]
+
+# All but main() and the pages is a library, so that the tests can have it too.
+cmd_lib = static_library('cmd', cmd_sources, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies)
+no_pages_lib = static_library('no_pages', no_pages_c, dependencies: server_dep)
+cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_rooms, dependencies: cmd_dependencies)
+cmd_main = files('main.c')

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/* checkpoint.h -- a file with the whole state of a node. It replaces the journal before a certain
+ * record, which can then be deleted.
+ *
+ *     0000000007.checkpoint    the latest number counts; older ones are worthless
+ *     checkpoint.new           being written; worthless after a crash
+ *
+ * Numbers are little-endian; a checksum is XXH3, 64 bits.
+ *
+ *     byte 0      header
+ *                   0  8  "decreeC\n"
+ *                   8  4  version of this format: 1
+ *                  12  4  zero
+ *                  16  8  incarnation of the directory, as in its identity
+ *                  24  8  number of the checkpoint, as in its name
+ *                  32  8  first: the journal's records from this lsn on are needed with it
+ *                  40  8  bytes of the contents
+ *                  48  8  digest of the contents: the checksum that ends the last piece
+ *                  56  8  checksum of bytes 0 to 55; seed 0
+ *                 All versions have bytes 0 to 11 and this checksum, so rot is not taken for a later one.
+ *     byte 64     8 bytes of zeros, which are the checksum before the first piece
+ *     byte 72     pieces: 131072 bytes of the contents each, the last may be shorter; behind each the
+ *                 checksum of these bytes, seeded with the 8 bytes before the piece
+ *
+ * So each piece can be checked alone, and equal contents have equal digests in all directories. What
+ * the contents mean is not the business of journal/.
+ *
+ * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
+ * one step that makes it count.
+ */
+#ifndef DECREE_STORE_CHECKPOINT_H
+#define DECREE_STORE_CHECKPOINT_H
+
+#include <decree/paxos.h>
+
+#include "fs.h"
+#include "store_error.h"
+
+#define CHECKPOINT_VERSION 1u
+#define CHECKPOINT_HEADER_BYTES 64u
+#define CHECKPOINT_SUM_BYTES 8u
+#define CHECKPOINT_PIECES_AT (CHECKPOINT_HEADER_BYTES + CHECKPOINT_SUM_BYTES)
+#define CHECKPOINT_PIECE_BYTES (UINT32_C(128) << 10)
+
+struct checkpoint_header {
+    uint64_t incarnation, number;
+    decree_lsn first_lsn;
+    uint64_t bytes, digest;
+};
+
+struct checkpoint_place { /* where checkpoints are; fs and directory are borrowed */
+    struct fs *fs;
+    const char *directory;
+    uint64_t incarnation;
+    /* Called between pieces of the work, each of them on the disk, so that a background thread can leave
+     * the disk to others; false: give up. NULL: as fast as possible. */
+    bool (*pace)(void *context);
+    void *pace_context;
+    const _Atomic uint64_t
+        *read; /* number of a checkpoint that another thread reads; may be NULL */
+};
+
+/* The name of a file, into name[FS_NAME_MAX], and back; 0: not the name of a checkpoint. */
+void checkpoint_name(char *name, uint64_t number);
+uint64_t checkpoint_number(const char *name);
+
+/* The number of the latest checkpoint; 0: there is none. Errors: IO. */
+int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
+                    struct store_error *ret_error);
+
+/* Deletes the checkpoints before this one. */
+void checkpoint_remove_old(const struct checkpoint_place *place, uint64_t number);
+
+/* Deletes what a crash may have left of an unfinished checkpoint. */
+void checkpoint_remove_unfinished(struct fs *fs, const char *directory);
+
+/* ---- writing ---- */
+
+struct checkpoint_writer { /* all zero: nothing is being written */
+    struct checkpoint_place place;
+    bool is_open;
+    int file;
+    uint8_t *piece; /* the next piece, and room for its checksum */
+    size_t filled;
+    uint64_t at; /* where the next piece goes */
+    uint64_t bytes, sum, cached;
+};
+
+/* Begins a file. Errors: IO, NOMEM; CLOSED: pace() gave up; none is fatal, because nothing depends on
+ * the file yet. After an error of these functions, abandon it. */
+int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
+                           struct store_error *ret_error);
+
+/* Adds contents, in portions of any size; most quickly in whole pieces. */
+int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
+                          struct store_error *ret_error);
+
+/* Completes the file, checks it and gives it the next number. The caller may then delete what it
+ * replaces. */
+int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                             struct checkpoint_header *ret_header, struct store_error *ret_error);
+
+/* Deletes the unfinished file. Does nothing if there is none. */
+void checkpoint_writer_abandon(struct checkpoint_writer *writer);
+
+/* ---- reading ---- */
+
+struct checkpoint_reader { /* all zero: nothing is open */
+    struct fs *fs;
+    bool is_open;
+    int file;
+    char path[4096]; /* for errors */
+    struct checkpoint_header header;
+    uint8_t *piece; /* with the checksums before and behind it */
+};
+
+/* Opens a checkpoint and checks its header. It stays readable if it is deleted meanwhile. Errors: IO,
+ * NOMEM, CORRUPT, VERSION, IDENTITY. */
+int checkpoint_reader_open(struct checkpoint_reader *reader, const struct checkpoint_place *place,
+                           uint64_t number, struct store_error *ret_error);
+
+/* Reads and checks the piece with this index, from 0. size 0: there is none. data is valid until the
+ * next call. Errors: IO, CORRUPT. */
+int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
+                            const uint8_t **ret_data, size_t *ret_size,
+                            struct store_error *ret_error);
+
+void checkpoint_reader_close(struct checkpoint_reader *reader);
+
+#endif

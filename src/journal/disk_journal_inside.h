@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+/* disk_journal_inside.h -- the state of a journal on disk; only files of journal/ include it. */
+#ifndef DECREE_STORE_DISK_JOURNAL_INSIDE_H
+#define DECREE_STORE_DISK_JOURNAL_INSIDE_H
+
+#include "directory.h"
+#include "disk_journal.h"
+#include "end_mark.h"
+#include "format.h"
+#include "frame.h"
+#include "fs_direct.h"
+#include "fs_util.h"
+#include "identity.h"
+#include "segment.h"
+#include "segment_table.h"
+#include "slot_index.h"
+
+#define FILE_NONE (-1)
+
+/* What fetch() has read last: bytes [offset, offset + size) of a segment. */
+struct fetch_window {
+    int file;
+    uint64_t segment; /* 0: no file is open */
+    uint64_t offset;
+    uint8_t *data;
+    size_t size, capacity;
+};
+
+struct disk_journal {
+    struct fs *fs;
+    char *directory;
+    struct identity identity;
+    bool is_new;
+    uint64_t segment_bytes, first_segment_bytes;
+    uint32_t value_bytes_max;
+    int lock_file;
+    bool recovered;
+    bool dead;                /* a sync failed ... */
+    struct store_error death; /* ... with this error */
+    uint64_t dropped_bytes;   /* of a torn tail */
+
+    int file;              /* the segment that is written to */
+    uint64_t segment;      /* its number */
+    uint64_t segment_size; /* its length in bytes */
+    uint64_t offset;       /* where its next frame begins */
+    uint64_t dirty_end; /* a write failed: bytes from offset to here may not be zero; 0: all are */
+    uint64_t chain;     /* the checksum that ends the last frame */
+    uint64_t synced;    /* position up to which all is durable */
+    uint64_t sealed;    /* position in the last seal */
+    decree_lsn written_lsn, synced_lsn;
+    uint64_t segment_last;         /* highest number of a segment that is made */
+    struct segment_table segments; /* up to the one that is written to */
+    uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
+    uint64_t checkpoint_bytes;     /* of the one that was loaded */
+    bool checkpoint_loaded, checkpoint_is_damaged;
+    decree_lsn needed_lsn;   /* records before it are replaced by the checkpoint; 1 without one */
+    uint64_t again_bytes;    /* see disk_journal_appended_again() */
+    uint64_t outlived_bytes; /* of the last cut: these, and the rest of the first segment */
+    bool ordered;            /* somebody makes segment_last + 1 just now */
+
+    decree_slot last_slot;    /* the highest one of an accept record that was written */
+    uint64_t damaged_segment; /* see disk_journal_damaged_segment() */
+
+    struct end_mark_file end_mark;
+    struct frame frame;
+    uint64_t frame_chain;            /* the checksum that ends it */
+    bool frame_is_refused;           /* it was begun, and the kernel has not written all of it */
+    bool has_cached_frames;          /* the page cache has frames that are not synced */
+    struct fs_appender *appender;    /* NULL: frames go through the page cache */
+    uint64_t appender_segment;       /* the one that it is attached to; 0: none */
+    bool has_written_directly;       /* so the file system takes such writes */
+    char file_system[FS_KIND_BYTES]; /* empty unless direct writes were asked for */
+    struct slot_index index;
+    struct fetch_window window;
+};
+
+static inline uint64_t disk_journal_position(const struct disk_journal *journal)
+{
+    return position_make(journal->segment, journal->offset);
+}
+
+static inline void disk_journal_path(const struct disk_journal *journal, uint64_t segment,
+                                     char *path)
+{
+    char name[FS_NAME_MAX];
+
+    segment_name(name, segment);
+    fs_path(path, journal->directory, name);
+}
+
+static inline struct directory disk_journal_directory(const struct disk_journal *journal,
+                                                      struct store_error *error)
+{
+    return (struct directory){journal->fs, journal->directory, error};
+}
+
+/* Valid while all that was written is synced. */
+static inline struct end_mark disk_journal_end_mark(const struct disk_journal *journal)
+{
+    return (struct end_mark){journal->synced, journal->last_slot};
+}
+
+/* Notes the slot and the position of a record, if it is an accept. */
+void disk_journal_note_record(struct disk_journal *journal, const struct decree_record *record,
+                              uint64_t position);
+
+/* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
+int disk_journal_finish_erasing(const struct directory *directory);
+
+/* Syncs the current file; a failure is fatal. recovery.c uses it too. */
+int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
+
+/* Writes the seal for what is synced, if it lies in the current segment. */
+int disk_journal_write_seal(struct disk_journal *journal);
+
+/* Finds the segment with the first record that is needed. If it is not the first of all, ret_header is
+ * that of its first frame. Errors: CORRUPT. */
+int disk_journal_find_needed(const struct disk_journal *journal, uint64_t highest,
+                             uint64_t *ret_number, struct frame_header *ret_header,
+                             struct store_error *ret_error);
+
+/* Deletes segments before this one, older checkpoints and an unfinished one, which a crash or an
+ * earlier cut have left. */
+void disk_journal_remove_old(const struct disk_journal *journal, uint64_t first_segment);
+
+void fetch_window_release(struct fetch_window *window, struct fs *fs);
+
+#endif

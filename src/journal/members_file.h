@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* members_file.h -- the file "members" of a data directory: what a node must know of its cluster before
+ * it reads its journal. The store does not interpret the contents; see member/roster/standing.h.
+ *
+ * The file is replaced by a rename. It has two equal halves, so that it survives rot in one. Each half:
+ *
+ *      0      8  "decreeM\n"
+ *      8      4  version of this format: 1
+ *     12      4  n, the size of the contents
+ *     16      n  the contents
+ *     16 + n  8  checksum of the bytes before it: XXH3, 64 bits, seed 0
+ *     zeros, up to a multiple of 4096 bytes
+ *
+ * Numbers are little-endian. All versions have these fields. Commit 90d2e17 is the first with version 1.
+ */
+#ifndef DECREE_STORE_MEMBERS_FILE_H
+#define DECREE_STORE_MEMBERS_FILE_H
+
+#include "disk_journal.h"
+#include "journal.h"
+
+/* Returns the contents, with one reference; NULL if the file or the directory does not exist. Needs no
+ * lock. Errors: IO, NOMEM, VERSION; CORRUPT, also if the file is missing where it is binding. */
+int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
+                      struct store_error *ret_error);
+
+/* Replaces the contents durably, at any time after disk_journal_open(), and then does what the flags of
+ * members ask for. Only `recovered` acts first, so that no start after a crash deletes those files.
+ * Errors: IO, NOMEM. */
+int members_file_write(struct disk_journal *journal, const struct journal_members *members,
+                       struct store_error *ret_error);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* salvage.h -- what is left of a damaged data directory.
+ *
+ * A journal with a hole cannot be replayed. So its segments are set aside, under other names, and an
+ * empty journal begins. The records that are still whole are read from there at each start, until the
+ * node is repaired (member/engine/engine_repair.h).
+ */
+#ifndef DECREE_STORE_SALVAGE_H
+#define DECREE_STORE_SALVAGE_H
+
+#include "disk_journal.h"
+
+/* After disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT: sets all segments
+ * aside, beside those of earlier calls, and begins an empty journal with the same identity. The latest
+ * checkpoint stays in force if it is whole. Close the journal then, and open it again. After a crash or an
+ * error in between, the directory is still CORRUPT, and another call completes the work. Only if the
+ * last step is cut off, the work may be complete: so note the repair in the file "members" before this
+ * call. If the checkpoint needs a first lsn above 1, the new journal has a BOOT record with incarnation 0
+ * there, which salvage_read() never hands out. Errors: IO, NOMEM. */
+int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
+
+/* The same for a directory whose files are whole but wrong, right after disk_journal_open(): no checkpoint
+ * stays in force. Note the need in the file "members" before this call, and repeat it until it has succeeded. */
+int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
+
+struct salvage_summary {
+    uint64_t records;      /* whole ones */
+    decree_slot last_slot; /* the highest slot known to have had a durable vote, whole or not */
+};
+
+/* Hands out the whole records that were set aside, oldest first; their lsn is 0. Call it before
+ * disk_journal_recover(). Errors: IO, NOMEM, or what restore returned. */
+int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
+                 struct salvage_summary *ret_summary, struct store_error *ret_error);
+
+/* Deletes what was set aside, if there is anything. */
+void salvage_delete(struct disk_journal *journal);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* allocator.h -- all memory of machines/kv/: a function that resizes blocks, one to call when memory runs
+ * out, and a count of bytes. Callers know the sizes of their blocks, so blocks have no headers.
+ */
+#ifndef DECREE_KV_ALLOCATOR_H
+#define DECREE_KV_ALLOCATOR_H
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct allocator {
+    void *context;
+    void *(*resize)(void *context, void *memory, size_t size);
+    void (*out_of_memory)(void *context, size_t size); /* NULL: the assertion below fails */
+    uint64_t bytes;                                    /* allocated now */
+};
+
+/* Resizes memory from old_size to new_size bytes. NULL and 0 allocate. Never returns NULL. */
+static inline void *allocator_resize(struct allocator *allocator, void *memory, size_t old_size,
+                                     size_t new_size)
+{
+    void *resized;
+
+    assert(new_size > 0);
+    resized = allocator->resize(allocator->context, memory, new_size);
+    if (resized == NULL && allocator->out_of_memory != NULL)
+        allocator->out_of_memory(allocator->context, new_size);
+    assert(resized != NULL && "out of memory: a replica cannot go on");
+    allocator->bytes += new_size - old_size;
+    return resized;
+}
+
+static inline void *allocator_new(struct allocator *allocator, size_t size)
+{
+    return allocator_resize(allocator, NULL, 0, size);
+}
+
+/* Doubles the capacity of an array, which counts elements. */
+static inline void *allocator_grow(struct allocator *allocator, void *array, size_t *capacity,
+                                   size_t element_size)
+{
+    size_t old_capacity = *capacity;
+
+    *capacity = old_capacity == 0 ? 4 : 2 * old_capacity;
+    return allocator_resize(allocator, array, old_capacity * element_size,
+                            *capacity * element_size);
+}
+
+/* NULL is fine. */
+static inline void allocator_free(struct allocator *allocator, void *memory, size_t size)
+{
+    if (memory == NULL)
+        return;
+    assert(allocator->bytes >= size);
+    allocator->bytes -= size;
+    (void)allocator->resize(allocator->context, memory, 0);
+}
+
+#endif

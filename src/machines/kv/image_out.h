@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* image_out.h -- the chunk of an image that is being written, and how long the present call has
+ * worked. */
+#ifndef DECREE_KV_IMAGE_OUT_H
+#define DECREE_KV_IMAGE_OUT_H
+
+#include <stdbool.h>
+
+#include "image_format.h"
+
+#define IMAGE_WORK_NS 200000u /* a call ends after so much work */
+
+struct image_out {
+    uint8_t *data; /* head and contents */
+    size_t capacity, size;
+    size_t ready, sent; /* bytes for the reader: all of a complete chunk, or none */
+    uint64_t checksum;  /* of the chunk before */
+    uint32_t
+        work_ns; /* of the present call; a generous estimate, since machines/kv/ has no clock */
+    bool failed; /* out of memory */
+};
+
+/* Begins with the header. */
+void image_out_init(struct image_out *out);
+void image_out_release(struct image_out *out);
+
+/* Adds so many bytes to the contents of the chunk. Returns NULL when out of memory. */
+uint8_t *image_out_add(struct image_out *out, size_t size);
+
+/* Completes the chunk, unless it is empty. No more may be added until all of it is sent. */
+void image_out_complete(struct image_out *out, enum image_kind kind);
+
+/* Sends bytes of the complete chunk. Returns their number. */
+size_t image_out_send(struct image_out *out, uint8_t *data, size_t size);
+
+static inline size_t image_out_contents(const struct image_out *out)
+{
+    return out->size == 0 ? 0 : out->size - IMAGE_CHUNK_HEAD_BYTES;
+}
+
+#endif

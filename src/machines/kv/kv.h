@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: MIT */
+/* kv.h -- a key-value store that remembers every revision, as etcd's: the interface of machines/kv/.
+ *
+ *     kv_apply(kv, command, size, &result);             applies a decided command
+ *     kv_range(kv, &request, visit, context, &result);  reads keys, now or at a revision
+ *
+ * The store does no I/O and has no clock and no globals: the same commands give the same state and
+ * the same results. One thread at a time may use it.
+ *
+ * A new store has revision 1. Each command that changes something makes the next revision. All its
+ * changes share that; a second number orders them. An overwritten pair can be read at its revision
+ * until a compaction removes it.
+ *
+ *     kv            applies commands                                    kv.c, command.c
+ *     txn, lease    transactions; leases and their keys                 txn.c, kv_lease.c, lease.c
+ *     change        puts and deletions                                  change.c
+ *     deletion      deletions of very many keys, in slices              deletion.c
+ *     range         reads, at once or in slices                         range.c
+ *     compaction    removes the past, in slices                         compaction.c
+ *     members       the addresses where clients reach each member       member_list.c
+ *     auth          users, roles, and the judgement of commands         kv_auth.h
+ *     index         an ordered B+-tree from keys to their key_index     index.c
+ *     key_index     one key's revisions, as positions in the store      key_index.c
+ *     store         all changes as records, in slabs of memory          store.c
+ *
+ *     snapshot      the whole store for users' backups                  snapshot.h
+ *     image         the whole store, quick to write and to load         image.h
+ *
+ * Memory: a replica that skips a command is no replica, so a command cannot fail when memory runs
+ * out. Then kv calls kv_options.out_of_memory, which must not return.
+ */
+#ifndef DECREE_KV_KV_H
+#define DECREE_KV_KV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "command.h"
+#include "slab_file_port.h"
+
+/* X(name, code, text): text is what etcd says after "etcdserver: ". */
+#define KV_ERROR_TABLE(X)                                                                  \
+    X(MALFORMED, -1, "malformed command") /* not a command of this version */              \
+    X(KEY_NOT_FOUND, -2, "key not found") /* ignore_value or ignore_lease without a key */ \
+    X(LEASE_NOT_FOUND, -3, "requested lease not found")                                    \
+    X(FUTURE_REVISION, -4, "mvcc: required revision is a future revision")                 \
+    X(COMPACTED, -5, "mvcc: required revision has been compacted")                         \
+    X(LEASE_EXISTS, -6, "lease already exists")                                            \
+    X(NO_SPACE, -7, "mvcc: database space exceeded")                                       \
+    X(CORRUPT, -8, "corrupt cluster")                                                      \
+    X(USER_EMPTY, -9, "user name is empty")                                                \
+    X(PERMISSION_DENIED, -10, "permission denied")                                         \
+    X(OLD_AUTH_REVISION, -11, "revision of auth store is old")                             \
+    X(USER_NOT_FOUND, -12, "user name not found")                                          \
+    X(USER_EXISTS, -13, "user name already exists")                                        \
+    X(ROLE_EMPTY, -14, "role name is empty")                                               \
+    X(ROLE_NOT_FOUND, -15, "role name not found")                                          \
+    X(ROLE_EXISTS, -16, "role name already exists")                                        \
+    X(ROLE_NOT_GRANTED, -17, "role is not granted to the user")                            \
+    X(PERMISSION_NOT_GRANTED, -18, "permission is not granted to the role")                \
+    X(NO_ROOT_USER, -19, "root user does not exist")                                       \
+    X(NO_ROOT_ROLE, -20, "root user does not have root role")                              \
+    X(AUTH_MANAGEMENT, -21, "invalid auth management")                                     \
+    X(AUTH_NOT_ENABLED, -22, "authentication is not enabled")                              \
+    X(AUTH_TOO_LONG, -23, "name or password hash is longer than 256 bytes")                \
+    X(TOO_MANY_NAMES, -24, "limit of 10000 users or roles is reached; delete some")        \
+    X(TOO_MANY_ROLES, -25, "limit of 256 roles for a user is reached; revoke some")        \
+    X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
+    X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")
+
+enum kv_error {
+    KV_OK = 0,
+#define KV_ERROR_ENUM(name, code, text) KV_##name = (code),
+    KV_ERROR_TABLE(KV_ERROR_ENUM)
+#undef KV_ERROR_ENUM
+};
+
+/* A key with its value, as of mod_revision. */
+struct kv_pair {
+    struct kv_bytes key, value;
+    int64_t create_revision, mod_revision;
+    int64_t version; /* 1 for the put that created the key */
+    int64_t lease;   /* 0: none */
+};
+
+struct kv_options { /* NULL members have defaults */
+    void *context;
+    /* Acts as realloc(), or as free() if size is 0. Default: libc's. */
+    void *(*resize)(void *context, void *memory, size_t size);
+    /* Must end the process without touching the store, not even by kv_free(). Default: an assert
+     * fails. */
+    void (*out_of_memory)(void *context, size_t size);
+    const struct kv_slab_file_port *slab_files; /* copied; default: all slabs stay in memory */
+    /* Of hash tables whose keys clients choose. If they can guess it, they can make keys
+     * collide. */
+    uint64_t seed;
+    /* How many keys a slice of long work reads or deletes. Nothing but time depends on it, so tests
+     * make it small. 0: a default, for some hundred microseconds. */
+    uint32_t keys_per_step;
+};
+
+/* The result of one op of a txn. The results of a nested txn's ops follow that txn's own. */
+struct kv_op_result {
+    enum command_op op;
+    int64_t revision; /* of the store after this op */
+    bool succeeded;   /* txn: all compares hold */
+    bool more;        /* range: there are more keys than the limit */
+    uint64_t count;   /* range: keys in it; delete_range: keys deleted */
+    size_t op_count;  /* txn: its own ops, without those of nested txns */
+    /* In kv_result.pairs: the previous pairs (put, delete_range) or the pairs found (range). */
+    size_t first_pair, pair_count;
+    /* Not 0: the pairs are too many for the result, and of a range more and count are unknown too.
+     * A kv_reader reads them, with this as the request's moment. */
+    uint64_t unread;
+};
+
+/* The result of a command. After an error nothing has changed. Pointers are valid until the next
+ * kv_apply(), kv_query() or kv_tidy(). */
+struct kv_result {
+    enum kv_error error;
+    int64_t revision;            /* of the store, after the command */
+    uint64_t deleted;            /* keys, by delete_range or lease_revoke */
+    const struct kv_pair *pairs; /* previous pairs, if requested; all pairs of a txn's ops */
+    size_t pair_count;
+    uint64_t unread; /* of a delete_range, as in kv_op_result */
+    bool succeeded;  /* txn: all compares hold; alarm: false if the alarm to disarm is not raised */
+    const struct kv_op_result *ops;
+    size_t op_count; /* txn: its own ops, without those of nested txns */
+};
+
+struct kv_range_request {
+    struct kv_bytes key, range_end; /* as in command_delete_range; key is not empty */
+    uint64_t limit;                 /* of pairs for the visitor; 0: no limit */
+    int64_t revision;               /* 0 or less: the current one */
+    uint64_t moment;                /* not 0: of kv_op_result.unread, instead of a revision */
+    bool keys_only;                 /* values are empty */
+    bool count_only;                /* the visitor is not called and may be NULL */
+};
+
+struct kv_range_result {
+    uint64_t count; /* keys in the range, whatever the limit */
+    bool more;      /* there are more keys than the limit */
+};
+
+/* Reads a range in slices. All members are for range.c alone. */
+struct kv_reader {
+    const struct kv *kv;
+    struct kv_range_request request; /* its bytes are borrowed until the last step */
+    uint64_t left;                   /* pairs for the visitor */
+    uint64_t count;                  /* keys in the range: those read so far, or all */
+    bool is_counted;                 /* all */
+    bool has_place;
+    uint64_t place; /* a record of the next key */
+    uint64_t shown; /* the place of the pair that the visitor has now; it may read this */
+    uint32_t keys_per_step;
+    size_t bytes_per_step;
+};
+
+/* Called for each pair, in the order of keys. Must not call kv_apply(). The bytes are valid until
+ * the next kv_apply() or kv_tidy(). */
+typedef void kv_visit(void *context, const struct kv_pair *pair);
+
+/* One change, for watches. The pair of a deletion has only key and mod_revision. */
+struct kv_change {
+    struct kv_pair pair;
+    int64_t sub; /* order within the revision, from 0 */
+    bool deleted;
+};
+
+/* Called for each change, oldest first. Returns false to stop. The bytes are valid as above. */
+typedef bool kv_visit_change(void *context, const struct kv_change *change);
+
+struct kv_lease {
+    int64_t id;
+    int64_t granted;   /* seconds */
+    int64_t remaining; /* seconds, as of the last checkpoint; 0: no checkpoint yet */
+    uint64_t stamp;    /* of its grant or its last renewal in the log */
+};
+
+struct kv_alarm {
+    uint64_t member;
+    enum alarm_type type;
+};
+
+/* What a member last reported about itself. */
+struct kv_member {
+    uint64_t id;
+    struct kv_bytes name;        /* name and urls end in a zero byte, which size does not count */
+    const struct kv_bytes *urls; /* where clients reach it */
+    size_t url_count;
+};
+
+struct kv_stats {
+    uint64_t keys;         /* without deleted ones */
+    uint64_t changes;      /* records that can be read, at any revision */
+    uint64_t record_bytes; /* of these records */
+    uint64_t memory_bytes; /* allocated, index and unused room included */
+    uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
+    uint64_t file_bytes;   /* of slabs in files */
+    uint64_t leases;
+};
+
+/* Operations since this process made the store. */
+struct kv_counters {
+    uint64_t puts, deletes, txns, ranges; /* ops of txns count too; ranges counts only those */
+    uint64_t put_bytes;                   /* of keys and values */
+};
+
+struct kv;
+
+/* Makes an empty store. Returns NULL if out of memory. options may be NULL and is copied. */
+struct kv *kv_new(const struct kv_options *options);
+void kv_free(struct kv *kv); /* NULL is fine */
+
+/* The same in slices of less than a millisecond. Returns true if there is more to do; nothing else
+ * may be called for the store then. */
+bool kv_free_some(struct kv *kv);
+
+/* Returns true if kv_free_some() must wait for a file that is being written. */
+bool kv_free_waits(const struct kv *kv);
+
+/* Applies a command. data may be any bytes. ret_result is always written. */
+void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
+
+/* Evaluates a txn command without writes in either branch. Any other command is MALFORMED. */
+void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
+
+/* Visits the pairs of a range. Errors: FUTURE_REVISION, COMPACTED. Counting current keys takes
+ * logarithmic time. */
+enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,
+                       void *context, struct kv_range_result *ret_result);
+
+/* The same in slices, for ranges of any size. The pairs are those of the moment of the first step,
+ * whatever is applied later. If commands or kv_tidy() may come between two steps, the caller calls
+ * kv_pin() after the first one. Errors: as kv_range(). */
+enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
+                             const struct kv_range_request *request);
+
+/* Returns true if there is more to do. */
+bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
+
+/* After a first step that left more to do, and any number of further ones: the next steps show the same
+ * pairs again, from the first. The store must be pinned since then. */
+void kv_reader_rewind(struct kv_reader *reader);
+
+/* After the last step. */
+struct kv_range_result kv_reader_result(const struct kv_reader *reader);
+
+/* The pair that a reader has shown at this place, while the store is pinned. Its bytes are valid as a
+ * visitor's are. */
+struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
+
+/* Between the two, compaction frees no memory, and all records keep their places: for readers that work
+ * in slices. Slabs still move to files, so a reader must not keep borrowed bytes between two slices. */
+void kv_pin(const struct kv *kv);
+void kv_unpin(const struct kv *kv);
+
+/* The number of readers that pin the store now, hashers and the writers of snapshots and images too.
+ * It must not be freed before all are gone. */
+uint32_t kv_pins(const struct kv *kv);
+
+/* The revision of the last change, or 1. */
+int64_t kv_revision(const struct kv *kv);
+
+/* The oldest revision that can be read; -1 before the first compaction. */
+int64_t kv_compacted(const struct kv *kv);
+
+/* Writes the changes of large deletions, and frees memory after a compaction, for a few milliseconds
+ * at most; call it when there is time. No reader sees a difference. Returns true if there is more to
+ * do. */
+bool kv_tidy(struct kv *kv);
+
+/* Whether all memory is freed. After a compaction this is false until kv_tidy() is done, which
+ * waits for all pins. */
+bool kv_is_tidy(const struct kv *kv);
+
+/* Whether kv_tidy() may move slabs to files now. Large deletions prevent it. */
+bool kv_moves_slabs(const struct kv *kv);
+
+/* Slabs that stayed in memory because their files could not be written get another try. */
+void kv_retry_files(struct kv *kv);
+
+/* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
+ * that is above kv_settled(). */
+void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revision,
+                kv_visit_change *visit, void *context);
+
+/* Returns the first revision from first_revision to last_revision with very many changes, thousands or
+ * more; 0: there is none. */
+int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_revision);
+
+/* Visits some of the changes of a revision, and sets *place to the next one. It begins at 0, and is valid
+ * while the store is pinned. Returns false after the last one. If visit returns false, no other change
+ * is visited in this call. */
+bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_visit_change *visit,
+                     void *context);
+
+/* A deletion of very many keys has its effect at once, but its changes are written in slices, by
+ * kv_tidy(). Returns the last revision before the first such deletion, or the current one. */
+int64_t kv_settled(const struct kv *kv);
+
+/* Hashes all changes up to a revision that can be read, in the order of keys. Replicas that applied
+ * the same commands have equal hashes, whatever kv_tidy() has done. Reads the whole store. A
+ * revision of 0 or less is the current one. Errors: as kv_range(). */
+enum kv_error kv_hash(const struct kv *kv, int64_t revision, uint64_t *ret_hash);
+
+/* The same in slices. Commands that are applied between them do not change the hash. Until the
+ * hasher is freed, compaction frees no memory. *ret_hasher is NULL on an error, or if out of
+ * memory. Errors: as kv_range(). */
+struct kv_hasher;
+enum kv_error kv_hasher_new(const struct kv *kv, int64_t revision, struct kv_hasher **ret_hasher);
+
+/* Works for less than a millisecond if values are small. Returns true if there is more to do. */
+bool kv_hasher_step(struct kv_hasher *hasher);
+uint64_t kv_hasher_sum(const struct kv_hasher *hasher); /* after the last step */
+void kv_hasher_free(struct kv_hasher *hasher);          /* NULL is fine */
+
+/* Returns false if the lease does not exist. */
+bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease);
+
+/* The number of grants and renewals of leases so far. A lease_expire command carries this stamp,
+ * and has no effect if the log has a newer renewal of the lease before it. */
+uint64_t kv_lease_stamp(const struct kv *kv);
+
+/* The stamp of the last renewal of all leases, which a new leader makes when it begins. */
+uint64_t kv_leases_begun(const struct kv *kv);
+
+/* Visits the lease's keys, in order. A lease that does not exist has none. */
+void kv_lease_keys(const struct kv *kv, int64_t id,
+                   void (*visit)(void *context, struct kv_bytes key), void *context);
+
+/* Returns the next lease after *at, in arbitrary order, or false at the end. *at begins at 0 and is
+ * valid until the next kv_apply(). */
+bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease);
+
+/* The raised alarms, oldest first. Valid until the next kv_apply(). */
+const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count);
+
+/* The members that have reported their addresses, in the order of their first reports. Valid until
+ * the next kv_apply(). kv_hash() does not include them. */
+const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
+
+/* Prepares a store that was loaded from a snapshot to be the first state of another cluster:
+ * removes the members. A bump above 0 is added to the revision, and the store is compacted to
+ * there. So clients that saw later revisions of the old cluster get COMPACTED, not other data under
+ * the same revision. */
+#define KV_BUMP_MAX ((int64_t)1 << 60)
+void kv_begin_cluster(struct kv *kv, int64_t bump);
+
+void kv_stats(const struct kv *kv, struct kv_stats *ret_stats);
+
+/* Valid as long as the store. */
+const struct kv_counters *kv_counters(const struct kv *kv);
+
+/* For a store that takes the place of another: goes on with the counters of that. */
+void kv_continue_counters(struct kv *kv, const struct kv *before);
+
+/* etcd's text for the error, without "etcdserver: ". Static. */
+const char *kv_error_text(enum kv_error error);
+
+#endif

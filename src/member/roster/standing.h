@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* standing.h -- a node's place in its cluster: what it must know before it reads its journal, and even if
+ * it cannot. These are the contents of the file "members" (journal/members_file.h):
+ *
+ *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
+ *
+ * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit eca6e676 is the
+ * first that writes them.
+ */
+#ifndef DECREE_NODE_STANDING_H
+#define DECREE_NODE_STANDING_H
+
+#include "roster.h"
+
+#define STANDING_STARTS 1024u /* start_bound is raised once in so many starts */
+
+enum standing_divergence { /* of a node in doubt that has differed from a majority */
+                           STANDING_FILES_WRONG =
+                               1,               /* a start must set journal and checkpoints aside */
+                           STANDING_FILES_ASIDE /* their votes count, their decisions do not */
+};
+
+struct standing {
+    decree_node_id self;
+    bool fresh;           /* the folder has never met a release without rosters */
+    bool recovering;      /* the node makes a new cluster of itself alone */
+    uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
+    /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
+    uint64_t doubt;
+    enum standing_divergence diverged; /* 0: no */
+    bool
+        saves_sums; /* all members have been seen to know the sum in a checkpoint (engine_loader.h) */
+    struct roster roster; /* the latest that is known to be decided; the log may be behind it */
+};
+
+/* Returns false if the node may have had the only copy of a vote or promise that counted. */
+bool standing_can_repair(const struct standing *standing);
+
+/* The node has lost records. This must be durable before its journal is set aside. */
+void standing_doubt(struct standing *standing);
+
+/* NULL without memory. */
+struct decree_value *standing_encode(const struct standing *standing);
+
+/* Errors, after which the standing is undefined: VERSION, CORRUPT. */
+int standing_decode(const struct decree_value *bytes, struct standing *standing);
+
+#endif

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* numbers.h -- a node uses no number twice: not in a start that lasts for years, and not on an old copy of
+ * its journal.
+ *
+ * Rounds of heartbeats and batches of reads count from incarnation * 2^32. A busy node needs 2^32 of them in
+ * three days. So it records the next incarnation in time, and counts on into the range of that one. Its
+ * commands keep their incarnation, and the next start takes one above both.
+ *
+ * An old copy of a journal repeats an incarnation. So the engine lets sequences and rounds begin at random
+ * numbers. A decided command with this node's id that no start in its journal can have named is that of a
+ * twin: a start that the journal has forgotten. member/engine/engine_marks.h has the whole argument.
+ */
+#ifndef DECREE_PAXOS_NUMBERS_H
+#define DECREE_PAXOS_NUMBERS_H
+
+#include <decree/paxos.h>
+
+#define NUMBERS_ROUND_BITS 32u
+
+struct numbers {
+    uint64_t skipped_rounds; /* at the beginning of this start's range */
+    uint64_t recorded;       /* the highest incarnation that has a record */
+    decree_lsn recorded_lsn; /* of that record, until it is durable; else 0 */
+    uint64_t round_end;      /* rounds and batches stay below it */
+    uint64_t ballot_leap;    /* the next scout skips so many rounds */
+    bool holds_proposals, holds_reads;
+};
+
+/* ---- for the core ---- */
+
+/* At START: above all in the journal, and above that of a twin whose commands were restored. */
+uint64_t numbers_next_incarnation(const struct decree_paxos *paxos);
+
+/* The BOOT record of this start is appended. */
+void numbers_start(struct decree_paxos *paxos);
+
+/* At a take: records the next incarnation if the range of rounds nears its end. */
+void numbers_extend(struct decree_paxos *paxos);
+
+/* Returns false while the next round or batch waits for that record. */
+bool numbers_have_round(const struct decree_paxos *paxos);
+
+/* ---- for the engine ---- */
+
+/* Before START: this start leaves out so many sequences, and so many rounds; less than 2^32 of these. */
+void paxos_skip_numbers(struct decree_paxos *paxos, uint64_t sequences, uint64_t rounds);
+
+/* The ballot of the next scout is so many rounds higher than it has to be. */
+void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
+
+/* While they are held, this node's commands are neither proposed nor sent to the leader. */
+void paxos_hold_proposals(struct decree_paxos *paxos, bool hold);
+
+/* The same for reads. */
+void paxos_hold_reads(struct decree_paxos *paxos, bool hold);
+
+/* The highest incarnation that has a record. */
+uint64_t paxos_last_incarnation(const struct decree_paxos *paxos);
+
+/* The highest incarnation of a twin in the slots that were delivered or loaded since START; 0: none. */
+uint64_t paxos_twin(const struct decree_paxos *paxos);
+
+/* Looks for a twin in the bytes of decree_paxos_save(), before they are loaded. In save.c. */
+void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size);
+
+/* Like a step: appends a BOOT record that repeats the last incarnation, and carries the caller's value. A
+ * core ignores that value at a restart. Returns false if there is no room before the next take. */
+bool paxos_append_memo(struct decree_paxos *paxos, struct decree_value *value);
+
+#endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* repair.h -- decisions and votes that reach a core outside of the protocol, and what the engine needs to
+ * repair a node that has lost records. member/engine/engine_repair.h says when that is safe. */
+#ifndef DECREE_PAXOS_REPAIR_H
+#define DECREE_PAXOS_REPAIR_H
+
+#include <decree/paxos.h>
+
+/* The events LEARN and ADOPT. Errors: FULL, INVALID. */
+int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
+int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
+
+/* A passive core starts no scout, not even as the only voter. */
+void paxos_set_passive(struct decree_paxos *paxos, bool passive);
+
+/* After the last RESTORE: the next incarnation is above this one. */
+void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation);
+
+/* Returns true if the incarnation of this run is durable. */
+bool paxos_has_booted(const struct decree_paxos *paxos);
+
+/* Returns true if the records that were taken cover all delivered slots and all votes. */
+bool paxos_has_recorded(const struct decree_paxos *paxos);
+
+/* The vote in a slot that is not delivered; NULL: none. Borrowed until the next step or take. */
+const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot);
+
+/* The bytes of the values in slots that are not delivered. */
+uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos);
+
+/* All slots before the present configuration were chosen in this ballot, or in lower ones. */
+struct decree_ballot paxos_configured_ballot(const struct decree_paxos *paxos);
+
+/* The settings, with the defaults filled in. */
+const struct decree_config *paxos_config(const struct decree_paxos *paxos);
+
+#endif

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_machine.h -- the state machine that simulated clusters replicate: an array of numbers, each 0
+ * at first. Clients see each number as a register.
+ *
+ *     command    0x4b, as for machines/kv/ | operation u64 | kind u8 | key u32 | value u64 | padding
+ *                0x47, and the same with a command of sim_guest.h as padding
+ *
+ * It does not recognise repeated commands: if the log has an operation twice, it applies it twice,
+ * and a checker notices.
+ */
+#ifndef DECREE_SIM_MACHINE_H
+#define DECREE_SIM_MACHINE_H
+
+#include <decree/paxos.h>
+
+#include "check_linearizability.h"
+
+#define SIM_MACHINE_COMMAND_BYTES 22u
+
+struct sim_machine {
+    uint64_t *values;
+    uint32_t count;
+    uint64_t previous; /* before the last command */
+};
+
+struct sim_machine_command {
+    uint64_t operation;
+    enum operation_kind kind;
+    uint32_t key;
+    uint64_t value;
+    const uint8_t *guest; /* the bytes of the padding; NULL: a pattern */
+};
+
+void sim_machine_release(struct sim_machine *machine);
+
+/* Returns the command and its padding as a value, with one reference. */
+struct decree_value *sim_machine_encode(const struct sim_machine_command *command,
+                                        uint32_t padding);
+
+/* Returns true if all bytes have this value. */
+bool sim_machine_is_padding(const uint8_t *data, size_t size, uint8_t byte);
+
+/* Returns false if these bytes are no command. */
+bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *data,
+                        uint32_t size);
+
+/* Returns the number before the command; valid until the next call. */
+uint64_t *sim_machine_apply(struct sim_machine *machine, const struct sim_machine_command *command);
+
+uint64_t sim_machine_read(const struct sim_machine *machine, uint32_t key);
+
+#endif

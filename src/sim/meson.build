@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: MIT
+# The simulator: whole nodes in a virtual world, and the checkers that judge what they do.
+sim_sources = files(
+  'sim_choice.c', 'sim_damage_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
+  'sim_scenario.c',
+  'check/check_agreement.c', 'check/check_apply_order.c', 'check/check_ballots.c', 'check/check_configurations.c',
+  'check/check_durability.c', 'check/check_exactly_once.c', 'check/check_fifo.c', 'check/check_linearizability.c',
+  'check/check_no_creation.c', 'check/check_no_duplication.c', 'check/check_proposals.c', 'check/check_register.c',
+  'check/check_total_order.c', 'check/check_uniform_agreement.c', 'check/message_table.c', 'check/verdict.c',
+  'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_checkpoint.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
+  'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
+  'cluster/sim_node_calls.c', 'cluster/sim_node_open.c', 'cluster/sim_node_turns.c', 'cluster/sim_sendings.c',
+  'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
+  'cluster/sim_settings.c', 'cluster/sim_tally.c', 'faults/fault_states.c',
+  'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
+  'faults/admin.c', 'faults/admin_risk.c', 'faults/fault_changes.c', 'faults/fault_copies.c', 'faults/fault_disks.c', 'faults/fault_folders.c',
+  'faults/fault_links.c', 'faults/fault_members.c', 'faults/fault_nodes.c', 'faults/faults.c', 'faults/folder_damage.c',
+  'registers/register_clients.c', 'registers/register_convergence.c', 'registers/register_liveness.c',
+  'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c', 'user/user_node_state.c',
+  'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c',
+  'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/packet_control.c',
+  'world/sim_wire.c', 'world/world.c',
+)
+sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
+sim_lib = static_library('sim', sim_sources, include_directories: sim_inc,
+  dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, engine_dep], kwargs: library_rules)
+sim_dep = declare_dependency(link_with: sim_lib, include_directories: sim_inc,
+  dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, engine_dep])

@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: MIT
+foreach name : ['log', 'machines', 'node', 'node_registers']
+  test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '..', dependencies: [node_dep, cmocka_dep]),
+    suite: name == 'machines' ? 'api' : ['api', 'threads'], timeout: 60)
+endforeach
+test('node_members', executable('test_node_members', 'test_node_members.c', 'member_bed.c', include_directories: '..',
+  dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180, priority: 1)
+# The real log and broadcast, but a node of the test's own.
+test('machine_states', executable('test_machine_states', 'test_machine_states.c', '../../src/api/broadcast.c',
+    '../../src/api/log.c', '../../src/api/log_board.c', '../../src/api/log_board_state.c', '../../src/api/log_subscription.c',
+    '../../src/api/machines.c', '../../src/api/machines_state.c', include_directories: '../../src/api',
+    dependencies: [broadcast_dep, log_dep, uv_dep, thread_dep, cmocka_dep]),
+  suite: ['api', 'threads'], timeout: 60)
+test('node_failures', executable('test_node_failures', 'test_failures.c', dependencies: [node_dep, cmocka_dep],
+    link_args: '-Wl,--wrap=fdatasync,--wrap=statfs64,--wrap=malloc,--wrap=calloc,--wrap=realloc'),
+  suite: ['api', 'threads'], timeout: 60)
+test('node_tls', executable('test_node_tls', 'test_node_tls.c', 'member_bed.c', include_directories: '..',
+  dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
+test('node_settings', executable('test_node_settings', 'test_node_settings.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 360)

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: MIT
+foreach name : ['engine', 'engine_checkpoint', 'lineage', 'lsn_map', 'roster']
+  test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '..', dependencies: [host_dep, cmocka_dep]),
+    suite: 'member', timeout: 60)
+endforeach
+test('engine_registers', executable('test_engine_registers', 'test_engine_registers.c', 'register_world.c',
+  dependencies: [host_dep, cmocka_dep]), suite: 'member', timeout: 60, priority: 1)

@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: MIT */
+/* test_engine_checkpoint.c -- when an engine saves its state, and peers' checkpoints that load only half. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "bytes.h"
+#include "checksum.h"
+#include "engine.h"
+
+#define SECOND UINT64_C(1000000000)
+#define LOADED_SLOT 5u
+#define SLOT_AT 8u /* see src/paxos/save.h */
+
+struct bed {
+    struct journal journal; /* first: the ports are cast to the bed */
+    struct transport transport;
+    struct engine *engine;
+    uint64_t now_ns;
+    decree_lsn appended;
+    bool wants_checkpoint;
+    decree_slot proposed;
+    uint64_t state_bytes; /* as noted for the journal */
+    decree_node_id asked; /* for the last piece */
+    unsigned saves, loads, pieces, finishes;
+};
+
+static const decree_node_id members[] = {1, 2, 3};
+
+static const struct decree_config core = {.self = 1,
+                                          .members = members,
+                                          .member_count = 3,
+                                          .proposals_max = 64,
+                                          .reads_max = 64,
+                                          .log_slots_max = 1024,
+                                          .seed = 42};
+
+/* ---- ports ---- */
+
+static void append(struct journal *journal, const struct decree_record *records, uint32_t count,
+                   decree_lsn sync_lsn)
+{
+    struct bed *bed = (struct bed *)journal;
+    const struct journal_sink *sink = engine_journal_sink(bed->engine);
+
+    (void)records;
+    (void)sync_lsn;
+    bed->appended += count;
+    sink->persisted(sink->context, bed->appended);
+}
+
+static void permit(struct journal *journal)
+{
+    (void)journal;
+}
+
+static void note_size(struct journal *journal, uint64_t bytes)
+{
+    ((struct bed *)journal)->state_bytes = bytes;
+}
+
+static bool wanted(struct journal *journal, bool is_smaller)
+{
+    return ((struct bed *)journal)->wants_checkpoint || is_smaller;
+}
+
+static void write_piece(struct journal *journal, struct decree_value *piece, bool first)
+{
+    assert_true(piece->size > 0);
+    assert_true(first); /* the state is small */
+    ((struct bed *)journal)->pieces++;
+}
+
+static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes)
+{
+    (void)again_bytes;
+    assert_int_equal(first_lsn == 0, ((struct bed *)journal)->loads > 0);
+    ((struct bed *)journal)->finishes++;
+}
+
+static void send_message(struct transport *transport, const struct peer_message *message)
+{
+    struct bed *bed = (struct bed *)(void *)((char *)transport - offsetof(struct bed, transport));
+
+    if (message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_CHECKPOINT_ASK)
+        bed->asked = message->u.paxos->to;
+}
+
+static void flush(struct transport *transport)
+{
+    (void)transport;
+}
+
+static const struct journal_ops journal_ops = {.append = append,
+                                               .permit_checkpoints = permit,
+                                               .note_state_size = note_size,
+                                               .wants_checkpoint = wanted,
+                                               .write_checkpoint = write_piece,
+                                               .finish_checkpoint = finish};
+static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
+
+/* ---- the machine: its state is one byte ---- */
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)slot;
+    (void)data;
+    (void)size;
+    return context;
+}
+
+static void *save_begin(void *context)
+{
+    ((struct bed *)context)->saves++;
+    return context;
+}
+
+static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+{
+    assert_ptr_equal(context, save);
+    assert_true(size > 0);
+    data[0] = 1;
+    *ret_size = 1;
+    return 0;
+}
+
+static void save_end(void *context, void *save)
+{
+    assert_ptr_equal(context, save);
+}
+
+static uint64_t save_size(void *context)
+{
+    (void)context;
+    return 1;
+}
+
+static void *load_begin(void *context)
+{
+    return context;
+}
+
+static int load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    assert_ptr_equal(context, load);
+    assert_int_equal(size, 1);
+    assert_int_equal(data[0], 1);
+    return 0;
+}
+
+static int load_end(void *context, void *load, bool accept)
+{
+    assert_ptr_equal(context, load);
+    ((struct bed *)context)->loads += accept;
+    return 0;
+}
+
+/* ---- the bed ---- */
+
+static struct bed *open_bed(void)
+{
+    struct bed *bed = calloc(1, sizeof(*bed));
+    struct decree_registers_config registers = {.self = 1, .members = members, .member_count = 3};
+    struct engine_config config = {.core = core,
+                                   .registers = &registers,
+                                   .machine = {.context = bed,
+                                               .apply = apply,
+                                               .save_begin = save_begin,
+                                               .save_next = save_next,
+                                               .save_end = save_end,
+                                               .save_size = save_size,
+                                               .load_begin = load_begin,
+                                               .load_next = load_next,
+                                               .load_end = load_end}};
+
+    assert_non_null(bed);
+    bed->journal.ops = &journal_ops;
+    bed->transport.ops = &transport_ops;
+    bed->now_ns = SECOND;
+    assert_int_equal(engine_open(&bed->engine, &config), 0);
+    engine_set_now(bed->engine, bed->now_ns);
+    engine_start(bed->engine, &bed->journal, &bed->transport);
+    return bed;
+}
+
+static void close_bed(struct bed *bed)
+{
+    engine_close(bed->engine);
+    free(bed);
+}
+
+static void run(struct bed *bed, uint64_t duration_ns)
+{
+    for (unsigned i = 0; i < 20; i++) {
+        bed->now_ns += duration_ns / 20;
+        engine_set_now(bed->engine, bed->now_ns);
+        engine_turn(bed->engine);
+    }
+}
+
+static void report(struct bed *bed, int error)
+{
+    const struct journal_sink *sink = engine_journal_sink(bed->engine);
+
+    sink->checkpointed(sink->context, 0, error, "the disk is full");
+    run(bed, SECOND / 100);
+}
+
+/* The contents of a peer's checkpoint, which has all slots up to LOADED_SLOT. */
+static struct decree_value *peer_state(void)
+{
+    struct decree_config config = core;
+    struct decree_value *value;
+    struct decree_paxos *paxos;
+    struct writer writer;
+    uint8_t bytes[4096];
+    size_t size;
+
+    config.self = 2;
+    assert_int_equal(decree_paxos_open(&paxos, &config), 0);
+    size = decree_paxos_save_size(paxos);
+    assert_true(size < sizeof(bytes));
+    decree_paxos_save(paxos, bytes);
+    decree_paxos_close(paxos);
+    writer_init(&writer, bytes + SLOT_AT, sizeof(uint64_t));
+    write_u64(&writer, LOADED_SLOT);
+    writer_init(&writer, bytes + size - sizeof(uint64_t), sizeof(uint64_t) + 1);
+    write_u64(&writer, checksum(bytes, size - sizeof(uint64_t), 0));
+    write_u8(&writer, 1);
+    value = decree_value_copy(bytes, (uint32_t)size + 1);
+    assert_non_null(value);
+    return value;
+}
+
+/* Sends the first piece of a checkpoint that has so many more bytes. */
+static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes)
+{
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_value *value = peer_state();
+    struct decree_pvalue pvalue = {.slot = 1, .ballot = {1, 2}, .command = {2, 1, 1, value}};
+    struct decree_message message = {.type = DECREE_CHECKPOINT,
+                                     .from = from,
+                                     .to = 1,
+                                     .round = 77,
+                                     .slot = value->size + more_bytes,
+                                     .pvalue_count = 1,
+                                     .pvalues = &pvalue};
+    struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
+
+    sink->message(sink->context, &wrapped);
+    decree_value_unref(value);
+    run(bed, SECOND / 100);
+}
+
+static void test_a_state_is_saved_when_the_journal_wants_it(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    run(bed, 2 * SECOND);
+    assert_int_equal(bed->saves, 0);
+    bed->wants_checkpoint = true;
+    run(bed, 2 * SECOND);
+    assert_int_equal(bed->saves, 1);
+    assert_int_equal(bed->pieces, 1);
+    close_bed(bed);
+}
+
+static void test_registers_count_as_state(void **state)
+{
+    static const uint8_t bytes[5000];
+    struct bed *bed = open_bed();
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_register_message accept = {.type = DECREE_REGISTER_ACCEPT,
+                                             .from = 2,
+                                             .to = 1,
+                                             .number = 1,
+                                             .key = {.data = bytes, .size = 1},
+                                             .version = 1,
+                                             .ballot = {1, 2},
+                                             .mark = {2, 1, 1},
+                                             .value = decree_value_copy(bytes, sizeof(bytes))};
+    struct peer_message wrapped = {PEER_REGISTER, {.reg = &accept}};
+
+    (void)state;
+    run(bed, SECOND);
+    assert_int_equal(bed->state_bytes, 1);
+    sink->message(sink->context, &wrapped);
+    decree_value_unref(accept.value);
+    run(bed, SECOND);
+    assert_in_range(bed->state_bytes, sizeof(bytes), sizeof(bytes) + 600); /* a key's cell */
+    close_bed(bed);
+}
+
+/* A leader sends ten commands in each second. */
+static void run_under_load(struct bed *bed, unsigned seconds)
+{
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_value *value = decree_value_copy("c", 1);
+
+    for (unsigned i = 0; i < 10 * seconds; i++) {
+        decree_slot slot = ++bed->proposed;
+        struct decree_pvalue pvalue = {
+            .slot = slot, .ballot = {100, 2}, .command = {2, 1, slot, value}};
+        struct decree_message message = {.type = DECREE_P2A,
+                                         .from = 2,
+                                         .to = 1,
+                                         .ballot = pvalue.ballot,
+                                         .slot = slot,
+                                         .decided = slot - 1,
+                                         .pvalue_count = 1,
+                                         .pvalues = &pvalue};
+        struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
+
+        sink->message(sink->context, &wrapped);
+        run(bed, SECOND / 10);
+    }
+    decree_value_unref(value);
+}
+
+static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    bed->wants_checkpoint = true;
+    run_under_load(bed, 10);
+    report(bed, 0);
+    assert_int_equal(bed->finishes, 1);
+    run_under_load(bed, 1);
+    report(bed, 0);
+    run_under_load(bed, 5);
+    assert_int_equal(bed->saves, 1);
+    run(bed, SECOND / 2);
+    assert_int_equal(bed->saves, 2);
+    close_bed(bed);
+}
+
+/* The machine has a peer's state, but the disk was full, so the core has not followed. A checkpoint of
+ * both would have the machine perform the slots in between twice after a restart. */
+static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    send_state(bed, 2, 0);
+    assert_int_equal(bed->pieces, 1);
+    report(bed, 0);
+    assert_int_equal(bed->loads, 1);
+    assert_int_equal(bed->finishes, 1);
+    report(bed, DECREE_IO);
+    assert_int_equal(engine_applied(bed->engine), 0);
+    bed->wants_checkpoint = true;
+    run(bed, 5 * SECOND);
+    assert_int_equal(bed->saves, 0);
+    close_bed(bed);
+}
+
+static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void **state)
+{
+    struct bed *bed = open_bed();
+
+    (void)state;
+    send_state(bed, 2, 1000);
+    send_state(bed, 3, 1000);
+    run(bed, 4 * SECOND);
+    assert_int_equal(bed->asked, 2);
+    send_state(bed, 3, 1000);
+    assert_int_equal(bed->asked, 3);
+    assert_int_equal(bed->pieces, 1); /* the transfer goes on where it was */
+    close_bed(bed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_state_is_saved_when_the_journal_wants_it),
+        cmocka_unit_test(test_registers_count_as_state),
+        cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
+        cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
+        cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: MIT */
+/* lab_script.h -- the lines of a script as structs; lab.h defines their text. */
+#ifndef DECREE_LAB_LAB_SCRIPT_H
+#define DECREE_LAB_LAB_SCRIPT_H
+
+#include "lab.h"
+
+#define LAB_NODES_MIN 3u
+#define LAB_NODES_MAX 7u /* a run of "sim" may have SIM_NODES_MAX */
+#define LAB_VALUE_BYTES_MAX 32u
+#define LAB_WORDS_MAX 160u
+
+enum lab_protocol_name { LAB_SYNOD = 1, LAB_REGISTER, LAB_LOG, LAB_SIM };
+
+struct lab_setup { /* points into itself, so it must not move */
+    enum lab_protocol_name protocol;
+    uint64_t seed;
+    unsigned nodes, founders;             /* 1 <= founders <= nodes */
+    unsigned prepare_quorum, vote_quorum; /* at most founders; 0: a majority */
+    bool hold_timers, hold_messages;
+    char *options[LAB_WORDS_MAX + 1]; /* of "sim", which uses no field above; NULL ends them */
+    unsigned option_count;
+    char text[LAB_LINE_BYTES_MAX + 1];
+};
+
+enum lab_verb {
+    LAB_PROPOSE = 1,
+    LAB_READ,
+    LAB_TIMEOUT,
+    LAB_CRASH,
+    LAB_RESTART,
+    LAB_FREEZE,
+    LAB_THAW,
+    LAB_STALL,
+    LAB_UNSTALL,
+    LAB_WIPE,
+    LAB_ADD,
+    LAB_REMOVE,
+    LAB_REPLACE
+};
+
+enum lab_network_verb {
+    LAB_CUT = 1,
+    LAB_MEND,
+    LAB_DELIVER,
+    LAB_HOLD,
+    LAB_DROP,
+    LAB_DUPLICATE,
+    LAB_DELAY
+};
+
+struct lab_action {
+    uint64_t at_ns;
+    enum lab_verb verb; /* one of the two verbs is 0 */
+    enum lab_network_verb network_verb;
+    unsigned node, to; /* a link leads from node to to */
+    uint64_t message, until_ns;
+    char value[LAB_VALUE_BYTES_MAX + 1];
+};
+
+/* Both return NULL, or the reason for a refusal: a key of web/ui/words/en/refusals.json. */
+const char *lab_setup_parse(struct lab_setup *setup, const char *line);
+const char *lab_action_parse(struct lab_action *action, const char *line);
+
+#endif

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: MIT
+// The bounds of a run. web/lab/build-wasm also limits the memory of the C code, to 1 GiB.
+
+import { MILLISECOND, type Time } from "./script";
+
+export const MINUTE: Time = 60_000 * MILLISECOND;
+
+/** Each action repeats the run from its start, so a run by hand ends sooner than one of the simulator. */
+export const HAND_TIME_MAX: Time = 10 * MINUTE;
+export const TIME_MAX: Time = 60 * MINUTE;
+export const ACTIONS_MAX = 1000;
+export const VALUE_BYTES_MAX = 32;
+export const LINE_LENGTH_MAX = 2000;
+/** Of all events of a run, as JSON. */
+export const RECORDING_BYTES_MAX = 512 * 2 ** 20;
+/** The real time that the worker may take for one request. */
+export const WORK_SECONDS_MAX = 60;
