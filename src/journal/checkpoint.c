@@ -1,121 +1,45 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint.c -- names and headers of checkpoints, and reading them; checkpoint_writer.c writes
- * them. */
+/* checkpoint.c -- names and headers of checkpoints, reading them, and writing them. */
 #include "checkpoint.h"
 
 #include <assert.h>
 #include <decree/error.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "bytes.h"
-#include "checkpoint_inside.h"
 #include "checksum.h"
 #include "fs_util.h"
 
 #define MAGIC UINT64_C(0x0a43656572636564) /* "decreeC\n" */
-#define NAME_DIGITS 10u
+#define CHECKPOINT_NEW_NAME "checkpoint.new"
 #define NAME_END ".checkpoint"
-#define STEP_BYTES (UINT64_C(16) << 20)
 #define SUMMED_BYTES (CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES)
 
 /* ---- names ---- */
 
 void checkpoint_name(char *name, uint64_t number)
 {
-    assert(number > 0);
-    assert(number <= UINT32_MAX);
-    snprintf(name, FS_NAME_MAX, "%0*" PRIu64 NAME_END, (int)NAME_DIGITS, number);
+    fs_numbered_name(name, number, NAME_END);
 }
 
 uint64_t checkpoint_number(const char *name)
 {
-    uint64_t number = 0;
-
-    if (strlen(name) != NAME_DIGITS + strlen(NAME_END) || strcmp(name + NAME_DIGITS, NAME_END) != 0)
-        return 0;
-    for (size_t i = 0; i < NAME_DIGITS; i++) {
-        if (name[i] < '0' || name[i] > '9')
-            return 0;
-        number = number * 10 + (uint64_t)(name[i] - '0');
-    }
-    return number <= UINT32_MAX ? number : 0;
-}
-
-struct found {
-    uint64_t below, highest; /* of the numbers below this one, the highest */
-};
-
-static int note_number(void *context, const char *name)
-{
-    struct found *found = context;
-    uint64_t number = checkpoint_number(name);
-
-    if (number < found->below && number > found->highest)
-        found->highest = number;
-    return 0;
+    return fs_name_number(name, NAME_END);
 }
 
 int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
                     struct store_error *ret_error)
 {
-    struct found found = {.below = UINT64_MAX};
-    int result = fs->ops->list(fs, directory, note_number, &found);
-
-    if (result != 0)
-        return store_error_set(ret_error, DECREE_IO, -result, "cannot list %s: %s", directory,
-                               strerror(-result));
-    *ret_number = found.highest;
-    return 0;
-}
-
-/* If much space is freed at once, some disks delay the syncs of the journal for long. */
-static void free_in_steps(const struct checkpoint_place *place, int file)
-{
-    struct fs *fs = place->fs;
-    uint64_t bytes;
-
-    if (fs->ops->size(fs, file, &bytes) != 0)
-        return;
-    while (bytes > STEP_BYTES && place->pace(place->pace_context)) {
-        bytes -= STEP_BYTES;
-        if (fs->ops->shrink(fs, file, bytes) != 0 || fs->ops->sync(fs, file) != 0)
-            return;
-    }
-}
-
-static void remove_one(const struct checkpoint_place *place, uint64_t number)
-{
-    char name[FS_NAME_MAX], path[FS_PATH_MAX];
-    struct fs *fs = place->fs;
-    bool at_once = place->pace == NULL || fs->ops->shrink == NULL;
-    int file;
-
-    checkpoint_name(name, number);
-    fs_path(path, place->directory, name);
-    if (at_once || fs->ops->open(fs, path, FS_OPEN_WRITE, &file) != 0) {
-        fs->ops->unlink(fs, path);
-        return;
-    }
-    fs->ops->unlink(fs, path);
-    if (place->read == NULL || atomic_load(place->read) != number)
-        free_in_steps(place, file);
-    fs->ops->close(fs, file);
+    return fs_find_numbered(fs, directory, NAME_END, UINT64_MAX, ret_number, ret_error);
 }
 
 void checkpoint_remove_old(const struct checkpoint_place *place, uint64_t number)
 {
-    struct found found = {.below = number};
-
-    while (place->fs->ops->list(place->fs, place->directory, note_number, &found) == 0 &&
-           found.highest != 0) {
-        remove_one(place, found.highest);
-        found = (struct found){.below = found.highest};
-    }
+    fs_remove_numbered(place->fs, place->directory, NAME_END, number);
 }
 
 void checkpoint_remove_unfinished(struct fs *fs, const char *directory)
@@ -128,7 +52,7 @@ void checkpoint_remove_unfinished(struct fs *fs, const char *directory)
 
 /* ---- headers ---- */
 
-void checkpoint_header_write(const struct checkpoint_header *header, uint8_t *data)
+static void checkpoint_header_write(const struct checkpoint_header *header, uint8_t *data)
 {
     struct writer writer;
 
@@ -143,14 +67,6 @@ void checkpoint_header_write(const struct checkpoint_header *header, uint8_t *da
     write_u64(&writer, header->digest);
     write_u64(&writer, checksum(data, SUMMED_BYTES, 0));
     assert(!writer.failed);
-}
-
-static int checkpoint_fail(const char *path, int result, const char *what,
-                           struct store_error *error)
-{
-    assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
 }
 
 static int checkpoint_damaged(const struct checkpoint_reader *reader, uint64_t offset,
@@ -197,9 +113,9 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
 
 /* ---- reading ---- */
 
-int checkpoint_reader_open_name(struct checkpoint_reader *reader,
-                                const struct checkpoint_place *place, const char *name,
-                                uint64_t number, struct store_error *ret_error)
+static int checkpoint_reader_open_name(struct checkpoint_reader *reader,
+                                       const struct checkpoint_place *place, const char *name,
+                                       uint64_t number, struct store_error *ret_error)
 {
     uint8_t data[CHECKPOINT_HEADER_BYTES];
     ssize_t size;
@@ -209,11 +125,11 @@ int checkpoint_reader_open_name(struct checkpoint_reader *reader,
     fs_path(reader->path, place->directory, name);
     reader->fs = place->fs;
     if ((result = place->fs->ops->open(place->fs, reader->path, FS_OPEN_READ, &reader->file)) != 0)
-        return checkpoint_fail(reader->path, result, "open", ret_error);
+        return fs_fail(ret_error, result, "open", reader->path);
     reader->is_open = true;
     size = fs_read_around(place->fs, reader->file, data, sizeof(data), 0);
     if (size < 0)
-        result = checkpoint_fail(reader->path, (int)size, "read", ret_error);
+        result = fs_fail(ret_error, (int)size, "read", reader->path);
     else if (size < (ssize_t)sizeof(data))
         result = checkpoint_damaged(reader, (uint64_t)size, "the file is too short", ret_error);
     else
@@ -266,7 +182,7 @@ int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
         return 0;
     got = fs_read_around(reader->fs, reader->file, reader->piece, wanted, at);
     if (got < 0)
-        return checkpoint_fail(reader->path, (int)got, "read", ret_error);
+        return fs_fail(ret_error, (int)got, "read", reader->path);
     if ((size_t)got < wanted)
         return checkpoint_damaged(reader, at + (uint64_t)got, "the file is too short", ret_error);
     if (checksum(data, size, sum_at(reader->piece)) != sum_at(data + size))
@@ -285,4 +201,272 @@ void checkpoint_reader_close(struct checkpoint_reader *reader)
     free(reader->piece);
     reader->piece = NULL;
     reader->is_open = false;
+}
+
+/* ---- writing ----
+ *
+ * Each MiB goes to the disk before the next one. Otherwise the journal's syncs, which clients wait for,
+ * would queue behind much data. */
+
+#define CACHED_BYTES_MAX (UINT64_C(1) << 20)
+#define FREED_BYTES_MAX (UINT64_C(16) << 20) /* in one step */
+
+static void new_path(const struct checkpoint_writer *writer, char *path)
+{
+    fs_path(path, writer->place.directory, CHECKPOINT_NEW_NAME);
+}
+
+static int writer_fail(const struct checkpoint_writer *writer, int result, const char *what,
+                       struct store_error *error)
+{
+    char path[FS_PATH_MAX];
+
+    new_path(writer, path);
+    return fs_fail(error, result, what, path);
+}
+
+static int writer_fail_sync(const struct checkpoint_writer *writer, int result, const char *what,
+                            struct store_error *error)
+{
+    writer_fail(writer, result, what, error);
+    return store_error_of_sync(error);
+}
+
+static int writer_sync(struct checkpoint_writer *writer, struct store_error *error)
+{
+    int result = writer->place.fs->ops->sync(writer->place.fs, writer->file);
+
+    if (result != 0)
+        return writer_fail_sync(writer, result, "sync", error);
+    writer->cached = 0;
+    return 0;
+}
+
+/* The page cache is for what clients read. */
+static void writer_uncache(const struct checkpoint_writer *writer, int file)
+{
+    struct fs *fs = writer->place.fs;
+
+    if (fs->ops->uncache != NULL)
+        fs->ops->uncache(fs, file);
+}
+
+static int writer_write_back(struct checkpoint_writer *writer, struct store_error *error)
+{
+    struct fs *fs = writer->place.fs;
+    int result;
+
+    if (fs->ops->write_back == NULL)
+        return writer_sync(writer, error);
+    if ((result = fs->ops->write_back(fs, writer->file)) != 0)
+        return writer_fail_sync(writer, result, "write", error);
+    writer_uncache(writer, writer->file);
+    writer->cached = 0;
+    return 0;
+}
+
+int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
+                           struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+    int result;
+
+    assert(writer->stage == CHECKPOINT_NONE);
+    *writer = (struct checkpoint_writer){
+        .place = *place, .at = CHECKPOINT_PIECES_AT, .header.incarnation = place->incarnation};
+    new_path(writer, path);
+    result = place->fs->ops->open(place->fs, path, FS_OPEN_CREATE, &writer->file);
+    if (result != 0)
+        return writer_fail(writer, result, "make", ret_error);
+    writer->stage = CHECKPOINT_COMPLETE;
+    writer->piece = malloc(CHECKPOINT_PIECE_BYTES);
+    if (writer->piece == NULL)
+        return store_error_set(ret_error, DECREE_NOMEM, 0, "out of memory for a checkpoint");
+    result = fs_write_zeros(place->fs, writer->file, CHECKPOINT_PIECES_AT, 0);
+    return result == 0 ? 0 : writer_fail(writer, result, "write", ret_error);
+}
+
+static int writer_put_piece(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
+                            struct store_error *error)
+{
+    uint8_t sum[CHECKPOINT_SUM_BYTES];
+    struct iovec pieces[] = {{.iov_base = (void *)(uintptr_t)data, .iov_len = size},
+                             {.iov_base = sum, .iov_len = sizeof(sum)}};
+    struct writer sum_writer;
+    int result;
+
+    writer->header.digest = checksum(data, size, writer->header.digest);
+    writer_init(&sum_writer, sum, sizeof(sum));
+    write_u64(&sum_writer, writer->header.digest);
+    result = fs_write_pieces(writer->place.fs, writer->file, pieces, 2, writer->at);
+    if (result != 0)
+        return writer_fail(writer, result, "write", error);
+    writer->at += size + sizeof(sum);
+    writer->header.bytes += size;
+    writer->cached += size;
+    return writer->cached < CACHED_BYTES_MAX ? 0 : writer_write_back(writer, error);
+}
+
+int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
+                          struct store_error *ret_error)
+{
+    assert(writer->stage == CHECKPOINT_COMPLETE);
+    while (size > 0) {
+        size_t room = CHECKPOINT_PIECE_BYTES - writer->filled, part = size < room ? size : room;
+        const uint8_t *piece = data;
+        int result;
+
+        if (part < CHECKPOINT_PIECE_BYTES) {
+            memcpy(writer->piece + writer->filled, data, part);
+            piece = writer->piece;
+        }
+        writer->filled += part;
+        data += part;
+        size -= part;
+        if (writer->filled < CHECKPOINT_PIECE_BYTES)
+            continue;
+        writer->filled = 0;
+        if ((result = writer_put_piece(writer, piece, CHECKPOINT_PIECE_BYTES, ret_error)) != 0)
+            return result;
+    }
+    return 0;
+}
+
+/* ---- the steps of finishing ---- */
+
+static int writer_complete(struct checkpoint_writer *writer, struct store_error *error)
+{
+    const struct checkpoint_place *place = &writer->place;
+    uint8_t data[CHECKPOINT_HEADER_BYTES];
+    int result = checkpoint_find(place->fs, place->directory, &writer->header.number, error);
+
+    writer->header.number++;
+    if (result == 0 && writer->filled > 0)
+        result = writer_put_piece(writer, writer->piece, writer->filled, error);
+    if (result != 0)
+        return result;
+    checkpoint_header_write(&writer->header, data);
+    if ((result = fs_write_all(place->fs, writer->file, data, sizeof(data), 0)) != 0)
+        return writer_fail(writer, result, "write", error);
+    if ((result = writer_sync(writer, error)) != 0)
+        return result;
+    writer->stage = CHECKPOINT_CHECK;
+    return checkpoint_reader_open_name(&writer->check, place, CHECKPOINT_NEW_NAME,
+                                       writer->header.number, error);
+}
+
+/* Reads back what the disk has, not what the kernel still remembers. */
+static int writer_check(struct checkpoint_writer *writer, struct store_error *error)
+{
+    const uint8_t *data;
+    size_t size = 1;
+    int result = 0;
+
+    writer_uncache(writer, writer->check.file);
+    for (uint64_t bytes = 0; result == 0 && size > 0 && bytes < CACHED_BYTES_MAX; bytes += size)
+        result = checkpoint_reader_piece(&writer->check, writer->checked++, &data, &size, error);
+    if (result == 0 && size == 0)
+        writer->stage = CHECKPOINT_NAME;
+    return result;
+}
+
+static int writer_name(struct checkpoint_writer *writer, struct store_error *error)
+{
+    struct fs *fs = writer->place.fs;
+    char name[FS_NAME_MAX], from[FS_PATH_MAX], to[FS_PATH_MAX];
+    int result;
+
+    new_path(writer, from);
+    checkpoint_name(name, writer->header.number);
+    fs_path(to, writer->place.directory, name);
+    if ((result = fs->ops->rename(fs, from, to)) != 0)
+        return writer_fail(writer, result, "rename", error);
+    if ((result = fs->ops->sync_directory(fs, writer->place.directory)) != 0)
+        return writer_fail_sync(writer, result, "sync the directory of", error);
+    writer->stage = CHECKPOINT_REMOVE;
+    return 0;
+}
+
+static void writer_close(struct checkpoint_writer *writer)
+{
+    writer->place.fs->ops->close(writer->place.fs, writer->file);
+    checkpoint_reader_close(&writer->check);
+    writer->stage = CHECKPOINT_NONE;
+    free(writer->piece);
+    writer->piece = NULL;
+}
+
+/* The writer does it, because to delete a large file takes long, and the journal must not wait for it. If much space
+ * is freed at once, some disks delay the syncs of the journal too. So the file before stays open, and shrinks in steps. */
+static void writer_remove(struct checkpoint_writer *writer)
+{
+    struct fs *fs = writer->place.fs;
+    char name[FS_NAME_MAX], path[FS_PATH_MAX];
+
+    writer_close(writer);
+    if (writer->header.number > 1 && fs->ops->shrink != NULL) {
+        checkpoint_name(name, writer->header.number - 1);
+        fs_path(path, writer->place.directory, name);
+        if (fs->ops->open(fs, path, FS_OPEN_WRITE, &writer->file) == 0)
+            writer->stage = CHECKPOINT_FREE;
+    }
+    checkpoint_remove_old(&writer->place, writer->header.number);
+}
+
+static void writer_free(struct checkpoint_writer *writer, uint64_t read_number)
+{
+    struct fs *fs = writer->place.fs;
+    uint64_t bytes;
+
+    if (read_number == UINT64_MAX || read_number == writer->header.number - 1 ||
+        fs->ops->size(fs, writer->file, &bytes) != 0 || bytes <= FREED_BYTES_MAX ||
+        fs->ops->shrink(fs, writer->file, bytes - FREED_BYTES_MAX) != 0 ||
+        fs->ops->sync(fs, writer->file) != 0)
+        writer_close(writer);
+}
+
+int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                           uint64_t read_number, struct store_error *ret_error)
+{
+    assert(writer->stage != CHECKPOINT_NONE);
+    assert(first_lsn > 0);
+    writer->header.first_lsn = first_lsn;
+    switch (writer->stage) {
+    case CHECKPOINT_COMPLETE:
+        return writer_complete(writer, ret_error);
+    case CHECKPOINT_CHECK:
+        return writer_check(writer, ret_error);
+    case CHECKPOINT_NAME:
+        return writer_name(writer, ret_error);
+    case CHECKPOINT_REMOVE:
+        writer_remove(writer);
+        break;
+    case CHECKPOINT_FREE:
+        writer_free(writer, read_number);
+        break;
+    case CHECKPOINT_NONE:
+        break;
+    }
+    return 0;
+}
+
+int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                             struct checkpoint_header *ret_header, struct store_error *ret_error)
+{
+    int result;
+
+    do
+        result = checkpoint_writer_step(writer, first_lsn, UINT64_MAX, ret_error);
+    while (result == 0 && writer->stage != CHECKPOINT_NONE);
+    if (result == 0)
+        *ret_header = writer->header;
+    return result;
+}
+
+void checkpoint_writer_abandon(struct checkpoint_writer *writer)
+{
+    if (writer->stage == CHECKPOINT_NONE)
+        return;
+    writer_close(writer);
+    checkpoint_remove_unfinished(writer->place.fs, writer->place.directory);
 }

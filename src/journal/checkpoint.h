@@ -52,12 +52,6 @@ struct checkpoint_place { /* where checkpoints are; fs and directory are borrowe
     struct fs *fs;
     const char *directory;
     uint64_t incarnation;
-    /* Called between pieces of the work, each of them on the disk, so that a background thread can leave
-     * the disk to others; false: give up. NULL: as fast as possible. */
-    bool (*pace)(void *context);
-    void *pace_context;
-    const _Atomic uint64_t
-        *read; /* number of a checkpoint that another thread reads; may be NULL */
 };
 
 /* The name of a file, into name[FS_NAME_MAX], and back; 0: not the name of a checkpoint. */
@@ -73,35 +67,6 @@ void checkpoint_remove_old(const struct checkpoint_place *place, uint64_t number
 
 /* Deletes what a crash may have left of an unfinished checkpoint. */
 void checkpoint_remove_unfinished(struct fs *fs, const char *directory);
-
-/* ---- writing ---- */
-
-struct checkpoint_writer { /* all zero: nothing is being written */
-    struct checkpoint_place place;
-    bool is_open;
-    int file;
-    uint8_t *piece; /* the next piece, and room for its checksum */
-    size_t filled;
-    uint64_t at; /* where the next piece goes */
-    uint64_t bytes, sum, cached;
-};
-
-/* Begins a file. Errors: IO, NOMEM; CLOSED: pace() gave up; none is fatal, because nothing depends on
- * the file yet. After an error of these functions, abandon it. */
-int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
-                           struct store_error *ret_error);
-
-/* Adds contents, in portions of any size; most quickly in whole pieces. */
-int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
-                          struct store_error *ret_error);
-
-/* Completes the file, checks it and gives it the next number. The caller may then delete what it
- * replaces. */
-int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
-                             struct checkpoint_header *ret_header, struct store_error *ret_error);
-
-/* Deletes the unfinished file. Does nothing if there is none. */
-void checkpoint_writer_abandon(struct checkpoint_writer *writer);
 
 /* ---- reading ---- */
 
@@ -126,5 +91,50 @@ int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
                             struct store_error *ret_error);
 
 void checkpoint_reader_close(struct checkpoint_reader *reader);
+
+/* ---- writing ---- */
+
+enum checkpoint_stage { /* of a writer: what its next step does */
+                        CHECKPOINT_NONE = 0,
+                        CHECKPOINT_COMPLETE, /* writes the header, and syncs; until then contents can be added */
+                        CHECKPOINT_CHECK, /* reads a part back */
+                        CHECKPOINT_NAME,
+                        CHECKPOINT_REMOVE, /* the file counts now; deletes the names of older ones */
+                        CHECKPOINT_FREE    /* frees a part of the space of the one before */
+};
+
+struct checkpoint_writer { /* all zero: nothing is being written */
+    struct checkpoint_place place;
+    enum checkpoint_stage stage;
+    int file;       /* the new one; from CHECKPOINT_FREE on, the one before */
+    uint8_t *piece; /* the next piece, and room for its checksum */
+    size_t filled;
+    uint64_t at;     /* where the next piece is written */
+    uint64_t cached; /* bytes that have not reached the disk */
+    struct checkpoint_header header;
+    struct checkpoint_reader check;
+    uint64_t checked; /* pieces */
+};
+
+/* Begins a file. Errors: IO, NOMEM. After an error of these functions, abandon it. */
+int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
+                           struct store_error *ret_error);
+
+/* Adds contents, in portions of any size; most quickly in whole pieces. */
+int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
+                          struct store_error *ret_error);
+
+/* Does the next step of finishing the file. After the last one the stage is NONE, and the caller may delete the
+ * records before first_lsn. read_number names an older checkpoint that a reader has open, which must keep its
+ * bytes; UINT64_MAX: any. */
+int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                           uint64_t read_number, struct store_error *ret_error);
+
+/* Does all these steps. */
+int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                             struct checkpoint_header *ret_header, struct store_error *ret_error);
+
+/* Ends the work, and deletes the file unless it has its name. Does nothing if there is none. */
+void checkpoint_writer_abandon(struct checkpoint_writer *writer);
 
 #endif

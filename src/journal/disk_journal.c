@@ -31,10 +31,8 @@ static int journal_fail(struct disk_journal *journal, int result, const char *wh
 {
     char path[FS_PATH_MAX];
 
-    assert(result < 0);
     disk_journal_path(journal, journal->segment, path);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
+    return fs_fail(error, result, what, path);
 }
 
 void disk_journal_abandon(struct disk_journal *journal, const struct store_error *error)
@@ -143,7 +141,7 @@ static void journal_order(const struct disk_journal *journal, uint64_t frame_byt
                                         .is_direct = journal->appender != NULL};
 }
 
-static bool journal_wants_segment(const struct disk_journal *journal)
+bool disk_journal_wants_segment(const struct disk_journal *journal)
 {
     return !journal->ordered && journal->segment_last == journal->segment &&
            journal->offset >= SEGMENT_FRAMES_AT + journal->segment_size / ORDER_PART;
@@ -152,7 +150,7 @@ static bool journal_wants_segment(const struct disk_journal *journal)
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order)
 {
     assert(journal->recovered);
-    if (!journal_wants_segment(journal))
+    if (!disk_journal_wants_segment(journal))
         return false;
     journal_order(journal, 0, ret_order);
     journal->ordered = true;
@@ -202,12 +200,10 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     if (!segment_table_reserve(&journal->segments, journal->segment + 1))
         return journal_fail(journal, -ENOMEM, "continue after", error);
     if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &file)) != 0)
-        return store_error_set(error, DECREE_IO, -result, "cannot open %s: %s", path,
-                               strerror(-result));
+        return fs_fail(error, result, "open", path);
     if ((result = fs->ops->size(fs, file, &size)) != 0) {
         fs->ops->close(fs, file);
-        return store_error_set(error, DECREE_IO, -result, "cannot stat %s: %s", path,
-                               strerror(-result));
+        return fs_fail(error, result, "stat", path);
     }
     /* The pages of the full segment then serve the one that is made next: to touch memory that was
      * never used costs several times what writing to it does. */
@@ -380,7 +376,8 @@ static bool journal_is_ready(const struct disk_journal *journal)
     return !journal->dead && journal->dirty_end == 0 &&
            journal->synced_lsn == journal->written_lsn &&
            journal->appender_segment == journal->segment &&
-           journal->end_mark.durable_segment == journal->segment && !journal_wants_segment(journal);
+           journal->end_mark.durable_segment == journal->segment &&
+           !disk_journal_wants_segment(journal);
 }
 
 int disk_journal_begin(struct disk_journal *journal, const struct decree_record *records,

@@ -10,9 +10,8 @@
  *     cut()                             deletes segments that a new checkpoint replaces
  *     close()
  *
- * Synchronous and for one thread at a time: journal_thread.h runs it beside the loop, the simulator
- * calls it directly over a disk of its own. format.h defines the bytes; only fs.h is used to reach
- * them.
+ * Synchronous and for one thread at a time; journal_schedule.h decides when each function is called. format.h
+ * defines the bytes; only fs.h is used to reach them.
  */
 #ifndef DECREE_STORE_DISK_JOURNAL_H
 #define DECREE_STORE_DISK_JOURNAL_H
@@ -23,6 +22,7 @@
 #include "store_error.h"
 
 struct disk_journal;
+struct journal_sizes;
 struct segment_order;
 
 struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaults */
@@ -138,13 +138,11 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
  * deletes it as soon as a checkpoint replaces it. */
 uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
 
-/* Returns true if a restart would read that segment, so that a checkpoint is due. */
-bool disk_journal_replays_damage(const struct disk_journal *journal);
-
 /* The next segment, made ahead of its need: order_segment() says whether one is wanted by now and
- * fills in the order; segment_prepare() (segment.h) carries it out, on any thread; order_done()
+ * fills in the order; segment.h carries it out, on any thread; order_done()
  * reports whether it was made. Between the two, no write() may need a new segment: asserted, see
  * needs_segment(). Who never orders lets write() make segments when they are needed. */
+bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
@@ -173,18 +171,10 @@ bool disk_journal_has_checkpoint(const struct disk_journal *journal);
 uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal); /* of the loaded one */
 decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);     /* 1 without a cut */
 
-/* The size of the records that a restart would read. */
-uint64_t disk_journal_replay_bytes(const struct disk_journal *journal);
-
 /* Of the records that outlive the next cut, about so many bytes were appended again for it. */
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes);
 
-/* The size of the records that a restart would read, without those that were appended again for the last
- * cut: another checkpoint would not save them. */
-uint64_t disk_journal_grown_bytes(const struct disk_journal *journal);
-
-/* The size of all segments, unused ones left out. */
-uint64_t disk_journal_bytes(const struct disk_journal *journal);
+void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes);
 
 /* A sync of another file has failed: write() and sync() fail with this fatal error from now on, and close() writes
  * nothing. */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "checkpoint.h"
+#include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
 
 #define PIECES_PER_HINT 32u
@@ -111,36 +112,15 @@ int disk_journal_find_needed(const struct disk_journal *journal, uint64_t highes
                            journal->directory, journal->needed_lsn);
 }
 
-struct old_segment {
-    uint64_t below, highest; /* of the numbers below this one, the highest */
-};
-
-static int note_segment(void *context, const char *name)
-{
-    struct old_segment *old = context;
-    uint64_t number = segment_number(name);
-
-    if (number < old->below && number > old->highest)
-        old->highest = number;
-    return 0;
-}
-
 void disk_journal_remove_old(const struct disk_journal *journal, uint64_t first_segment)
 {
-    struct old_segment old = {.below = first_segment};
     struct checkpoint_place place;
-    char path[FS_PATH_MAX];
 
     disk_journal_checkpoint_place(journal, &place);
     checkpoint_remove_unfinished(journal->fs, journal->directory);
     if (journal->checkpoint > 1)
         checkpoint_remove_old(&place, journal->checkpoint);
-    while (journal->fs->ops->list(journal->fs, journal->directory, note_segment, &old) == 0 &&
-           old.highest != 0) {
-        disk_journal_path(journal, old.highest, path);
-        journal->fs->ops->unlink(journal->fs, path);
-        old = (struct old_segment){.below = old.highest};
-    }
+    fs_remove_numbered(journal->fs, journal->directory, SEGMENT_ENDING, first_segment);
 }
 
 /* ---- permission ---- */
@@ -198,14 +178,6 @@ uint64_t disk_journal_damaged_segment(const struct disk_journal *journal)
     return journal->damaged_segment;
 }
 
-bool disk_journal_replays_damage(const struct disk_journal *journal)
-{
-    const struct segment_table *segments = &journal->segments;
-
-    return journal->damaged_segment >=
-           segments->first + segment_table_before(segments, journal->needed_lsn);
-}
-
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes)
 {
     journal->again_bytes = bytes;
@@ -226,23 +198,17 @@ decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal)
     return journal->needed_lsn;
 }
 
-uint64_t disk_journal_replay_bytes(const struct disk_journal *journal)
+void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes)
 {
     const struct segment_table *segments = &journal->segments;
     uint32_t old = segment_table_before(segments, journal->needed_lsn);
     uint64_t unused = segments->entries[segments->count - 1].bytes - journal->offset;
+    uint64_t bytes = segment_table_bytes(segments, segments->count);
+    uint64_t replay = bytes - segment_table_bytes(segments, old) - unused;
 
-    return disk_journal_bytes(journal) - segment_table_bytes(segments, old) - unused;
-}
-
-uint64_t disk_journal_grown_bytes(const struct disk_journal *journal)
-{
-    uint64_t bytes = disk_journal_replay_bytes(journal);
-
-    return bytes > journal->outlived_bytes ? bytes - journal->outlived_bytes : 0;
-}
-
-uint64_t disk_journal_bytes(const struct disk_journal *journal)
-{
-    return segment_table_bytes(&journal->segments, journal->segments.count);
+    *ret_sizes = (struct journal_sizes){
+        .bytes = bytes,
+        .replay_bytes = replay,
+        .grown_bytes = replay > journal->outlived_bytes ? replay - journal->outlived_bytes : 0,
+        .replays_damage = journal->damaged_segment >= segments->first + old};
 }

@@ -18,13 +18,6 @@
 #define FIRST_SEGMENT_BYTES_DEFAULT (UINT64_C(8) << 20)
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
 
-static int open_fail(struct store_error *error, int result, const char *what, const char *path)
-{
-    assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
-}
-
 static int lock_directory(struct disk_journal *journal, struct store_error *error)
 {
     struct fs *fs = journal->fs;
@@ -32,7 +25,7 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     int result = fs_make_directories(fs, journal->directory);
 
     if (result != 0)
-        return open_fail(error, result, "make directory", journal->directory);
+        return fs_fail(error, result, "make directory", journal->directory);
     fs_path(path, journal->directory, LOCK_NAME);
     result = fs->ops->lock(fs, path, &journal->lock_file);
     if (result == 0)
@@ -41,17 +34,7 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     if (result == -EWOULDBLOCK)
         return store_error_set(error, DECREE_LOCKED, 0, "another process uses %s: %s is locked",
                                journal->directory, path);
-    return open_fail(error, result, "lock", path);
-}
-
-static int note_segment(void *context, const char *name)
-{
-    uint64_t *highest = context;
-    uint64_t number = segment_number(name);
-
-    if (number > *highest)
-        *highest = number;
-    return 0;
+    return fs_fail(error, result, "lock", path);
 }
 
 /* True if the first segment holds nothing: no seal, and zeros where a first frame would be. */
@@ -66,7 +49,7 @@ static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
 
     disk_journal_path(journal, 1, path);
     if ((result = journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file)) != 0)
-        return open_fail(error, result, "open", path);
+        return fs_fail(error, result, "open", path);
     for (uint64_t at = SEGMENT_SEAL_AT; at <= SEGMENT_FRAMES_AT;
          at += SEGMENT_FRAMES_AT - SEGMENT_SEAL_AT) {
         ssize_t size = fs_read_all(journal->fs, file, data, sizeof(data), at);
@@ -94,7 +77,8 @@ static int make_new(struct disk_journal *journal, struct store_error *error)
 
     if ((result = disk_journal_finish_erasing(&directory)) != 0 ||
         (result = directory_has(&directory, MEMBERS_NAME, &has_members)) != 0 ||
-        (result = directory_list(&directory, note_segment, &highest)) != 0)
+        (result = fs_find_numbered(fs, journal->directory, SEGMENT_ENDING, UINT64_MAX, &highest,
+                                   error)) != 0)
         return result;
     if (highest == 1 && (result = first_segment_unused(journal, &unused, error)) != 0)
         return result;

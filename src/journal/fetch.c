@@ -36,10 +36,8 @@ static int fetch_io(struct disk_journal *journal, uint64_t segment, int result, 
 {
     char path[FS_PATH_MAX];
 
-    assert(result < 0);
     disk_journal_path(journal, segment, path);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
+    return fs_fail(error, result, what, path);
 }
 
 static int fetch_corrupt(struct disk_journal *journal, uint64_t position, struct store_error *error)

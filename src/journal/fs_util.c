@@ -3,7 +3,9 @@
 #include "fs_util.h"
 
 #include <assert.h>
+#include <decree/error.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +14,7 @@
 
 #define ZEROS_BYTES ((size_t)64 << 10)
 #define ZEROS_PIECES 16u
+#define NAME_DIGITS 10u
 
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset)
 {
@@ -136,6 +139,71 @@ void fs_path(char *path, const char *directory, const char *name)
 
     assert(length > 0);
     assert((size_t)length < FS_PATH_MAX);
+}
+
+int fs_fail(struct store_error *error, int result, const char *what, const char *path)
+{
+    assert(result < 0);
+    store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path, strerror(-result));
+    return DECREE_IO;
+}
+
+void fs_numbered_name(char *name, uint64_t number, const char *ending)
+{
+    assert(number > 0);
+    assert(number <= UINT32_MAX);
+    (void)snprintf(name, FS_NAME_MAX, "%0*" PRIu64 "%s", (int)NAME_DIGITS, number, ending);
+}
+
+uint64_t fs_name_number(const char *name, const char *ending)
+{
+    uint64_t number = 0;
+
+    for (size_t i = 0; i < NAME_DIGITS; i++) {
+        if (name[i] < '0' || name[i] > '9')
+            return 0;
+        number = number * 10 + (uint64_t)(name[i] - '0');
+    }
+    return number <= UINT32_MAX && strcmp(name + NAME_DIGITS, ending) == 0 ? number : 0;
+}
+
+struct number_search {
+    const char *ending;
+    uint64_t below, highest;
+};
+
+static int note_number(void *context, const char *name)
+{
+    struct number_search *search = context;
+    uint64_t number = fs_name_number(name, search->ending);
+
+    if (number < search->below && number > search->highest)
+        search->highest = number;
+    return 0;
+}
+
+int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
+                     uint64_t *ret_number, struct store_error *ret_error)
+{
+    struct number_search search = {.ending = ending, .below = below};
+    int result = fs->ops->list(fs, directory, note_number, &search);
+
+    if (result != 0)
+        return fs_fail(ret_error, result, "list", directory);
+    *ret_number = search.highest;
+    return 0;
+}
+
+void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below)
+{
+    char name[FS_NAME_MAX], path[FS_PATH_MAX];
+    struct store_error ignored;
+
+    while (fs_find_numbered(fs, directory, ending, below, &below, &ignored) == 0 && below != 0) {
+        fs_numbered_name(name, below, ending);
+        fs_path(path, directory, name);
+        fs->ops->unlink(fs, path);
+    }
 }
 
 /* Syncs the directory that holds path, unless this process may not do that. */

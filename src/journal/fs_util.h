@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "fs.h"
+#include "store_error.h"
 
 #define FS_PATH_MAX 4096u
 #define FS_NAME_MAX 64u /* of a file in the data directory */
@@ -30,6 +31,21 @@ int fs_write_zeros(struct fs *fs, int file, uint64_t size, uint64_t offset);
 
 /* directory/name, into path[FS_PATH_MAX]. directory must have been checked to be short enough. */
 void fs_path(char *path, const char *directory, const char *name);
+
+/* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
+int fs_fail(struct store_error *error, int result, const char *what, const char *path);
+
+/* Numbered files have names of ten digits and an ending. The name, into name[FS_NAME_MAX], and back; 0: the name is
+ * not of this kind. */
+void fs_numbered_name(char *name, uint64_t number, const char *ending);
+uint64_t fs_name_number(const char *name, const char *ending);
+
+/* Finds the highest number below this one; 0: there is none. Errors: IO. */
+int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
+                     uint64_t *ret_number, struct store_error *ret_error);
+
+/* Deletes all files with numbers below this one, if it can. */
+void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below);
 
 /* Makes the directory and its missing parents, each durable before the next. It may exist already. path must
  * be shorter than FS_PATH_MAX. 0 or a negative errno. */

@@ -153,13 +153,11 @@ int identity_read(struct fs *fs, const char *directory, struct identity *ret_ide
     if (result == -ENOENT)
         return store_error_set(ret_error, DECREE_NOT_FOUND, 0, "%s does not exist", path);
     if (result != 0)
-        return store_error_set(ret_error, DECREE_IO, -result, "cannot open %s: %s", path,
-                               strerror(-result));
+        return fs_fail(ret_error, result, "open", path);
     size = fs_read_all(fs, file, text, IDENTITY_FILE_MAX, 0);
     fs->ops->close(fs, file);
     if (size < 0)
-        return store_error_set(ret_error, DECREE_IO, (int)-size, "cannot read %s: %s", path,
-                               strerror((int)-size));
+        return fs_fail(ret_error, (int)size, "read", path);
     sound = strlen(text) == (size_t)size && identity_parse(text, &identity, &version);
     if (version > IDENTITY_VERSION_MAX && identity_intact(text))
         return store_error_set(ret_error, DECREE_VERSION, 0,

@@ -1,16 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_thread.h -- the journal port on a real disk: a thread around disk_journal.h.
+/* journal_thread.h -- the journal port on a real disk: threads that carry out journal_schedule.h.
  *
- *     owner's thread                          journal thread
+ *     owner's thread                          the journal's threads
  *     append(), fetch()   -- queue -->        write, sync, read back
  *     journal_thread_poll()  <-- wake() --    what has become of it
- *
- * Group commit: while one batch is being synced new records pile up, and the next batch takes all
- * of them. What nobody waits for (sync_lsn 0) goes with the next batch, or alone once the journal
- * has been idle for a moment. Values are counted on the owner's thread only: a reference is taken
- * by append() and dropped by the poll() that reports the record persisted.
- *
- * An owner that flushes begins small batches itself, without the thread; see journal_direct.c.
  *
  * When a write fails, the sink's trouble() gets the errno and a sentence, the batch is kept and
  * tried again after a while, up to one second apart, until it works. When a sync of any file fails, what the
@@ -30,7 +23,7 @@ struct journal_thread;
 
 struct journal_thread_options {
     struct journal_sink sink; /* called by journal_thread_poll() only; trouble may be NULL */
-    /* Asks the owner to call journal_thread_poll() soon. Called on the journal thread; must not
+    /* Asks the owner to call journal_thread_poll() soon. Called on any of these threads; must not
      * block and must not call back (uv_async_send). */
     void (*wake)(void *context);
     void *wake_context;

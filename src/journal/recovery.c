@@ -38,13 +38,6 @@ struct recovery {
     uint64_t junk_end; /* position past the last byte behind the end that is not zero; 0: none */
 };
 
-static int recovery_io(struct recovery *recovery, int result, const char *what, const char *path)
-{
-    assert(result < 0);
-    return store_error_set(recovery->error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
-}
-
 static int recovery_corrupt(struct recovery *recovery, uint64_t position, const char *why)
 {
     char path[FS_PATH_MAX];
@@ -96,7 +89,7 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
     int result = fs->ops->size(fs, file, &bytes);
 
     if (result != 0)
-        return recovery_io(recovery, result, "stat", path);
+        return fs_fail(recovery->error, result, "stat", path);
     if (bytes > SEGMENT_BYTES_MAX)
         bytes = SEGMENT_BYTES_MAX + FRAME_ALIGNMENT;
     if (bytes > recovery->capacity) {
@@ -113,7 +106,7 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
         return store_error_set(recovery->error, DECREE_CORRUPT, EIO,
                                "%s is damaged: the disk cannot read a part of it", path);
     if (got < 0)
-        return recovery_io(recovery, (int)got, "read", path);
+        return fs_fail(recovery->error, (int)got, "read", path);
     *ret_bytes = (uint64_t)got;
     return 0;
 }
@@ -142,7 +135,7 @@ static int load_segment(struct recovery *recovery, uint64_t number)
         return recovery_corrupt(recovery, position_make(number, 0),
                                 "the file is missing, but later ones exist");
     if (result != 0)
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     result = read_segment(recovery, file, path, &bytes);
     journal->fs->ops->close(journal->fs, file);
     if (result == 0)
@@ -347,7 +340,7 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     if (result == 0)
         return 0;
     disk_journal_path(recovery->journal, recovery->scan.number, path);
-    return recovery_io(recovery, result, "write zeros to", path);
+    return fs_fail(recovery->error, result, "write zeros to", path);
 }
 
 /* A segment after the last used one: it must be all zeros when its turn comes. */
@@ -361,10 +354,10 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
         return result;
     disk_journal_path(recovery->journal, number, path);
     if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &file)) != 0)
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     result = mend_rest(recovery, file, SEGMENT_FRAMES_AT);
     if (result == 0 && (result = fs->ops->sync(fs, file)) != 0)
-        result = recovery_io(recovery, result, "sync", path);
+        result = fs_fail(recovery->error, result, "sync", path);
     fs->ops->close(fs, file);
     return result;
 }
@@ -389,7 +382,7 @@ static int mend_last(struct recovery *recovery)
                               start);
         if (result != 0) {
             disk_journal_path(journal, journal->segment, path);
-            return recovery_io(recovery, result, "write to", path);
+            return fs_fail(recovery->error, result, "write to", path);
         }
     }
     return end < recovery->scan.bytes ? mend_rest(recovery, journal->file, end) : 0;
@@ -409,10 +402,10 @@ static int open_last(struct recovery *recovery)
     result = journal->fs->ops->open(journal->fs, path, FS_OPEN_WRITE, &journal->file);
     if (result != 0) {
         journal->file = FILE_NONE;
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     }
     result = journal->fs->ops->size(journal->fs, journal->file, &journal->segment_size);
-    return result == 0 ? 0 : recovery_io(recovery, result, "stat", path);
+    return result == 0 ? 0 : fs_fail(recovery->error, result, "stat", path);
 }
 
 static int mend(struct recovery *recovery)
@@ -434,24 +427,14 @@ static int mend(struct recovery *recovery)
                   journal->identity.incarnation);
     result = journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
-        return recovery_io(recovery, result, "sync directory", journal->directory);
+        return fs_fail(recovery->error, result, "sync directory", journal->directory);
     journal->written_lsn = recovery->next_lsn - 1;
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
     end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
     if ((result = disk_journal_write_seal(journal)) != 0)
-        return recovery_io(recovery, result, "write the seal in", journal->directory);
+        return fs_fail(recovery->error, result, "write the seal in", journal->directory);
     return disk_journal_sync_file(journal, recovery->error);
-}
-
-static int note_segment(void *context, const char *name)
-{
-    uint64_t *highest = context;
-    uint64_t number = segment_number(name);
-
-    if (number > *highest)
-        *highest = number;
-    return 0;
 }
 
 /* The first frame of the first segment says how the chain and the numbers go on from the one before,
@@ -473,11 +456,10 @@ static int recovery_run(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
     uint64_t highest = 0;
-    int result = journal->fs->ops->list(journal->fs, journal->directory, note_segment, &highest);
+    int result = fs_find_numbered(journal->fs, journal->directory, SEGMENT_ENDING, UINT64_MAX,
+                                  &highest, recovery->error);
 
-    if (result != 0)
-        return recovery_io(recovery, result, "list", journal->directory);
-    if ((result = check_no_salvage(recovery)) != 0)
+    if (result != 0 || (result = check_no_salvage(recovery)) != 0)
         return result;
     if (highest == 0)
         return recovery_corrupt(recovery, position_make(1, 0), "the file is missing");
@@ -492,6 +474,10 @@ static int recovery_run(struct recovery *recovery)
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
         return recovery_corrupt(recovery, recovery->end,
                                 "the records that the checkpoint needs are missing");
+    /* The process before may have ended between the checkpoint's rename and the sync that makes its name durable. */
+    if (journal->checkpoint != 0 &&
+        (result = journal->fs->ops->sync_directory(journal->fs, journal->directory)) != 0)
+        return fs_fail(recovery->error, result, "sync directory", journal->directory);
     segment_remove_unfinished(journal->fs, journal->directory);
     disk_journal_remove_old(journal, recovery->first);
     return mend(recovery);

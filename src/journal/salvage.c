@@ -93,8 +93,7 @@ static int write_placeholder(struct disk_journal *journal, uint64_t segment,
         fs->ops->close(fs, file);
     }
     if (result != 0)
-        return store_error_set(error, DECREE_IO, -result, "cannot write to %s: %s", path,
-                               strerror(-result));
+        return fs_fail(error, result, "write to", path);
     return 0;
 }
 

@@ -9,38 +9,22 @@
 #include <assert.h>
 #include <decree/error.h>
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "format.h"
 #include "fs_direct.h"
 #include "fs_util.h"
 
-#define PIECE_BYTES (UINT64_C(1) << 20)
 #define NEW_NAME "segment.new"
-#define NAME_DIGITS 10u
-#define NAME_END ".journal"
 
 void segment_name(char *name, uint64_t number)
 {
-    assert(number > 0);
-    assert(number <= SEGMENT_NUMBER_MAX);
-    snprintf(name, FS_NAME_MAX, "%0*" PRIu64 NAME_END, (int)NAME_DIGITS, number);
+    fs_numbered_name(name, number, SEGMENT_ENDING);
 }
 
 uint64_t segment_number(const char *name)
 {
-    uint64_t number = 0;
-
-    if (strlen(name) != NAME_DIGITS + strlen(NAME_END) || strcmp(name + NAME_DIGITS, NAME_END) != 0)
-        return 0;
-    for (size_t i = 0; i < NAME_DIGITS; i++) {
-        if (name[i] < '0' || name[i] > '9')
-            return 0;
-        number = number * 10 + (uint64_t)(name[i] - '0');
-    }
-    return number <= SEGMENT_NUMBER_MAX ? number : 0;
+    return fs_name_number(name, SEGMENT_ENDING);
 }
 
 void segment_remove_unfinished(struct fs *fs, const char *directory)
@@ -51,120 +35,147 @@ void segment_remove_unfinished(struct fs *fs, const char *directory)
     fs->ops->unlink(fs, path);
 }
 
-static int segment_fail(struct store_error *error, int result, const char *what, const char *path)
+static int segment_fail(const struct segment_maker *maker, int result, const char *what,
+                        struct store_error *error)
 {
     assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
+    return store_error_set(error, DECREE_IO, -result, "cannot %s %s/" NEW_NAME ": %s", what,
+                           maker->order.directory, strerror(-result));
 }
 
-static int segment_fail_sync(struct store_error *error, int result, const char *what,
-                             const char *path)
+static int segment_sync(const struct segment_maker *maker, struct store_error *error)
 {
-    segment_fail(error, result, what, path);
+    int result = maker->order.fs->ops->sync(maker->order.fs, maker->file);
+
+    if (result == 0)
+        return 0;
+    segment_fail(maker, result, "sync", error);
     return store_error_of_sync(error);
 }
 
-/* Claims space for as large a segment as there is room for. */
-static int segment_reserve(const struct segment_order *order, int file, const char *path,
-                           uint64_t *ret_bytes, struct store_error *error)
+/* Makes the file, and claims space for as large a segment as there is room for. */
+static int segment_begin(struct segment_maker *maker, struct store_error *error)
 {
-    uint64_t bytes = order->bytes;
-    int result = order->fs->ops->reserve(order->fs, file, bytes);
+    const struct segment_order *order = &maker->order;
+    struct fs *fs = order->fs;
+    char path[FS_PATH_MAX];
+    int result;
 
-    while (store_errno_is_full(-result) && bytes / 2 >= order->bytes_min && order->bytes_min > 0) {
-        bytes = bytes / 2 / SEGMENT_UNIT * SEGMENT_UNIT;
-        result = order->fs->ops->reserve(order->fs, file, bytes);
+    assert(order->bytes > SEGMENT_FRAMES_AT);
+    assert(order->bytes <= SEGMENT_BYTES_MAX);
+    fs_path(path, order->directory, NEW_NAME);
+    if ((result = fs->ops->open(fs, path, FS_OPEN_CREATE, &maker->file)) != 0)
+        return segment_fail(maker, result, "make", error);
+    maker->is_open = true;
+    maker->bytes = order->bytes;
+    result = fs->ops->reserve(fs, maker->file, maker->bytes);
+    while (store_errno_is_full(-result) && maker->bytes / 2 >= order->bytes_min &&
+           order->bytes_min > 0) {
+        maker->bytes = maker->bytes / 2 / SEGMENT_UNIT * SEGMENT_UNIT;
+        result = fs->ops->reserve(fs, maker->file, maker->bytes);
     }
     if (result != 0 && result != -EOPNOTSUPP)
-        return segment_fail(error, result, "reserve space for", path);
-    *ret_bytes = bytes;
+        return segment_fail(maker, result, "reserve space for", error);
     return 0;
+}
+
+static int segment_write_zeros(struct segment_maker *maker, uint64_t bytes_max,
+                               struct store_error *error)
+{
+    struct fs *fs = maker->order.fs;
+    uint64_t rest = maker->bytes - maker->filled, size = rest < bytes_max ? rest : bytes_max;
+    int result = maker->order.is_direct
+                     ? fs->ops->direct->fill(fs, maker->file, size, maker->filled)
+                     : fs_write_zeros(fs, maker->file, size, maker->filled);
+
+    maker->filled += size;
+    if (result == 0)
+        return 0;
+    segment_fail(maker, result, "write zeros to", error);
+    return maker->order.is_direct ? store_error_of_sync(error) : error->code;
+}
+
+static int segment_complete(struct segment_maker *maker, struct store_error *error)
+{
+    const struct segment_order *order = &maker->order;
+    struct segment_header header = {.version = FORMAT_VERSION,
+                                    .incarnation = order->incarnation,
+                                    .number = order->number,
+                                    .bytes = maker->bytes};
+    char name[FS_NAME_MAX], path[FS_PATH_MAX], new_path[FS_PATH_MAX];
+    uint8_t data[SEGMENT_HEADER_BYTES];
+    struct fs *fs = order->fs;
+    int result;
+
+    segment_header_encode(&header, data);
+    if ((result = fs_write_all(fs, maker->file, data, sizeof(data), 0)) != 0)
+        return segment_fail(maker, result, "write", error);
+    if ((result = segment_sync(maker, error)) != 0)
+        return result;
+    fs->ops->close(fs, maker->file);
+    maker->is_open = false;
+    segment_name(name, order->number);
+    fs_path(path, order->directory, name);
+    fs_path(new_path, order->directory, NEW_NAME);
+    if ((result = fs->ops->rename(fs, new_path, path)) != 0)
+        return fs_fail(error, result, "rename to", path);
+    result = fs->ops->sync_directory(fs, order->directory);
+    maker->is_complete = result == 0;
+    if (result == 0)
+        return 0;
+    fs_fail(error, result, "sync directory", order->directory);
+    return store_error_of_sync(error);
+}
+
+void segment_abandon(struct segment_maker *maker)
+{
+    if (!maker->is_open)
+        return;
+    maker->order.fs->ops->close(maker->order.fs, maker->file);
+    maker->is_open = false;
+    segment_remove_unfinished(maker->order.fs, maker->order.directory);
 }
 
 /* Reserved space reads as zeros too. But the first write to each of its blocks changes metadata, so its
  * sync takes longer. */
-static bool segment_is_reserved(struct fs *fs, int file, uint64_t bytes)
+static int segment_advance(struct segment_maker *maker, uint64_t bytes, bool hurries,
+                           struct store_error *error)
 {
+    struct fs *fs = maker->order.fs;
     uint64_t size;
+    int result;
 
-    return fs->ops->size(fs, file, &size) == 0 && size == bytes;
-}
-
-static int segment_write_zeros(const struct segment_order *order, int file, const char *path,
-                               uint64_t bytes, struct store_error *error)
-{
-    struct fs *fs = order->fs;
-    bool is_reserved = order->pace != NULL && segment_is_reserved(fs, file, bytes);
-
-    for (uint64_t at = 0; at < bytes; at += PIECE_BYTES) {
-        uint64_t size = bytes - at < PIECE_BYTES ? bytes - at : PIECE_BYTES;
-        enum segment_pace pace;
-        int result = order->is_direct ? fs->ops->direct->fill(fs, file, size, at)
-                                      : fs_write_zeros(fs, file, size, at);
-
-        if (result != 0 && order->is_direct)
-            return segment_fail_sync(error, result, "write zeros to", path);
-        if (result != 0)
-            return segment_fail(error, result, "write zeros to", path);
-        if (order->pace == NULL)
-            continue;
-        if ((result = fs->ops->sync(fs, file)) != 0)
-            return segment_fail_sync(error, result, "sync", path);
-        pace = order->pace(order->pace_context, at + size);
-        if (pace == SEGMENT_PACE_CANCEL)
-            return store_error_set(error, DECREE_CLOSED, 0, "the creation of %s was cancelled",
-                                   path);
-        if (pace == SEGMENT_PACE_HURRY && is_reserved)
-            break;
+    if (!maker->is_open) {
+        if ((result = segment_begin(maker, error)) != 0)
+            return result;
+        maker->is_reserved = fs->ops->size(fs, maker->file, &size) == 0 && size == maker->bytes;
+    } else if (maker->filled == maker->bytes || (hurries && maker->is_reserved)) {
+        return segment_complete(maker, error);
     }
-    return 0;
+    result = segment_write_zeros(maker, bytes, error);
+    return result != 0 ? result : segment_sync(maker, error);
 }
 
-/* Writes the zeros and the header, and syncs. */
-static int segment_fill(const struct segment_order *order, int file, const char *path,
-                        struct store_error *error)
+int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
+                 struct store_error *ret_error)
 {
-    struct fs *fs = order->fs;
-    struct segment_header header = {
-        .version = FORMAT_VERSION, .incarnation = order->incarnation, .number = order->number};
-    uint8_t data[SEGMENT_HEADER_BYTES];
-    int result = segment_reserve(order, file, path, &header.bytes, error);
+    int result;
 
-    if (result == 0)
-        result = segment_write_zeros(order, file, path, header.bytes, error);
-    if (result != 0)
-        return result;
-    segment_header_encode(&header, data);
-    if ((result = fs_write_all(fs, file, data, sizeof(data), 0)) != 0)
-        return segment_fail(error, result, "write", path);
-    if ((result = fs->ops->sync(fs, file)) != 0)
-        return segment_fail_sync(error, result, "sync", path);
-    return 0;
+    assert(!maker->is_complete);
+    if ((result = segment_advance(maker, bytes, hurries, ret_error)) != 0)
+        segment_abandon(maker);
+    return result;
 }
 
 int segment_prepare(const struct segment_order *order, struct store_error *ret_error)
 {
-    struct fs *fs = order->fs;
-    char name[FS_NAME_MAX], path[FS_PATH_MAX], new_path[FS_PATH_MAX];
-    int file, result;
+    struct segment_maker maker = {.order = *order};
+    int result = segment_begin(&maker, ret_error);
 
-    assert(order->bytes > SEGMENT_FRAMES_AT);
-    assert(order->bytes <= SEGMENT_BYTES_MAX);
-    segment_name(name, order->number);
-    fs_path(path, order->directory, name);
-    fs_path(new_path, order->directory, NEW_NAME);
-    if ((result = fs->ops->open(fs, new_path, FS_OPEN_CREATE, &file)) != 0)
-        return segment_fail(ret_error, result, "make", new_path);
-    result = segment_fill(order, file, new_path, ret_error);
-    fs->ops->close(fs, file);
-    if (result != 0) {
-        fs->ops->unlink(fs, new_path);
-        return result;
-    }
-    if ((result = fs->ops->rename(fs, new_path, path)) != 0)
-        return segment_fail(ret_error, result, "rename to", path);
-    if ((result = fs->ops->sync_directory(fs, order->directory)) != 0)
-        return segment_fail_sync(ret_error, result, "sync directory", order->directory);
-    return 0;
+    while (result == 0 && maker.filled < maker.bytes)
+        result = segment_write_zeros(&maker, SEGMENT_STEP_BYTES, ret_error);
+    if (result == 0)
+        result = segment_complete(&maker, ret_error);
+    segment_abandon(&maker);
+    return result;
 }

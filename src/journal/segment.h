@@ -8,11 +8,8 @@
 #include "fs.h"
 #include "store_error.h"
 
-enum segment_pace {
-    SEGMENT_PACE_FILL = 1,
-    SEGMENT_PACE_HURRY, /* the rest is only reserved, if the file system can do that */
-    SEGMENT_PACE_CANCEL
-};
+#define SEGMENT_ENDING ".journal"
+#define SEGMENT_STEP_BYTES (UINT64_C(1) << 20)
 
 struct segment_order {
     struct fs *fs;
@@ -23,10 +20,13 @@ struct segment_order {
     uint64_t
         bytes_min;  /* if the disk is too full for more, halves of what is wanted down to this */
     bool is_direct; /* the zeros go past the page cache; the fs has such writes */
-    /* Called after each piece of zeros, which is then synced, so that a background thread can leave
-     * the disk to others. filled: the bytes so far. NULL: all zeros, as fast as possible. */
-    enum segment_pace (*pace)(void *context, uint64_t filled);
-    void *pace_context;
+};
+
+struct segment_maker { /* all zero but the order: nothing is done yet */
+    struct segment_order order;
+    bool is_open, is_reserved, is_complete;
+    int file;
+    uint64_t bytes, filled; /* the file's length, and its zeros so far */
 };
 
 /* The name of a segment's file, into name[FS_NAME_MAX], and back; 0: not the name of a segment. */
@@ -37,8 +37,15 @@ uint64_t segment_number(const char *name);
 void segment_remove_unfinished(struct fs *fs, const char *directory);
 
 /* Makes the segment: durable, with its name. Any thread; one at a time in a directory. On failure
- * nothing counts as made, and it can be tried again. Errors: IO, never fatal; CLOSED: pace() gave
- * up. */
+ * nothing counts as made, and it can be tried again. Errors: IO. */
 int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
+
+/* The same in steps, between which others can use the disk; call it until is_complete or an error. A step writes
+ * and syncs so many zeros. hurries: the rest is only reserved, if the file system can do that. */
+int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
+                 struct store_error *ret_error);
+
+/* Deletes the unfinished file, if there is one. */
+void segment_abandon(struct segment_maker *maker);
 
 #endif

@@ -7,7 +7,7 @@ sim_sources = files(
   'check/check_durability.c', 'check/check_exactly_once.c', 'check/check_fifo.c', 'check/check_linearizability.c',
   'check/check_no_creation.c', 'check/check_no_duplication.c', 'check/check_proposals.c', 'check/check_register.c',
   'check/check_total_order.c', 'check/check_uniform_agreement.c', 'check/message_table.c', 'check/verdict.c',
-  'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_checkpoint.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
+  'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
   'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
   'cluster/sim_node_calls.c', 'cluster/sim_node_open.c', 'cluster/sim_node_turns.c', 'cluster/sim_sendings.c',
   'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',

@@ -285,7 +285,6 @@ static void choose_old_copies(struct sim_options *options)
     options->counters = prng_below(&prng, 3) == 0;
 }
 
-/* Few runs write directly, because a crash then tears no frame. */
 static void choose_medium(struct sim_options *options)
 {
     struct prng prng;
@@ -293,6 +292,9 @@ static void choose_medium(struct sim_options *options)
     prng_init(&prng, checksum("direct writes", 13, options->seed));
     if (prng_below(&prng, 8) == 0)
         options->medium_fails = random_magnitude(&prng, 200, 5000);
+    options->direct_writes = choose_fault(&prng, 300000, RANDOM_MILLION);
+    if (prng_below(&prng, 4) != 0)
+        options->thread_delay = random_magnitude(&prng, SIM_MICROSECOND, options->sync_time);
 }
 
 /* With a generator of its own, so that the other knobs of a seed do not depend on it. */

@@ -81,7 +81,9 @@
     X(write_fails, CHANCE, "share of writes that fail")                                           \
     X(write_short, CHANCE, "share of writes and reads that transfer only a part")                 \
     X(sync_fails, CHANCE, "share of syncs that fail, which ends the node")                        \
-    X(medium_fails, CHANCE, "share of direct writes that fail; 0: all writes are cached")         \
+    X(medium_fails, CHANCE, "share of direct writes that fail; all nodes then write directly")    \
+    X(direct_writes, CHANCE, "share of starts after which a node writes past the page cache")     \
+    X(thread_delay, DURATION, "largest delay of a journal's thread; 0: a crash cuts off no job")  \
     X(unequal, CHANCE, "share of starts at which a node draws limits and times of its own")       \
     X(late_founder, COUNT, "1: the last founder does not start with the others; with a roster")   \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \

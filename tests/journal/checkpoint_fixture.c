@@ -79,7 +79,7 @@ static int checkpoint_write(struct fixture *fixture, struct checkpoint_writer *w
 
 int fixture_checkpoint(struct fixture *fixture, uint32_t bytes, uint64_t tail_bytes)
 {
-    struct checkpoint_writer writer = {.is_open = false};
+    struct checkpoint_writer writer = {.stage = CHECKPOINT_NONE};
     struct checkpoint_header header;
     int result = disk_journal_permit_checkpoints(fixture->journal, &fixture->error);
 

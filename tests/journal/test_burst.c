@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "checkpoint_burst.h"
+#include "checkpoint_policy.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define TICK_NS UINT64_C(10000000)

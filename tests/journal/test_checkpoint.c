@@ -29,7 +29,6 @@ struct bed {
     struct checkpoint_writer writer;
     struct checkpoint_header header;
     struct store_error error;
-    int pauses; /* until the work is cancelled */
 };
 
 static void bed_init(struct bed *bed)
@@ -58,7 +57,7 @@ static uint8_t *random_bytes(size_t size)
 }
 
 /* Writes size bytes, in portions of up to portion_max. */
-static int write_checkpoint(struct bed *bed, size_t size, size_t portion_max)
+static int write_contents(struct bed *bed, size_t size, size_t portion_max)
 {
     uint8_t *data = random_bytes(size);
     struct prng prng;
@@ -74,9 +73,15 @@ static int write_checkpoint(struct bed *bed, size_t size, size_t portion_max)
         done += part;
     }
     free(data);
-    if (result == 0)
-        result = checkpoint_writer_finish(&bed->writer, 7, &bed->header, &bed->error);
     return result;
+}
+
+static int write_checkpoint(struct bed *bed, size_t size, size_t portion_max)
+{
+    int result = write_contents(bed, size, portion_max);
+
+    return result != 0 ? result
+                       : checkpoint_writer_finish(&bed->writer, 7, &bed->header, &bed->error);
 }
 
 /* Reads all pieces of a checkpoint, which must have these bytes. */
@@ -263,61 +268,89 @@ static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
     bed_release(&bed);
 }
 
-static bool pause_or_cancel(void *context)
+static void test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file(void **state)
 {
-    return ((struct bed *)context)->pauses-- > 0;
-}
-
-/* Each piece of work is cancelled in turn, up to the last look before the rename. */
-static void test_a_cancelled_checkpoint_leaves_nothing(void **state)
-{
-    int pauses = 0, result;
+    enum checkpoint_stage stage;
+    int steps = 0;
 
     (void)state;
     do {
         struct bed bed;
 
         bed_init(&bed);
-        bed.pauses = pauses;
-        bed.place.pace = pause_or_cancel;
-        bed.place.pace_context = &bed;
-        result = write_checkpoint(&bed, 20 * PIECE, 2 * PIECE);
+        assert_int_equal(write_contents(&bed, 20 * PIECE, 2 * PIECE), 0);
+        for (int i = 0; i < steps; i++)
+            assert_int_equal(checkpoint_writer_step(&bed.writer, 7, 0, &bed.error), 0);
+        stage = bed.writer.stage;
         checkpoint_writer_abandon(&bed.writer);
         assert_null(fake_disk_file(bed.disk, UNFINISHED));
-        if (result == 0)
+        if (stage == CHECKPOINT_NONE || stage >= CHECKPOINT_REMOVE)
             assert_int_equal(read_checkpoint(&bed, 1, 20 * PIECE), 0);
         else
             assert_null(fake_disk_file(bed.disk, FIRST));
-        assert_true(result == 0 || result == DECREE_CLOSED);
         bed_release(&bed);
-        pauses++;
-    } while (result != 0);
-    assert_true(pauses > 3);
+        steps++;
+    } while (stage != CHECKPOINT_NONE);
+    assert_true(steps > 5);
 }
 
-/* The disk changes a byte when everything is written: the file never gets its name. */
-static bool damage(void *context)
-{
-    struct bed *bed = context;
-    struct fake_file *file = fake_disk_file(bed->disk, UNFINISHED);
-
-    if (file != NULL && file->seen[0] != 0)
-        file->seen[PIECE + 1000] ^= 1;
-    return true;
-}
-
+/* The disk changes a byte when everything is written. */
 static void test_a_file_that_cannot_be_read_back_gets_no_name(void **state)
 {
     struct bed bed;
 
     (void)state;
     bed_init(&bed);
-    bed.place.pace = damage;
-    bed.place.pace_context = &bed;
-    assert_int_equal(write_checkpoint(&bed, 3 * PIECE, PIECE), DECREE_CORRUPT);
+    assert_int_equal(write_contents(&bed, 3 * PIECE, PIECE), 0);
+    assert_int_equal(checkpoint_writer_step(&bed.writer, 7, 0, &bed.error), 0);
+    fake_disk_file(bed.disk, UNFINISHED)->seen[PIECE + 1000] ^= 1;
+    assert_int_equal(checkpoint_writer_finish(&bed.writer, 7, &bed.header, &bed.error),
+                     DECREE_CORRUPT);
     assert_non_null(strstr(bed.error.text, UNFINISHED " is damaged at byte "));
     assert_null(fake_disk_file(bed.disk, FIRST));
     bed_release(&bed);
+}
+
+static unsigned shrinks;
+
+static int count_shrink(struct fs *fs, int file, uint64_t bytes)
+{
+    (void)fs, (void)file, (void)bytes;
+    return ++shrinks < 2 ? 0 : -EIO;
+}
+
+static int claim_large_size(struct fs *fs, int file, uint64_t *ret_bytes)
+{
+    (void)fs, (void)file;
+    *ret_bytes = UINT64_C(1) << 30;
+    return 0;
+}
+
+static void test_the_file_before_shrinks_in_steps_unless_it_is_read(void **state)
+{
+    static const uint64_t read_numbers[] = {0, 1, UINT64_MAX};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(read_numbers) / sizeof(read_numbers[0]); i++) {
+        struct fs_ops ops;
+        struct bed bed;
+
+        bed_init(&bed);
+        assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
+        assert_int_equal(write_contents(&bed, 400, 1000), 0);
+        while (bed.writer.stage != CHECKPOINT_REMOVE)
+            assert_int_equal(checkpoint_writer_step(&bed.writer, 7, 0, &bed.error), 0);
+        ops = *bed.disk->fs.ops;
+        ops.shrink = count_shrink;
+        ops.size = claim_large_size;
+        bed.disk->fs.ops = &ops;
+        for (shrinks = 0; bed.writer.stage != CHECKPOINT_NONE;)
+            assert_int_equal(checkpoint_writer_step(&bed.writer, 7, read_numbers[i], &bed.error),
+                             0);
+        assert_int_equal(shrinks, i == 0 ? 2 : 0);
+        assert_null(fake_disk_file(bed.disk, FIRST));
+        bed_release(&bed);
+    }
 }
 
 int main(void)
@@ -330,7 +363,8 @@ int main(void)
         cmocka_unit_test(test_another_version_is_reported_as_one),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_the_latest_counts_and_older_ones_are_deleted),
-        cmocka_unit_test(test_a_cancelled_checkpoint_leaves_nothing),
+        cmocka_unit_test(test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file),
+        cmocka_unit_test(test_the_file_before_shrinks_in_steps_unless_it_is_read),
         cmocka_unit_test(test_a_file_that_cannot_be_read_back_gets_no_name),
     };
 

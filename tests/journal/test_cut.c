@@ -193,6 +193,38 @@ static void test_each_operation_may_fail_once(void **state)
     end_at_each_operation(WENT_ON, ENOSPC);
 }
 
+/* The process ends between the rename of a checkpoint and the sync of the directory. A power failure could keep a
+ * later deletion and lose the name, so the next start deletes nothing before its own sync. */
+static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **state)
+{
+    struct fixture fixture;
+    struct names before = {.segments = 0};
+
+    (void)state;
+    begin(&fixture, 1);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture_checkpoint(&fixture, SMALL_BYTES, 0), 0);
+    append_batches(&fixture, BATCHES);
+    for (int run = 0; run < 2; run++) {
+        fake_disk_heal(fixture.disk);
+        fixture.disk->fail_op = FAKE_SYNC_DIRECTORY;
+        fixture.disk->fail_at = run == 0 ? 1 : 2; /* a start first syncs the parent */
+        fixture.disk->fail_errno = EIO;
+        assert_int_equal(run == 0 ? fixture_checkpoint(&fixture, SMALL_BYTES, 0)
+                                  : fixture_open(&fixture),
+                         DECREE_IO);
+        if (run == 0) {
+            fixture_kill(&fixture);
+            before = list_names(fixture.disk);
+        }
+    }
+    assert_int_equal(list_names(fixture.disk).checkpoints, 2);
+    assert_int_equal(list_names(fixture.disk).segments, before.segments);
+    fake_disk_heal(fixture.disk);
+    open_again(&fixture, 5 * BATCHES + 2);
+    fixture_release(&fixture);
+}
+
 /* Segments that are gone only in memory come back after a power failure. */
 static void test_segments_of_an_interrupted_cut_are_deleted(void **state)
 {
@@ -387,6 +419,7 @@ int main(void)
         cmocka_unit_test(test_a_kill_at_each_operation_leaves_one_state),
         cmocka_unit_test(test_a_power_failure_at_each_operation_leaves_one_state),
         cmocka_unit_test(test_each_operation_may_fail_once),
+        cmocka_unit_test(test_a_start_deletes_nothing_for_a_name_that_is_not_durable),
         cmocka_unit_test(test_segments_of_an_interrupted_cut_are_deleted),
         cmocka_unit_test(test_a_missing_segment_is_damage),
         cmocka_unit_test(test_a_program_without_checkpoints_refuses_the_directory),

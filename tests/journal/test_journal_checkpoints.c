@@ -16,8 +16,8 @@
 
 #include "checkpoint.h"
 #include "gated_fs.h"
+#include "journal_driver.h"
 #include "journal_fixture.h"
-#include "journal_thread_inside.h"
 #include "members_file.h"
 
 #define VALUE_MAX 400u
@@ -328,17 +328,16 @@ static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
     owner_release(&owner);
 }
 
-/* Asks a journal without a thread, which has these sizes, and the owner's last checkpoint. */
+/* Asks a policy that has these sizes, and the owner's last checkpoint. */
 static bool is_due_in_burst(struct owner *owner, uint64_t grown_mib, uint64_t state_mib)
 {
-    struct journal_thread sized = {.port = *owner->port,
-                                   .rewritten_bytes = owner->thread->rewritten_bytes};
+    const struct checkpoint_policy *own = &((struct journal_driver *)owner->port)->schedule.policy;
+    struct checkpoint_policy policy = {.weight = 1, .rewritten_bytes = own->rewritten_bytes};
 
-    atomic_init(&sized.permitted, true);
-    atomic_init(&sized.grown_bytes, grown_mib << 20);
-    atomic_init(&sized.replay_bytes, grown_mib << 20);
-    sized.port.ops->note_state_size(&sized.port, state_mib << 20);
-    return sized.port.ops->wants_checkpoint(&sized.port, false);
+    owner->port->ops->note_state_size(owner->port, state_mib << 20);
+    policy.state_bytes = own->state_bytes;
+    policy.state.sizes.grown_bytes = policy.state.sizes.replay_bytes = grown_mib << 20;
+    return checkpoint_policy_is_ripe(&policy, false) && checkpoint_policy_is_due(&policy, false, 1);
 }
 
 static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **state)

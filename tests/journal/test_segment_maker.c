@@ -2,7 +2,6 @@
 /* test_segment_maker.c -- how many zeros the maker writes beside a calm and a busy journal. The segments are
  * real files in the build folder; the file system's reservation is imitated, because some have none. */
 #include <errno.h>
-#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,13 +13,14 @@
 
 #include "format.h"
 #include "fs_util.h"
-#include "segment_maker.h"
+#include "journal_schedule.h"
+#include "segment.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define SEGMENT_BYTES (6 * MIB)
 
 static struct {
-    struct segment_maker maker;
+    struct journal_schedule schedule;
     uint64_t journal_share; /* percent of the maker's bytes that the journal writes meanwhile */
     uint64_t written;
     bool can_reserve;
@@ -39,7 +39,7 @@ static ssize_t bed_write(struct fs *fs, int file, const struct iovec *pieces, in
 
     if (size > 0) {
         bed.written += (uint64_t)size;
-        segment_maker_count(&bed.maker, (uint64_t)size * bed.journal_share / 100);
+        bed.schedule.segment.journal_bytes += (uint64_t)size * bed.journal_share / 100;
     }
     return size;
 }
@@ -58,16 +58,42 @@ static void check_segment(const char *path)
     fs->ops->close(fs, file);
 }
 
+/* Each step takes 5 ms, and a rest of the same length follows. */
+static void run_maker(struct segment_maker *maker)
+{
+    const struct schedule_limits limits = {.weight = 1, .fill_bytes = SEGMENT_STEP_BYTES};
+    const uint64_t step_ns = 5000000;
+    struct job *job;
+
+    schedule_init(&bed.schedule, &limits, &(struct schedule_start){.needed_lsn = 1});
+    job = schedule_next(&bed.schedule, WORKER_WRITER, 0);
+    assert_int_equal(job->type, JOB_ORDER_SEGMENT);
+    job->outcome.is_complete = true;
+    schedule_done(&bed.schedule, WORKER_WRITER, 0);
+    for (uint64_t now_ns = 0; !maker->is_complete; now_ns += 2 * step_ns) {
+        job = schedule_next(&bed.schedule, WORKER_SEGMENTS, now_ns);
+        assert_non_null(job);
+        assert_int_equal(segment_step(maker, job->u.fill.bytes, job->u.fill.hurries, &job->error),
+                         0);
+        job->outcome = (struct job_outcome){.bytes = maker->filled,
+                                            .is_complete = maker->is_complete};
+        schedule_done(&bed.schedule, WORKER_SEGMENTS, now_ns + step_ns);
+        assert_null(schedule_next(&bed.schedule, WORKER_SEGMENTS, now_ns + 2 * step_ns - 1));
+    }
+    schedule_release(&bed.schedule);
+}
+
 /* Makes a segment, and returns the MiB of zeros that were written. */
 static uint64_t make(uint64_t journal_share, bool can_reserve)
 {
     char directory[] = "segment-maker-XXXXXX", path[FS_PATH_MAX];
     struct fs_ops ops = *fs_system()->ops;
     struct fs fs = {.ops = &ops};
-    struct segment_order order = {
-        .fs = &fs, .directory = directory, .incarnation = 1, .number = 1, .bytes = SEGMENT_BYTES};
-    struct store_error error;
-    int result;
+    struct segment_maker maker = {.order = {.fs = &fs,
+                                            .directory = directory,
+                                            .incarnation = 1,
+                                            .number = 1,
+                                            .bytes = SEGMENT_BYTES}};
 
     ops.reserve = bed_reserve;
     ops.write = bed_write;
@@ -75,12 +101,7 @@ static uint64_t make(uint64_t journal_share, bool can_reserve)
     bed.can_reserve = can_reserve;
     bed.written = 0;
     assert_non_null(mkdtemp(directory));
-    assert_int_equal(segment_maker_start(&bed.maker), 0);
-    segment_maker_give(&bed.maker, &order);
-    while (!segment_maker_collect(&bed.maker, false, &result, &error)) /* to wait would hurry it */
-        sched_yield();
-    segment_maker_stop(&bed.maker);
-    assert_int_equal(result, 0);
+    run_maker(&maker);
     fs_path(path, directory, "0000000001.journal");
     check_segment(path);
     assert_int_equal(unlink(path), 0);

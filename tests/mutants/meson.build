@@ -13,6 +13,9 @@ test('mutants-engine', import('python').find_installation(), suite: 'mutants', t
 test('mutants-checkpoints', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('checkpoints.txt'), '1..500'],
   depends: [simulate, simulate_main])
+test('mutants-journal', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('journal.txt'), '1..500'],
+  depends: [simulate, simulate_main])
 test('mutants-members', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('members.txt'), '1..500'],
   depends: [simulate, simulate_main])

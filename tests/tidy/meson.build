@@ -7,6 +7,7 @@ foreach check : ['layers', 'rooms', 'names', 'banned', 'heads', 'sizes', 'leftov
 endforeach
 test('tidy-symbols', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib])
+test('tidy-symbols-journal', tidy_python, suite: 'tidy', timeout: 60, args: [files('tidy.py'), 'symbols', root, journal_pure_lib])
 test('tidy-calls', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'calls', root, base_lib, paxos_lib, broadcast_lib, log_lib, kv_lib, journal_lib])
 test('tidy-exports', tidy_python, suite: 'tidy', timeout: 60,

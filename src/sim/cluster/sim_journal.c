@@ -1,211 +1,436 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_journal.c -- a queue, a write, a wait, a sync. */
+/* sim_journal.c -- gives each job of the schedule a duration, and carries it out when that has passed. */
 #include "sim_journal.h"
 
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
+#include "fs_direct.h"
+#include "journal_driver.h"
 #include "members_file.h"
 #include "random_range.h"
 
-#define JOURNAL_RETRY_NS (20 * SIM_MILLISECOND)
-#define JOURNAL_STALL_CHECK_NS (3 * SIM_MILLISECOND)
-#define JOURNAL_FETCH_PVALUES 64u
-#define JOURNAL_FETCH_WAIT_NS (5 * SIM_MILLISECOND)
+#define STALL_CHECK_NS (3 * SIM_MILLISECOND)
+#define JOB_OPERATIONS 8u /* on the disk, about, in the longest job */
 
-static void journal_start(struct sim_journal *journal);
-
-static struct sim_journal *journal_of(struct journal *port)
-{
-    return (struct sim_journal *)port;
-}
-
-static void journal_drop(struct sim_journal *journal, size_t count)
-{
-    assert(count <= journal->count);
-    for (size_t i = 0; i < count; i++)
-        decree_value_unref(journal->queue[i].pvalue.command.value);
-    journal->count -= count;
-    if (count > 0)
-        memmove(journal->queue, journal->queue + count, journal->count * sizeof(*journal->queue));
-}
-
-static void journal_push(struct sim_journal *journal, const struct decree_record *record)
-{
-    if (journal->count == journal->capacity) {
-        journal->capacity = journal->capacity == 0 ? 64 : 2 * journal->capacity;
-        journal->queue = realloc(journal->queue, journal->capacity * sizeof(*journal->queue));
-        assert(journal->queue != NULL);
-    }
-    decree_value_ref(record->pvalue.command.value);
-    journal->queue[journal->count] = *record;
-    journal->queue[journal->count++].lsn = ++journal->appended_lsn;
-    if (journal->owner.appended != NULL)
-        journal->owner.appended(journal->owner.context, &journal->queue[journal->count - 1]);
-}
-
-static void journal_report(struct sim_journal *journal, decree_lsn lsn)
-{
-    if (journal->frozen) {
-        journal->owed_lsn = lsn;
-        return;
-    }
-    journal->owner.synced(journal->owner.context);
-    journal->sink->persisted(journal->sink->context, lsn);
-    journal->owner.notify(journal->owner.context);
-}
-
-static void journal_trouble(struct sim_journal *journal, int system_errno, const char *what)
-{
-    bool trouble = system_errno != 0;
-
-    if (trouble == journal->troubled)
-        return;
-    journal->troubled = trouble;
-    journal->sink->trouble(journal->sink->context, system_errno, what);
-}
-
-static void journal_on_sync(void *context, uint64_t life, void *memory)
-{
-    struct sim_journal *journal = context;
-    struct store_error error = {0};
-
-    (void)memory;
-    if (life != journal->life)
-        return;
-    if (journal->stalled_until_ns > journal->world->now_ns) {
-        world_at(journal->world, sim_journal_stall_check_ns(journal), journal_on_sync, journal,
-                 life, NULL);
-        return;
-    }
-    if (disk_journal_sync(journal->journal, &error) != 0) {
-        journal->owner.fatal(journal->owner.context, error.text);
-        return;
-    }
-    journal->busy = false;
-    journal_report(journal, disk_journal_synced_lsn(journal->journal));
-    journal_start(journal);
-    if (!journal->busy && prng_below(&journal->prng, 4) == 0)
-        disk_journal_seal(journal->journal);
-}
-
-static void journal_on_start(void *context, uint64_t life, void *memory)
-{
-    struct sim_journal *journal = context;
-
-    (void)memory;
-    if (life != journal->life || journal->world->now_ns != journal->start_at_ns)
-        return;
-    journal->start_at_ns = UINT64_MAX;
-    journal_start(journal);
-}
-
-/* While writes fail the disk is left alone until the next try. */
-static void journal_ask_start(struct sim_journal *journal, uint64_t at_ns)
-{
-    if (at_ns >= journal->start_at_ns)
-        return;
-    journal->start_at_ns = at_ns;
-    world_at(journal->world, at_ns, journal_on_start, journal, journal->life, NULL);
-}
-
-/* Writes the next batch unless one is under way. */
-static void journal_start(struct sim_journal *journal)
-{
-    struct store_error error = {0};
-    uint32_t written = 0;
-    uint64_t mean_ns = journal->options->sync_time, sync_ns;
-
-    if (journal->busy || journal->count == 0)
-        return;
-    if (disk_journal_write(journal->journal, journal->queue, (uint32_t)journal->count, &written,
-                           &error) != 0) {
-        if (error.fatal) {
-            journal->owner.fatal(journal->owner.context, error.text);
-            return;
-        }
-        journal_trouble(journal, error.system_errno, error.text);
-        journal_ask_start(journal, journal->world->now_ns + JOURNAL_RETRY_NS);
-        return;
-    }
-    journal_trouble(journal, 0, "");
-    journal_drop(journal, written);
-    journal->busy = true;
-    sync_ns = random_between(&journal->prng, mean_ns / 2, mean_ns * 3 / 2);
-    world_at(journal->world, journal->world->now_ns + sync_ns, journal_on_sync, journal,
-             journal->life, NULL);
-}
-
-static void journal_append(struct journal *port, const struct decree_record *records,
-                           uint32_t count, decree_lsn sync_lsn)
-{
-    struct sim_journal *journal = journal_of(port);
-    uint64_t wait_ns = journal->troubled ? JOURNAL_RETRY_NS
-                       : sync_lsn != 0   ? 0
-                                         : journal->options->idle_time;
-
-    for (uint32_t i = 0; i < count; i++)
-        journal_push(journal, &records[i]);
-    journal_ask_start(journal, journal->world->now_ns + wait_ns);
-}
-
-struct fetch_order {
-    struct decree_fetch fetch;
-    decree_lsn
-        after; /* what was queued before the order has to be written first: slots may be in there */
+struct sim_executor {
+    struct journal_driver driver; /* first */
+    struct sim_journal *journal;
+    struct journal_ops shipped;     /* the driver's, of which this file wraps some */
+    uint64_t timer_ns[WORKERS_END]; /* the earliest event for a sleeping worker */
+    uint64_t members_ns;            /* the duration of the next JOB_MEMBERS */
+    bool runs;
 };
 
-static void journal_on_fetch(void *context, uint64_t life, void *memory);
-
-static void journal_order(struct sim_journal *journal, const struct fetch_order *order,
-                          uint64_t wait_ns)
+static struct sim_journal *journal_of(void *driver)
 {
-    struct fetch_order *copy = malloc(sizeof(*copy));
-
-    assert(copy != NULL);
-    *copy = *order;
-    world_at(journal->world, journal->world->now_ns + wait_ns, journal_on_fetch, journal,
-             journal->life, copy);
+    return ((struct sim_executor *)driver)->journal;
 }
 
-static void journal_on_fetch(void *context, uint64_t life, void *memory)
+static struct job *job_of(const struct sim_journal *journal, enum worker worker)
 {
-    struct sim_journal *journal = context;
-    const struct fetch_order *order = memory;
-    struct decree_pvalue pvalues[JOURNAL_FETCH_PVALUES];
-    struct store_error error = {0};
-    uint32_t count = 0;
-    int result;
+    return &journal->executor->driver.schedule.workers[worker].job;
+}
 
-    if (life != journal->life || journal->frozen)
-        return;
-    if (disk_journal_written_lsn(journal->journal) < order->after) {
-        journal_order(journal, order, JOURNAL_FETCH_WAIT_NS);
+/* ---- time ---- */
+
+/* The event is void in the next life. */
+static void later(struct sim_journal *journal, uint64_t at_ns, world_action *action,
+                  enum worker worker)
+{
+    world_at(journal->world, at_ns, action, journal, journal->life * WORKERS_END + worker, NULL);
+}
+
+/* Returns the time at which a thread continues: it may have to wait for a core. */
+static uint64_t draw_delayed_ns(struct sim_journal *journal)
+{
+    uint64_t most_ns = journal->options->thread_delay;
+    bool waits = most_ns != 0 && prng_below(&journal->luck, 4) == 0;
+
+    return journal->world->now_ns + (waits ? random_magnitude(&journal->luck, 1, most_ns) : 0);
+}
+
+/* Without thread_delay, only the jobs that wait long for a real disk take time. */
+static uint64_t draw_duration_ns(struct sim_journal *journal, enum job_type type)
+{
+    uint64_t sync_ns = journal->options->sync_time;
+    bool is_direct = disk_journal_is_direct(journal->journal);
+
+    if (type == JOB_DIRECT || type == (is_direct ? JOB_WRITE : JOB_SYNC))
+        return random_between(&journal->prng, sync_ns / 2, sync_ns * 3 / 2) + (sync_ns < 2);
+    if (type == JOB_MEMBERS)
+        return journal->options->thread_delay != 0 ? journal->executor->members_ns : 0;
+    if (type == JOB_FETCH)
+        return random_between(&journal->prng, 0, SIM_MILLISECOND);
+    if (type == JOB_SEND || type == JOB_FILL || type == JOB_PIECE || type == JOB_FINISH)
+        return random_between(&journal->luck, 0, 2 * sync_ns);
+    return 0;
+}
+
+/* ---- the workers ---- */
+
+static void carry_out(struct sim_journal *journal, enum worker worker)
+{
+    const struct job *job = job_of(journal, worker);
+    struct decree_value *members = NULL;
+
+    if (worker == WORKER_OWNER) {
+        disk_end_write(journal->disk);
         return;
     }
-    result = disk_journal_fetch(journal->journal, order->fetch.first, order->fetch.last, pvalues,
-                                JOURNAL_FETCH_PVALUES, &count, &error);
-    if (result != 0 && result != DECREE_CORRUPT) /* damaged slots count as gone */
-        return;
-    if (count == 0 && !disk_journal_has_checkpoint(journal->journal))
-        return;
-    journal->sink->fetched(journal->sink->context, order->fetch.to, pvalues, count);
-    for (uint32_t i = 0; i < count; i++)
-        decree_value_unref(pvalues[i].command.value);
-    journal->owner.notify(journal->owner.context);
+    if (job->type == JOB_MEMBERS)
+        members = decree_value_ref(job->u.members.members.contents);
+    (void)driver_work(&journal->executor->driver, worker);
+    if (members != NULL && job->outcome.result == 0)
+        journal->owner.kept(journal->owner.context, members);
+    if (members != NULL)
+        journal->members_are_unknown = job->outcome.result != 0;
+    decree_value_unref(members);
 }
 
-static void journal_fetch(struct journal *port, const struct decree_fetch *fetch)
+static void owner_poll(struct sim_journal *journal)
+{
+    struct journal_driver *driver = &journal->executor->driver;
+    decree_lsn before = driver->delivered;
+    bool has_news;
+
+    journal->is_poll_owed = journal->frozen;
+    if (journal->frozen)
+        return;
+    has_news = driver_poll(driver);
+    assert(driver->delivered <= disk_journal_synced_lsn(journal->journal));
+    if (driver->delivered > before)
+        journal->owner.synced(journal->owner.context);
+    journal_port_flush(journal->port);
+    if (has_news)
+        journal->owner.notify(journal->owner.context);
+}
+
+static void on_job_end(void *context, uint64_t number, void *memory);
+
+static void on_wake(void *context, uint64_t number, void *memory)
+{
+    struct sim_journal *journal = context;
+    struct sim_executor *executor = journal->executor;
+    struct journal_schedule *schedule = &executor->driver.schedule;
+    enum worker worker = (enum worker)(number % WORKERS_END);
+    uint64_t now_ns = journal->world->now_ns, at_ns;
+    const struct job *job;
+
+    (void)memory;
+    if (number / WORKERS_END != journal->life)
+        return;
+    if (executor->timer_ns[worker] <= now_ns)
+        executor->timer_ns[worker] = SCHEDULE_NEVER;
+    if (worker == WORKER_OWNER)
+        owner_poll(journal);
+    if (worker == WORKER_OWNER || job_of(journal, worker)->type != JOB_NONE)
+        return;
+    while ((job = schedule_next(schedule, worker, now_ns)) != NULL) {
+        at_ns = draw_delayed_ns(journal);
+        at_ns += draw_duration_ns(journal, job->type);
+        if (at_ns > now_ns || (job->type == JOB_MEMBERS && journal->stalled_until_ns > now_ns)) {
+            later(journal, at_ns, on_job_end, worker);
+            return;
+        }
+        carry_out(journal, worker);
+    }
+    if (schedule->workers[worker].asleep_until_ns < executor->timer_ns[worker]) {
+        executor->timer_ns[worker] = schedule->workers[worker].asleep_until_ns;
+        later(journal, executor->timer_ns[worker], on_wake, worker);
+    }
+}
+
+static void on_job_end(void *context, uint64_t number, void *memory)
+{
+    struct sim_journal *journal = context;
+    enum worker worker = (enum worker)(number % WORKERS_END);
+    uint64_t now_ns = journal->world->now_ns, until_ns = journal->stalled_until_ns;
+
+    if (number / WORKERS_END != journal->life)
+        return;
+    if (until_ns > now_ns) {
+        later(journal, until_ns == UINT64_MAX ? now_ns + STALL_CHECK_NS : until_ns, on_job_end,
+              worker);
+        return;
+    }
+    /* A thread may also wake without a reason. */
+    if (job_of(journal, worker)->type == JOB_SYNC &&
+        journal->executor->driver.schedule.queued.count == 0 && prng_below(&journal->prng, 4) == 0)
+        later(journal, now_ns + journal->options->sync_time, on_wake, worker);
+    carry_out(journal, worker);
+    on_wake(context, number, memory);
+}
+
+static void executor_wake(struct journal_driver *driver, enum worker worker)
+{
+    later(journal_of(driver), draw_delayed_ns(journal_of(driver)), on_wake, worker);
+}
+
+static void executor_lock(struct journal_driver *driver)
+{
+    (void)driver; /* the world has one thread */
+}
+
+static uint64_t executor_now_ns(struct journal_driver *driver)
+{
+    return journal_of(driver)->world->now_ns;
+}
+
+/* ---- the functions of the port that the simulator watches or disturbs ---- */
+
+static void port_append(struct journal *port, const struct decree_record *records, uint32_t count,
+                        decree_lsn sync_lsn)
 {
     struct sim_journal *journal = journal_of(port);
-    struct fetch_order order = {.fetch = *fetch, .after = journal->appended_lsn};
 
-    if (prng_below(&journal->prng, 20) == 0) /* it is forgotten, as the port allows */
+    journal->executor->shipped.append(port, records, count, sync_lsn);
+    for (uint32_t i = 0; i < count; i++) {
+        struct decree_record record = records[i];
+
+        record.lsn = ++journal->appended_lsn;
+        if (journal->owner.appended != NULL)
+            journal->owner.appended(journal->owner.context, &record);
+    }
+}
+
+static void port_flush(struct journal *port)
+{
+    struct sim_journal *journal = journal_of(port);
+    enum job_type before = job_of(journal, WORKER_OWNER)->type;
+
+    journal->executor->shipped.flush(port);
+    if (job_of(journal, WORKER_OWNER)->type != before)
+        later(journal, journal->world->now_ns + draw_duration_ns(journal, JOB_DIRECT), on_job_end,
+              WORKER_OWNER);
+}
+
+static void port_fetch(struct journal *port, const struct decree_fetch *fetch)
+{
+    if (prng_below(&journal_of(port)->prng, 20) != 0) /* else it is forgotten, as the port allows */
+        journal_of(port)->executor->shipped.fetch(port, fetch);
+}
+
+static bool port_wants_checkpoint(struct journal *port, bool is_smaller)
+{
+    const struct sim_journal *journal = journal_of(port);
+
+    return journal->checkpoint_bytes != 0 &&
+           journal->executor->shipped.wants_checkpoint(port, is_smaller);
+}
+
+static void port_keep_members(struct journal *port, const struct journal_members *members)
+{
+    struct sim_journal *journal = journal_of(port);
+
+    journal->executor->members_ns = journal->options->sync_time *
+                                    random_between(&journal->prng, 1, 6);
+    journal->executor->shipped.keep_members(port, members);
+}
+
+static void port_close(struct journal *port)
+{
+    sim_journal_kill(journal_of(port));
+}
+
+/* ---- lives ---- */
+
+void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
+                      uint64_t seed, const struct sim_options *options,
+                      const struct sim_journal_owner *owner)
+{
+    struct sim_executor *executor = calloc(1, sizeof(*executor));
+
+    assert(executor != NULL);
+    assert(disk != NULL);
+    executor->journal = journal;
+    *journal = (struct sim_journal){.port = &executor->driver.port,
+                                    .executor = executor,
+                                    .world = world,
+                                    .disk = disk,
+                                    .owner = *owner,
+                                    .options = options};
+    prng_init(&journal->prng, seed);
+    prng_init(&journal->luck, ~seed);
+}
+
+void sim_journal_release(struct sim_journal *journal)
+{
+    sim_journal_kill(journal);
+    free(journal->executor);
+}
+
+void sim_journal_begin(struct sim_journal *journal)
+{
+    assert(journal->journal == NULL);
+    journal->life++;
+}
+
+/* In half of the lives the knob is the operator's size. In the others it scales the sizes that the journal chooses. */
+static struct schedule_limits draw_limits(struct sim_journal *journal)
+{
+    uint64_t bytes = journal->checkpoint_bytes;
+    bool scales = bytes != 0 && bytes <= CHECKPOINT_DUE_BYTES;
+
+    return (struct schedule_limits){
+        .idle_ns = journal->options->idle_time,
+        .second_ns = 20 * SIM_MILLISECOND,
+        .hold_ns = SIM_SECOND,
+        .checkpoint_bytes = scales && prng_below(&journal->luck, 2) == 0 ? 0 : bytes,
+        .weight = scales ? CHECKPOINT_DUE_BYTES / bytes : 1,
+        .tail_bytes = journal->tail_bytes,
+        .fill_bytes = journal->options->segment_bytes / 4 / FS_BLOCK_BYTES * FS_BLOCK_BYTES,
+        .fetch_slots = 64};
+}
+
+/* A job that failed or was cut off may have replaced the file. */
+static void read_members(struct sim_journal *journal, const char *directory)
+{
+    struct decree_value *contents = NULL;
+    struct store_error ignored;
+
+    if (members_file_read(disk_fs(journal->disk), directory, &contents, &ignored) == 0 &&
+        contents != NULL)
+        journal->owner.kept(journal->owner.context, contents);
+    decree_value_unref(contents);
+    journal->members_are_unknown = false;
+}
+
+void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink)
+{
+    static const struct journal_executor calls = {executor_lock, executor_lock, executor_now_ns,
+                                                  executor_wake};
+    struct journal_thread_options options = {.sink = *sink,
+                                             .is_flushed = true,
+                                             .fatal = journal->owner.fatal,
+                                             .fatal_context = journal->owner.context};
+    struct schedule_limits limits = draw_limits(journal);
+    struct sim_executor *executor = journal->executor;
+    struct journal_ops *ops = &executor->driver.ops;
+
+    if (journal->options->medium_fails != 0 ||
+        prng_chance(&journal->luck, (uint32_t)journal->options->direct_writes))
+        disk_journal_write_directly(journal->journal);
+    driver_init(&executor->driver, &calls, journal->journal, &options, &limits);
+    executor->shipped = *ops;
+    ops->append = port_append;
+    ops->flush = port_flush;
+    ops->fetch = port_fetch;
+    ops->wants_checkpoint = port_wants_checkpoint;
+    ops->keep_members = port_keep_members;
+    ops->close = port_close;
+    for (enum worker worker = WORKER_OWNER; worker < WORKERS_END; worker++)
+        executor->timer_ns[worker] = SCHEDULE_NEVER;
+    executor->runs = true;
+    journal->appended_lsn = disk_journal_written_lsn(journal->journal);
+    if (journal->members_are_unknown)
+        read_members(journal, executor->driver.jobs.place.directory);
+    executor_wake(&executor->driver, WORKER_WRITER);
+}
+
+static void journal_end(struct sim_journal *journal)
+{
+    if (journal->executor->runs)
+        driver_release(&journal->executor->driver);
+    disk_journal_close(journal->journal);
+    disk_stop(journal->disk);
+    journal->journal = NULL;
+    journal->executor->runs = journal->frozen = journal->is_poll_owed = false;
+    journal->life++;
+}
+
+/* Each job that is under way gets as far as some operation of the disk. */
+void sim_journal_kill(struct sim_journal *journal)
+{
+    bool cuts_off = journal->executor->runs && journal->options->thread_delay != 0;
+
+    if (journal->life % 2 == 0)
         return;
-    if (journal->count > 0 && !journal->troubled) /* as in journal/journal_writer.c */
-        journal_ask_start(journal, journal->world->now_ns);
-    journal_order(journal, &order, random_between(&journal->prng, 0, SIM_MILLISECOND));
+    for (enum worker worker = WORKER_OWNER; cuts_off && worker < WORKERS_END; worker++) {
+        if (job_of(journal, worker)->type == JOB_NONE || job_of(journal, worker)->type == JOB_FAIL)
+            continue;
+        disk_allow(journal->disk, (unsigned)random_magnitude(&journal->luck, 0, JOB_OPERATIONS));
+        carry_out(journal, worker);
+    }
+    disk_stop(journal->disk);
+    if (journal->executor->runs)
+        driver_stop(&journal->executor->driver);
+    journal_end(journal);
+}
+
+void sim_journal_close(struct sim_journal *journal)
+{
+    struct disk_faults *faults = disk_faults(journal->disk), before = *faults;
+    struct journal_driver *driver = &journal->executor->driver;
+
+    assert(journal->executor->runs);
+    *faults = (struct disk_faults){.full = false};
+    driver_stop(driver);
+    for (enum worker worker = WORKER_CHECKPOINTS; worker >= WORKER_WRITER; worker--)
+        while (job_of(journal, worker)->type != JOB_NONE ||
+               schedule_next(&driver->schedule, worker, journal->world->now_ns) != NULL)
+            carry_out(journal, worker);
+    assert(schedule_has_ended(&driver->schedule, WORKER_WRITER));
+    journal_end(journal);
+    *faults = before;
+}
+
+/* ---- for faults and for the lab ---- */
+
+bool sim_journal_is_syncing(const struct sim_journal *journal)
+{
+    enum job_type type = job_of(journal, WORKER_WRITER)->type;
+
+    return journal->executor->runs && (type == JOB_WRITE || type == JOB_SYNC ||
+                                       job_of(journal, WORKER_OWNER)->type == JOB_DIRECT);
+}
+
+bool sim_journal_owes_members(const struct sim_journal *journal)
+{
+    return journal->executor->runs &&
+           (job_of(journal, WORKER_WRITER)->type == JOB_MEMBERS ||
+            journal->executor->driver.schedule.members.members.contents != NULL);
+}
+
+void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns)
+{
+    if (until_ns > journal->stalled_until_ns || until_ns == 0)
+        journal->stalled_until_ns = until_ns;
+}
+
+void sim_journal_freeze(struct sim_journal *journal)
+{
+    journal->frozen = true;
+}
+
+void sim_journal_thaw(struct sim_journal *journal)
+{
+    journal->frozen = false;
+    if (journal->is_poll_owed)
+        owner_poll(journal);
+}
+
+int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
+                     struct store_error *ret_error)
+{
+    sim_journal_begin(journal);
+    return disk_journal_open(&journal->journal, options, ret_error);
+}
+
+int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
+                       const struct sim_journal_replay *replay, struct store_error *error)
+{
+    uint64_t bytes;
+    int result = disk_journal_load_checkpoint(journal->journal, replay->load, replay->context,
+                                              &bytes, error);
+
+    if (result == 0 && bytes > 0 && (result = replay->load_end(replay->context)) != 0)
+        store_error_set(error, result, 0, "the checkpoint cannot be used");
+    if (result == 0)
+        result = disk_journal_recover(journal->journal, replay->restore, replay->context, error);
+    if (result == 0)
+        sim_journal_start(journal, sink);
+    return result;
 }
 
 int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
@@ -216,187 +441,4 @@ int sim_journal_write_members(struct sim_journal *journal, const struct journal_
     if (error == 0)
         journal->owner.kept(journal->owner.context, members->contents);
     return error;
-}
-
-static void journal_drop_members(struct sim_journal *journal)
-{
-    decree_value_unref(journal->members.contents);
-    journal->members = (struct journal_members){.contents = NULL};
-}
-
-void sim_journal_note_error(struct sim_journal *journal, const struct store_error *error)
-{
-    if (!error->fatal)
-        return;
-    disk_journal_abandon(journal->journal, error);
-    journal->owner.fatal(journal->owner.context, error->text);
-}
-
-/* Returns false if the file must wait for earlier records, or for the disk. */
-static bool journal_try_members(struct sim_journal *journal, struct store_error *error)
-{
-    return disk_journal_synced_lsn(journal->journal) >= journal->members_lsn &&
-           sim_journal_write_members(journal, &journal->members, error) == 0;
-}
-
-static void journal_on_members(void *context, uint64_t life, void *memory)
-{
-    struct sim_journal *journal = context;
-    struct store_error error = {0};
-
-    (void)memory;
-    if (life != journal->life)
-        return;
-    if (journal->stalled_until_ns <= journal->world->now_ns && journal_try_members(journal, &error))
-        journal_drop_members(journal);
-    else
-        world_at(journal->world, journal->world->now_ns + JOURNAL_RETRY_NS, journal_on_members,
-                 journal, life, NULL);
-    sim_journal_note_error(journal, &error);
-}
-
-/* As in journal/journal_members.c. */
-static void journal_keep_members_later(struct journal *port, const struct journal_members *members)
-{
-    struct sim_journal *journal = journal_of(port);
-    struct journal_members *kept = &journal->members;
-    uint64_t wait_ns = journal->options->sync_time * random_between(&journal->prng, 1, 6);
-
-    if (kept->contents == NULL)
-        world_at(journal->world, journal->world->now_ns + wait_ns, journal_on_members, journal,
-                 journal->life, NULL);
-    decree_value_unref(kept->contents);
-    kept->contents = decree_value_ref(members->contents);
-    kept->binding = kept->binding || members->binding;
-    kept->repaired = kept->repaired || members->repaired;
-    kept->recovered = kept->recovered || members->recovered;
-    journal->members_lsn = journal->appended_lsn;
-    journal_append(port, NULL, 0, journal->appended_lsn);
-}
-
-/* The engine's owner ends a life with sim_journal_kill(). */
-static void journal_close(struct journal *port)
-{
-    sim_journal_kill(journal_of(port));
-}
-
-static const struct journal_ops journal_ops = {.append = journal_append,
-                                               .fetch = journal_fetch,
-                                               .close = journal_close,
-                                               .keep_members = journal_keep_members_later,
-                                               .permit_checkpoints = sim_checkpoint_permit,
-                                               .wants_checkpoint = sim_checkpoint_wanted,
-                                               .write_checkpoint = sim_checkpoint_write,
-                                               .finish_checkpoint = sim_checkpoint_finish,
-                                               .read_checkpoint = sim_checkpoint_read};
-
-void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
-                      uint64_t seed, const struct sim_options *options,
-                      const struct sim_journal_owner *owner)
-{
-    assert(world != NULL);
-    assert(disk != NULL);
-    *journal = (struct sim_journal){
-        .port = {&journal_ops}, .world = world, .disk = disk, .owner = *owner, .options = options};
-    prng_init(&journal->prng, seed);
-}
-
-void sim_journal_release(struct sim_journal *journal)
-{
-    sim_journal_kill(journal);
-    free(journal->queue);
-    journal->queue = NULL;
-}
-
-static int journal_replay(struct sim_journal *journal, const struct sim_journal_replay *replay,
-                          struct store_error *error)
-{
-    uint64_t bytes;
-    int result = disk_journal_load_checkpoint(journal->journal, replay->load, replay->context,
-                                              &bytes, error);
-
-    if (result == 0 && bytes > 0 && (result = replay->load_end(replay->context)) != 0)
-        store_error_set(error, result, 0, "the checkpoint cannot be used");
-    return result != 0
-               ? result
-               : disk_journal_recover(journal->journal, replay->restore, replay->context, error);
-}
-
-int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     struct store_error *ret_error)
-{
-    assert(journal->journal == NULL);
-    journal->life++;
-    journal->start_at_ns = UINT64_MAX;
-    return disk_journal_open(&journal->journal, options, ret_error);
-}
-
-int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
-                       const struct sim_journal_replay *replay, struct store_error *ret_error)
-{
-    int error = journal_replay(journal, replay, ret_error);
-
-    journal->sink = sink;
-    if (error == 0)
-        journal->appended_lsn = disk_journal_written_lsn(journal->journal);
-    if (error == 0 && journal->options->medium_fails != 0)
-        disk_journal_write_directly(journal->journal);
-    return error;
-}
-
-void sim_journal_kill(struct sim_journal *journal)
-{
-    if (journal->life % 2 == 0)
-        return;
-    journal->life++;
-    disk_stop(journal->disk);
-    sim_checkpoint_kill(&journal->checkpoint);
-    disk_journal_close(journal->journal);
-    journal->journal = NULL;
-    journal_drop(journal, journal->count);
-    journal_drop_members(journal);
-    journal->busy = journal->frozen = journal->troubled = false;
-    journal->owed_lsn = 0;
-}
-
-void sim_journal_close(struct sim_journal *journal)
-{
-    struct disk_faults *faults = disk_faults(journal->disk), before = *faults;
-    struct store_error ignored;
-
-    *faults = (struct disk_faults){.full = false};
-    if (journal->members.contents != NULL)
-        (void)journal_try_members(journal, &ignored);
-    sim_checkpoint_kill(&journal->checkpoint);
-    disk_journal_close(journal->journal);
-    journal->journal = NULL;
-    sim_journal_kill(journal);
-    *faults = before;
-}
-
-void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns)
-{
-    if (until_ns > journal->stalled_until_ns || until_ns == 0)
-        journal->stalled_until_ns = until_ns;
-}
-
-uint64_t sim_journal_stall_check_ns(const struct sim_journal *journal)
-{
-    return journal->stalled_until_ns == UINT64_MAX ? journal->world->now_ns + JOURNAL_STALL_CHECK_NS
-                                                   : journal->stalled_until_ns;
-}
-
-void sim_journal_freeze(struct sim_journal *journal)
-{
-    journal->frozen = true;
-}
-
-void sim_journal_thaw(struct sim_journal *journal)
-{
-    decree_lsn lsn = journal->owed_lsn;
-
-    journal->frozen = false;
-    journal->owed_lsn = 0;
-    if (lsn != 0)
-        journal_report(journal, lsn);
 }

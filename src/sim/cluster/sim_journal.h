@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_journal.h -- the journal port over the shipped journal code, a disk of the simulator, and
- * virtual time.
+/* sim_journal.h -- the executor of journal_driver.h in the simulator: the shipped schedule and its jobs, on a simulated
+ * disk and in virtual time.
  *
- *     append -- queue --> disk_journal_write() ... time ... disk_journal_sync() --> persisted
- *
- * Plays the part of journal_thread.h: one batch is under way at a time, and what comes meanwhile
- * forms the next. A crash between write and sync loses what the disk likes to lose. The struct
- * outlives the lives of its node.
+ * It plays the part of the threads. A job reaches the disk at the end of its time, and meanwhile the other workers and
+ * the node continue. A crash may cut off the jobs that are under way. The struct outlives the lives of its node.
  */
 #ifndef DECREE_SIM_JOURNAL_H
 #define DECREE_SIM_JOURNAL_H
@@ -15,7 +12,6 @@
 #include "journal.h"
 
 #include "disk.h"
-#include "sim_checkpoint.h"
 #include "sim_options.h"
 #include "world.h"
 
@@ -29,26 +25,21 @@ struct sim_journal_owner {
 };
 
 struct sim_journal {
-    struct journal port; /* first */
+    struct journal *port;
+    struct sim_executor *executor;
     struct world *world;
     struct disk *disk;
     struct disk_journal *journal;
-    const struct journal_sink *sink;
     struct sim_journal_owner owner;
-    const struct sim_options *options;     /* sync_time and idle_time */
+    const struct sim_options *options;
     uint64_t checkpoint_bytes, tail_bytes; /* as the knobs; see sim_settings.h */
-    struct prng prng;
+    struct prng prng;                      /* the lab's lessons depend on the order of its draws */
+    struct prng luck;                      /* for all other choices */
     uint64_t life; /* grows with every opening and closing: events of before are void */
     uint64_t stalled_until_ns;
-    struct decree_record *queue;
-    size_t count, capacity;
-    bool busy, frozen, troubled;
-    uint64_t start_at_ns;    /* the next try that was asked for; UINT64_MAX: none */
-    decree_lsn owed_lsn;     /* to be reported when no longer frozen */
-    decree_lsn appended_lsn; /* the last that was queued */
-    struct sim_checkpoint checkpoint;
-    struct journal_members members; /* to be written, unless contents is NULL, ... */
-    decree_lsn members_lsn;         /* ... when this record is durable */
+    bool frozen, is_poll_owed;
+    bool members_are_unknown; /* to the owner */
+    decree_lsn appended_lsn;  /* the last that was queued */
 };
 
 struct sim_journal_replay { /* takes in what an earlier run has left */
@@ -64,6 +55,12 @@ void sim_journal_init(struct sim_journal *journal, struct world *world, struct d
                       const struct sim_journal_owner *owner);
 void sim_journal_release(struct sim_journal *journal);
 
+/* A run begins, and start.h opens journal->journal. After an error of the start, the owner calls sim_journal_kill(). */
+void sim_journal_begin(struct sim_journal *journal);
+
+/* All records are restored. */
+void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink);
+
 /* A run begins: opens the directory. Errors: as disk_journal_open(). After any error of
  * the start, the owner calls sim_journal_kill(). */
 int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
@@ -77,23 +74,22 @@ int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *s
 int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
                               struct store_error *ret_error);
 
-/* Ends the run in order, on a disk that works. Records in the queue are lost. */
+/* Ends the run in order, on a disk that works. */
 void sim_journal_close(struct sim_journal *journal);
 
-/* The run ends as in a crash: nothing more reaches the disk. */
+/* The run ends as in a crash. */
 void sim_journal_kill(struct sim_journal *journal);
 
-/* No sync ends before until_ns. 0 ends a stall, and UINT64_MAX waits for that. */
+/* No job that takes time ends before until_ns. 0 ends a stall, and UINT64_MAX waits for that. */
 void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns);
-
-/* Returns the next time at which a stall may be over. */
-uint64_t sim_journal_stall_check_ns(const struct sim_journal *journal);
 
 /* A frozen node hears nothing of its disk, which goes on. */
 void sim_journal_freeze(struct sim_journal *journal);
 void sim_journal_thaw(struct sim_journal *journal);
 
-/* After work on another file of the folder: a fatal error ends the node. */
-void sim_journal_note_error(struct sim_journal *journal, const struct store_error *error);
+bool sim_journal_is_syncing(const struct sim_journal *journal);
+
+/* Returns true if the file "members" is about to change. */
+bool sim_journal_owes_members(const struct sim_journal *journal);
 
 #endif

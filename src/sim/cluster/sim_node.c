@@ -122,7 +122,7 @@ void sim_node_restart(struct sim_node *node)
                    "start, log %" PRIu64, engine_applied(node->engine));
     node->state = SIM_NODE_UP;
     node->transport.ops = &sim_transport_ops;
-    engine_start(node->engine, &node->journal.port, &node->transport);
+    engine_start(node->engine, node->journal.port, &node->transport);
     sim_node_turn_soon(node);
 }
 

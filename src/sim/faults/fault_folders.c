@@ -31,7 +31,7 @@ void fault_damage(struct faults *faults)
         &faults->prng, FOLDER_SEGMENT_ROTS, FOLDER_END_OVERWRITTEN);
 
     if (node->state == SIM_NODE_DOWN || node->member.folder != SIM_FOLDER_WHOLE ||
-        !node->member.can_repair || node->journal.members.contents != NULL ||
+        !node->member.can_repair || sim_journal_owes_members(&node->journal) ||
         !admin_survives_loss(&faults->admin, node))
         return;
     if (options->write_fails != 0 || options->disk_full != 0 || options->checkpoint_crash != 0)

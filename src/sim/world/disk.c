@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appender.h"
 #include "disk_file.h"
 #include "disk_names.h"
-#include "fs_direct.h"
 #include "fs_util.h"
 #include "random_range.h"
 
@@ -25,18 +25,31 @@ struct disk {
     struct prng prng;
     struct disk_faults faults;
     bool stopped;
-    unsigned changes_left; /* until it stops; 0: no limit */
+    unsigned changes_left;    /* until it stops; 0: no limit */
+    unsigned operations_left; /* likewise */
     struct disk_file **files;
     unsigned file_count;
     struct disk_names seen, platter;
     struct disk_change changes[DISK_CHANGES_MAX];
     unsigned change_count;
     struct disk_file *handles[DISK_HANDLES_MAX];
+    bool is_direct[DISK_HANDLES_MAX];
+    struct fs_appender *writing; /* has begun a write of so many bytes; NULL: none */
+    size_t writing_bytes;
+    ssize_t written; /* the result of that write */
 };
 
 static struct disk *disk_of(struct fs *fs)
 {
     return (struct disk *)fs;
+}
+
+/* Before an operation that changes the disk: returns true if the disk has stopped. */
+static bool disk_refuses(struct disk *disk)
+{
+    if (disk->operations_left > 0 && --disk->operations_left == 0)
+        disk->stopped = true;
+    return disk->stopped;
 }
 
 static void disk_change(struct disk *disk, const char *from, const char *to, struct disk_file *file)
@@ -74,6 +87,7 @@ static int disk_new_handle(struct disk *disk, struct disk_file *file, int *ret_h
     for (int handle = 0; handle < DISK_HANDLES_MAX; handle++) {
         if (disk->handles[handle] == NULL) {
             disk->handles[handle] = file;
+            disk->is_direct[handle] = false;
             *ret_handle = handle;
             return 0;
         }
@@ -146,26 +160,40 @@ static size_t pieces_size(const struct iovec *pieces, int count)
     return size;
 }
 
+/* A direct write is durable when it ends, but it syncs no other part of the file. */
 static ssize_t disk_write(struct fs *fs, int handle, const struct iovec *pieces, int count,
                           uint64_t offset)
 {
+    static const int errors[] = {ENOSPC, EDQUOT, EIO, ESTALE, ENOLINK, ETIMEDOUT, EILSEQ, EROFS};
     struct disk *disk = disk_of(fs);
     struct disk_file *file = disk_handle(disk, handle);
-    size_t size = pieces_size(pieces, count), done = 0;
+    bool is_direct = disk->is_direct[handle];
+    size_t size = pieces_size(pieces, count), done = 0, unit = is_direct ? FS_BLOCK_BYTES : 1;
+    int error = 0;
 
-    if (disk->stopped || prng_chance(&disk->prng, disk->faults.write_fails))
+    assert(size % unit == 0 && offset % unit == 0);
+    if (disk_refuses(disk) || (!is_direct && prng_chance(&disk->prng, disk->faults.write_fails)))
         return -EIO;
     if (disk->faults.full && offset + size > file->size)
         return -ENOSPC;
-    if (size > 1 && prng_chance(&disk->prng, disk->faults.write_short))
-        size = (size_t)random_between(&disk->prng, 1, size);
+    if (size > unit && prng_chance(&disk->prng, disk->faults.write_short))
+        size = unit * (size_t)random_between(&disk->prng, 1, size / unit);
+    if (is_direct && prng_chance(&disk->prng, disk->faults.medium_fails)) {
+        error = errors[prng_below(&disk->prng, sizeof(errors) / sizeof(errors[0]))];
+        size = (size_t)prng_below(&disk->prng, size + 1);
+        file->ignores_syncs |= error != ENOSPC && error != EDQUOT;
+    }
     for (int i = 0; i < count && done < size; i++) {
         size_t part = pieces[i].iov_len < size - done ? pieces[i].iov_len : size - done;
 
         disk_file_put(file, pieces[i].iov_base, part, offset + done);
         done += part;
     }
-    return (ssize_t)done;
+    if (is_direct && error == 0 && disk_refuses(disk))
+        error = EIO;
+    if (is_direct && error == 0 && !file->ignores_syncs)
+        disk_file_sync_part(file, done, offset);
+    return error != 0 ? -error : (ssize_t)done;
 }
 
 static int disk_reserve(struct fs *fs, int handle, uint64_t bytes)
@@ -176,6 +204,7 @@ static int disk_reserve(struct fs *fs, int handle, uint64_t bytes)
         return -EIO;
     if (disk->faults.full && bytes > disk_handle(disk, handle)->size)
         return -ENOSPC;
+    disk_file_reserve(disk_handle(disk, handle), bytes);
     return 0;
 }
 
@@ -183,7 +212,7 @@ static int disk_sync(struct fs *fs, int handle)
 {
     struct disk *disk = disk_of(fs);
 
-    if (disk->stopped || prng_chance(&disk->prng, disk->faults.sync_fails))
+    if (disk_refuses(disk) || prng_chance(&disk->prng, disk->faults.sync_fails))
         return -EIO;
     if (!disk_handle(disk, handle)->ignores_syncs)
         disk_file_sync(disk_handle(disk, handle));
@@ -195,7 +224,7 @@ static int disk_sync_directory(struct fs *fs, const char *path)
     struct disk *disk = disk_of(fs);
     unsigned kept = 0;
 
-    if (disk->stopped)
+    if (disk_refuses(disk))
         return -EIO;
     for (unsigned i = 0; i < disk->change_count; i++) {
         if (disk_change_in(&disk->changes[i], path))
@@ -226,7 +255,7 @@ static int disk_rename(struct fs *fs, const char *from, const char *to)
     struct disk *disk = disk_of(fs);
     struct disk_name *name = disk_names_find(&disk->seen, from);
 
-    if (disk->stopped)
+    if (disk_refuses(disk))
         return -EIO;
     if (name == NULL)
         return -ENOENT;
@@ -238,7 +267,7 @@ static int disk_unlink(struct fs *fs, const char *path)
 {
     struct disk *disk = disk_of(fs);
 
-    if (disk->stopped)
+    if (disk_refuses(disk))
         return -EIO;
     if (disk_names_find(&disk->seen, path) == NULL)
         return -ENOENT;
@@ -291,12 +320,7 @@ static uint64_t disk_random(struct fs *fs)
     return prng_next(&disk_of(fs)->prng);
 }
 
-/* --- direct writes; the caller always waits for them --- */
-
-struct disk_appender {
-    struct disk *disk;
-    int handle; /* -1: none */
-};
+/* --- the device of the shipped appender --- */
 
 static bool disk_is_durable(struct fs *fs, const char *directory, char *ret_kind)
 {
@@ -305,68 +329,92 @@ static bool disk_is_durable(struct fs *fs, const char *directory, char *ret_kind
     return true;
 }
 
-static struct fs_appender *disk_create_appender(struct fs *fs)
+static int device_open(struct fs_appender *appender, const char *path)
 {
-    struct disk_appender *appender = malloc(sizeof(*appender));
+    struct disk *disk = disk_of(appender->fs);
+    int result = disk_open(appender->fs, path, FS_OPEN_WRITE, &appender->file);
 
-    if (appender != NULL)
-        *appender = (struct disk_appender){.disk = disk_of(fs), .handle = -1};
-    return (struct fs_appender *)appender;
+    if (result != 0)
+        return result;
+    disk->is_direct[appender->file] = true;
+    appender->file_bytes = disk_handle(disk, appender->file)->size;
+    appender->filled_end = disk_handle(disk, appender->file)->filled;
+    return 0;
 }
 
-static void disk_detach(struct disk_appender *appender)
+static int device_submit(struct fs_appender *appender, size_t bytes, int event)
 {
-    if (appender->handle >= 0)
-        disk_close(&appender->disk->fs, appender->handle);
-    appender->handle = -1;
+    struct disk *disk = disk_of(appender->fs);
+
+    (void)event;
+    assert(disk->writing == NULL);
+    if (prng_chance(&disk->prng, disk->faults.write_fails))
+        return -EAGAIN;
+    disk->writing = appender;
+    disk->writing_bytes = bytes;
+    disk->written = -EINPROGRESS;
+    return 0;
+}
+
+void disk_end_write(struct disk *disk)
+{
+    const struct fs_appender *appender = disk->writing;
+
+    disk->writing = NULL;
+    if (appender != NULL && prng_chance(&disk->prng, disk->faults.write_short))
+        disk->written = -EAGAIN;
+    else if (appender != NULL)
+        disk->written = disk_write(&disk->fs, appender->file,
+                                   &(struct iovec){appender->buffer, disk->writing_bytes}, 1,
+                                   appender->buffer_offset);
+}
+
+static ssize_t device_collect(struct fs_appender *appender, bool wait)
+{
+    if (wait)
+        disk_end_write(disk_of(appender->fs));
+    return disk_of(appender->fs)->written;
+}
+
+static struct fs_appender *disk_create_appender(struct fs *fs)
+{
+    static const struct appender_device device = {device_open, device_submit, device_collect};
+    struct fs_appender *appender = malloc(sizeof(*appender) + FS_AHEAD_BYTES);
+
+    if (appender != NULL)
+        *appender = (struct fs_appender){.device = &device,
+                                         .fs = fs,
+                                         .file = -1,
+                                         .buffer = (uint8_t *)(appender + 1),
+                                         .buffer_bytes = FS_AHEAD_BYTES};
+    return appender;
 }
 
 static void disk_destroy_appender(struct fs_appender *appender)
 {
-    disk_detach((struct disk_appender *)appender);
+    appender_detach(appender);
     free(appender);
 }
 
-static int disk_attach(struct fs_appender *given, const char *path, uint64_t offset)
+static int disk_fill(struct fs *fs, int file, uint64_t size, uint64_t offset)
 {
-    struct disk_appender *appender = (struct disk_appender *)given;
+    int result;
 
-    (void)offset;
-    disk_detach(appender);
-    return disk_open(&appender->disk->fs, path, FS_OPEN_WRITE, &appender->handle);
-}
-
-static int disk_append(struct fs_appender *given, const struct iovec *pieces, size_t count,
-                       uint64_t offset)
-{
-    static const int errors[] = {ENOSPC, EDQUOT, EIO, ESTALE, ENOLINK, ETIMEDOUT, EILSEQ, EROFS};
-    const struct disk_appender *appender = (struct disk_appender *)given;
-    struct disk *disk = appender->disk;
-    struct disk_file *file = disk_handle(disk, appender->handle);
-    int error = 0;
-
-    if (disk->stopped)
-        return -EIO;
-    if (prng_chance(&disk->prng, disk->faults.medium_fails)) {
-        error = errors[prng_below(&disk->prng, sizeof(errors) / sizeof(errors[0]))];
-        count = (size_t)prng_below(&disk->prng, count + 1);
-    }
-    for (size_t i = 0; i < count; offset += pieces[i++].iov_len)
-        disk_file_put(file, pieces[i].iov_base, pieces[i].iov_len, offset);
-    if (error != 0 && error != ENOSPC && error != EDQUOT)
-        file->ignores_syncs = true;
-    if (error == 0 && !file->ignores_syncs)
-        disk_file_sync(file);
-    return -error;
+    disk_of(fs)->is_direct[file] = true;
+    result = fs_write_zeros(fs, file, size, offset);
+    disk_of(fs)->is_direct[file] = false;
+    return result;
 }
 
 static const struct fs_direct_ops disk_direct_ops = {
     .is_durable = disk_is_durable,
     .create = disk_create_appender,
     .destroy = disk_destroy_appender,
-    .attach = disk_attach,
-    .write = disk_append,
-    .fill = fs_write_zeros,
+    .attach = appender_attach,
+    .write = appender_write,
+    .begin = appender_begin,
+    .end = appender_end,
+    .fill = disk_fill,
 };
 
 static const struct fs_ops disk_ops = {
@@ -429,6 +477,12 @@ void disk_stop(struct disk *disk)
     disk->stopped = true;
 }
 
+void disk_allow(struct disk *disk, unsigned operations)
+{
+    disk->stopped = false;
+    disk->operations_left = operations + 1;
+}
+
 static bool disk_file_named(const struct disk *disk, const struct disk_file *file)
 {
     for (unsigned i = 0; i < disk->seen.count; i++)
@@ -456,7 +510,7 @@ static void disk_forget_processes(struct disk *disk)
     for (unsigned i = 0; i < disk->file_count; i++)
         disk->files[i]->locked = disk->files[i]->ignores_syncs = false;
     disk->stopped = false;
-    disk->changes_left = 0;
+    disk->changes_left = disk->operations_left = 0;
 }
 
 void disk_restart(struct disk *disk)

@@ -16,8 +16,8 @@
 #include "fs.h"
 #include "prng.h"
 
-struct disk_faults { /* chances are per million, for each call */
-    uint32_t write_fails, write_short, sync_fails;
+struct disk_faults {                               /* chances are per million, for each call */
+    uint32_t write_fails, write_short, sync_fails; /* the first two also refuse begun writes */
     /* A direct write fails: for lack of space, or with an errno of a bad medium. After the latter, syncs of the
      * file succeed and keep nothing, until the process has ended. */
     uint32_t medium_fails;
@@ -39,6 +39,13 @@ struct disk_faults *disk_faults(struct disk *disk);
 
 /* Every operation fails from now on, with EIO. */
 void disk_stop(struct disk *disk);
+
+/* The disk works for so many more writes, syncs and changes of names, and then stops. A direct write counts twice, so
+ * it can be torn. */
+void disk_allow(struct disk *disk, unsigned operations);
+
+/* Carries out the direct write that was begun, if there is one. */
+void disk_end_write(struct disk *disk);
 
 /* The process that used it has ended; what it wrote is there, as the machine has not failed. Files
  * and locks of before are gone. */

@@ -51,17 +51,24 @@ static void file_grow(struct disk_file *file, uint64_t size)
     file->capacity = capacity;
 }
 
+void disk_file_reserve(struct disk_file *file, uint64_t size)
+{
+    file_grow(file, size);
+    if (size > file->size)
+        file->size = size;
+}
+
 void disk_file_put(struct disk_file *file, const void *data, size_t size, uint64_t offset)
 {
     if (size == 0)
         return;
-    file_grow(file, offset + size);
+    disk_file_reserve(file, offset + size);
     memcpy(file->cache + offset, data, size);
     for (uint64_t sector = offset / FS_SECTOR_BYTES;
          sector <= (offset + size - 1) / FS_SECTOR_BYTES; sector++)
         file->dirty[sector] = true;
-    if (offset + size > file->size)
-        file->size = offset + size;
+    if (offset + size > file->filled)
+        file->filled = offset + size;
 }
 
 /* The first dirty sector from this one on; or the number of sectors. */
@@ -73,14 +80,21 @@ static uint64_t file_next_dirty(const struct disk_file *file, uint64_t sector)
     return found == NULL ? count : (uint64_t)(found - file->dirty);
 }
 
+void disk_file_sync_part(struct disk_file *file, uint64_t size, uint64_t offset)
+{
+    assert(size % FS_SECTOR_BYTES == 0 && offset % FS_SECTOR_BYTES == 0);
+    memset(file->dirty + offset / FS_SECTOR_BYTES, false, size / FS_SECTOR_BYTES);
+    memcpy(file->platter + offset, file->cache + offset, size);
+}
+
 void disk_file_sync(struct disk_file *file)
 {
     for (uint64_t sector = 0; (sector = file_next_dirty(file, sector)) < file_sectors(file);) {
         uint64_t offset = sector * FS_SECTOR_BYTES;
 
         while (sector < file_sectors(file) && file->dirty[sector])
-            file->dirty[sector++] = false;
-        memcpy(file->platter + offset, file->cache + offset, sector * FS_SECTOR_BYTES - offset);
+            sector++;
+        disk_file_sync_part(file, sector * FS_SECTOR_BYTES - offset, offset);
     }
     file->platter_size = file->size;
 }

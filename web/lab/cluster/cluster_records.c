@@ -155,7 +155,7 @@ bool cluster_is_syncing(const struct lab_cluster *cluster, const struct sim_node
 {
     const struct cluster_node *shown = &cluster->nodes[node->id];
 
-    return node->journal.busy && shown->record_count > 0 &&
+    return sim_journal_is_syncing(&node->journal) && shown->record_count > 0 &&
            shown->records[shown->record_count - 1].lsn >
                disk_journal_synced_lsn(node->journal.journal);
 }

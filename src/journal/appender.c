@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/* appender.c -- puts pieces into whole blocks.
+ *
+ * Between writes, the first block of the buffer is a copy of the block that holds the end of the data. So a write
+ * repeats the earlier bytes of that block exactly, and a power failure leaves them whole, wherever it tears the write.
+ */
+#include "appender.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
+#include "fs_util.h"
+
+#define AHEAD_PART 8u /* a write of up to this part of FS_AHEAD_BYTES is worth the zeros */
+
+_Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
+               "a begun write fits into each buffer");
+
+static size_t appender_whole_blocks(size_t bytes)
+{
+    return (bytes + FS_BLOCK_BYTES - 1) / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
+}
+
+void appender_detach(struct fs_appender *appender)
+{
+    assert(appender->begun_bytes == 0);
+    if (appender->file >= 0)
+        appender->fs->ops->close(appender->fs, appender->file);
+    appender->file = -1;
+}
+
+int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset)
+{
+    size_t kept = offset % FS_BLOCK_BYTES;
+    ssize_t got = FS_BLOCK_BYTES;
+    int result;
+
+    assert(appender->buffer_bytes >= FS_AHEAD_BYTES);
+    appender_detach(appender);
+    appender->buffer_offset = offset - kept;
+    if ((result = appender->device->open(appender, path)) != 0)
+        return result;
+    if (kept > 0)
+        got = fs_read_all(appender->fs, appender->file, appender->buffer, FS_BLOCK_BYTES,
+                          appender->buffer_offset);
+    memset(appender->buffer + kept, 0, FS_BLOCK_BYTES - kept);
+    if (got == FS_BLOCK_BYTES)
+        return 0;
+    appender_detach(appender);
+    return got < 0 ? (int)got : -EIO;
+}
+
+/* Returns the place in the buffer of the byte at this offset. */
+static size_t appender_place(const struct fs_appender *appender, uint64_t offset)
+{
+    assert(appender->file >= 0);
+    assert(appender->begun_bytes == 0);
+    assert(offset >= appender->buffer_offset);
+    assert(offset <= appender->buffer_offset + FS_BLOCK_BYTES);
+    return (size_t)(offset - appender->buffer_offset);
+}
+
+/* Fills the last block with zeros, and perhaps further ones. Returns the number of bytes to write. */
+static size_t appender_pad(struct fs_appender *appender, size_t used)
+{
+    size_t bytes = appender_whole_blocks(used);
+    uint64_t offset = appender->buffer_offset;
+
+    if (offset + bytes > appender->filled_end && bytes <= FS_AHEAD_BYTES / AHEAD_PART &&
+        offset + FS_AHEAD_BYTES <= appender->file_bytes)
+        bytes = FS_AHEAD_BYTES;
+    assert(bytes <= appender->buffer_bytes);
+    appender->write_end = offset + bytes;
+    memset(appender->buffer + used, 0, bytes - used);
+    return bytes;
+}
+
+/* So many bytes of the buffer are written: keeps only the block in which they end. */
+static void appender_advance(struct fs_appender *appender, size_t used)
+{
+    size_t done = used / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
+
+    if (appender->write_end > appender->filled_end)
+        appender->filled_end = appender->write_end;
+    if (done == 0)
+        return;
+    memcpy(appender->buffer, appender->buffer + done, used - done);
+    memset(appender->buffer + (used - done), 0, FS_BLOCK_BYTES - (used - done));
+    appender->buffer_offset += done;
+}
+
+static int appender_flush(struct fs_appender *appender, size_t used)
+{
+    int result = fs_write_all(appender->fs, appender->file, appender->buffer,
+                              appender_pad(appender, used), appender->buffer_offset);
+
+    if (result == 0)
+        appender_advance(appender, used);
+    return result;
+}
+
+int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
+                   uint64_t offset)
+{
+    size_t used = appender_place(appender, offset), room = appender->buffer_bytes;
+    int result;
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t done = 0, part; done < pieces[i].iov_len; done += part) {
+            if (used == room && (result = appender_flush(appender, used)) != 0)
+                return result;
+            used = used == room ? 0 : used;
+            part = pieces[i].iov_len - done;
+            if (part > room - used)
+                part = room - used;
+            memcpy(appender->buffer + used, (const uint8_t *)pieces[i].iov_base + done, part);
+            used += part;
+        }
+    }
+    return appender_flush(appender, used);
+}
+
+int appender_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,
+                   uint64_t offset, int event)
+{
+    size_t first = appender_place(appender, offset), used = first;
+    int result;
+
+    for (size_t i = 0; i < count; i++) {
+        assert(used - first + pieces[i].iov_len <= FS_BEGIN_BYTES_MAX);
+        memcpy(appender->buffer + used, pieces[i].iov_base, pieces[i].iov_len);
+        used += pieces[i].iov_len;
+    }
+    assert(used > first);
+    result = appender->device->submit(appender, appender_pad(appender, used), event);
+    if (result == 0)
+        appender->begun_bytes = used;
+    return result;
+}
+
+int appender_end(struct fs_appender *appender, bool wait)
+{
+    size_t used = appender->begun_bytes;
+    ssize_t written;
+
+    assert(used > 0);
+    if ((written = appender->device->collect(appender, wait)) == -EINPROGRESS)
+        return -EINPROGRESS;
+    appender->begun_bytes = 0;
+    if (written < 0)
+        return (int)written;
+    if ((size_t)written < appender_whole_blocks(used))
+        return -EAGAIN;
+    appender_advance(appender, used);
+    return 0;
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* appender.h -- the appender of fs_direct.h over any device that takes whole blocks: Linux, or a simulated disk. */
+#ifndef DECREE_STORE_APPENDER_H
+#define DECREE_STORE_APPENDER_H
+
+#include "fs_direct.h"
+
+struct appender_device {
+    /* Opens the file so that each write is durable when it ends. Sets file, file_bytes and filled_end. */
+    int (*open)(struct fs_appender *appender, const char *path);
+    /* Begins to write so many bytes of the buffer, at buffer_offset. */
+    int (*submit)(struct fs_appender *appender, size_t bytes, int event);
+    /* Returns how many of them were written, an error, or -EINPROGRESS. */
+    ssize_t (*collect)(struct fs_appender *appender, bool wait);
+};
+
+struct fs_appender { /* the device's create() sets the fields up to buffer_bytes */
+    const struct appender_device *device;
+    struct fs *fs;
+    int file; /* -1: none */
+    uint8_t *buffer;
+    size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
+    uint64_t buffer_offset; /* of its first byte in the file */
+    uint64_t file_bytes;
+    uint64_t filled_end; /* behind it the file is only reserved */
+    uint64_t write_end;  /* of the last write, with its zeros */
+    size_t begun_bytes;  /* used bytes of the buffer while a write is under way; else 0 */
+};
+
+/* The functions of struct fs_direct_ops. */
+int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset);
+int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
+                   uint64_t offset);
+int appender_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,
+                   uint64_t offset, int event);
+int appender_end(struct fs_appender *appender, bool wait);
+
+/* Closes the file, if it has one. */
+void appender_detach(struct fs_appender *appender);
+
+#endif

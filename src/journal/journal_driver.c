@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: MIT */
+/* journal_driver.c -- see journal_driver.h. */
+#include "journal_driver.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MS_NS UINT64_C(1000000)
+
+static uint64_t driver_now_ns(struct journal_driver *driver)
+{
+    return driver->executor.now_ns(driver);
+}
+
+static struct journal_schedule *driver_lock(struct journal_driver *driver)
+{
+    driver->executor.lock(driver);
+    return &driver->schedule;
+}
+
+static void driver_unlock(struct journal_driver *driver)
+{
+    unsigned wakes = driver->schedule.wakes;
+
+    driver->schedule.wakes = 0;
+    if ((wakes & 1u << WORKER_OWNER) != 0)
+        atomic_store_explicit(&driver->has_news, true, memory_order_relaxed);
+    driver->executor.unlock(driver);
+    for (enum worker worker = WORKER_OWNER; wakes >> worker != 0; worker++)
+        if ((wakes >> worker & 1) != 0)
+            driver->executor.wake(driver, worker);
+}
+
+/* ---- the workers ---- */
+
+static void count_batch(struct journal_metrics *metrics, uint64_t sync_ns, uint64_t batch_ns,
+                        uint64_t records)
+{
+    histogram_add(&metrics->sync_ns, sync_ns);
+    histogram_add(&metrics->batch_ns, batch_ns);
+    histogram_add(&metrics->batch_records, records);
+}
+
+/* Takes what a job of the writer has for the owner. A direct write is its own sync. */
+static void collect_from_writer(struct journal_driver *driver, const struct job *job,
+                                uint64_t now_ns)
+{
+    if (job->type == JOB_SYNC && job->outcome.result == 0)
+        count_batch(&driver->metrics,
+                    now_ns - (driver->jobs.is_direct ? job->u.sync.batch_ns : job->began_ns),
+                    now_ns - job->u.sync.batch_ns, job->u.sync.count);
+    if (driver->jobs.answer == NULL)
+        return;
+    *driver->answers_end = driver->jobs.answer;
+    driver->answers_end = &driver->jobs.answer->next;
+    driver->jobs.answer = NULL;
+}
+
+/* Only the writer's jobs change the trouble, so the writer reads it without the lock. */
+static void log_trouble(const struct journal_driver *driver)
+{
+    const struct store_error *error = &driver->schedule.trouble.error;
+    const struct logger *logger = driver->jobs.options.logger;
+
+    if (driver->schedule.trouble.is_stuck)
+        log_error(logger, "journal_stuck", "errno=%d reason=\"%s\"", error->system_errno,
+                  error->text);
+    else
+        log_warn(logger, "journal_unstuck", "lsn=%" PRIu64,
+                 disk_journal_written_lsn(driver->jobs.disk));
+}
+
+uint64_t driver_work(struct journal_driver *driver, enum worker worker)
+{
+    struct journal_schedule *schedule = &driver->schedule;
+    struct job *job = &schedule->workers[worker].job;
+    bool was_stuck = schedule->trouble.is_stuck;
+    uint64_t now_ns;
+
+    driver->executor.unlock(driver);
+    jobs_run(&driver->jobs, job);
+    now_ns = driver_now_ns(driver);
+    driver_lock(driver);
+    if (worker == WORKER_WRITER)
+        collect_from_writer(driver, job, now_ns);
+    schedule_done(schedule, worker, now_ns);
+    if (schedule->wakes == 0)
+        return now_ns;
+    driver_unlock(driver);
+    if (worker == WORKER_WRITER && schedule->trouble.is_stuck != was_stuck)
+        log_trouble(driver);
+    driver_lock(driver);
+    return now_ns;
+}
+
+/* ---- the port ---- */
+
+static struct journal_driver *driver_of(struct journal *journal)
+{
+    return (struct journal_driver *)journal;
+}
+
+static void lack_memory(struct journal_driver *driver)
+{
+    schedule_lack_memory(driver_lock(driver));
+    driver_unlock(driver);
+}
+
+/* Returns false without memory. */
+static bool held_reserve(struct journal_driver *driver, uint32_t count)
+{
+    size_t capacity = 2 * (driver->held_count + count);
+    struct held_value *held;
+
+    if (driver->held_count + count <= driver->held_capacity)
+        return true;
+    if ((held = realloc(driver->held, capacity * sizeof(*held))) == NULL)
+        return false;
+    driver->held = held;
+    driver->held_capacity = capacity;
+    return true;
+}
+
+static void held_release(struct journal_driver *driver, decree_lsn up_to)
+{
+    size_t count = 0;
+
+    while (count < driver->held_count && driver->held[count].lsn <= up_to)
+        decree_value_unref(driver->held[count++].value);
+    driver->held_count -= count;
+    if (count > 0 && driver->held_count > 0)
+        memmove(driver->held, driver->held + count, driver->held_count * sizeof(*driver->held));
+}
+
+static void port_append(struct journal *journal, const struct decree_record *records,
+                        uint32_t count, decree_lsn sync_lsn)
+{
+    struct journal_driver *driver = driver_of(journal);
+    decree_lsn lsn = driver->schedule.appended; /* only the owner changes it */
+    uint64_t now_ns;
+    bool is_queued;
+
+    if (count == 0 && sync_lsn <= driver->delivered)
+        return;
+    if (!held_reserve(driver, count)) {
+        lack_memory(driver);
+        return;
+    }
+    now_ns = driver_now_ns(driver);
+    is_queued = schedule_append(driver_lock(driver), records, count, sync_lsn, now_ns);
+    driver_unlock(driver);
+    for (uint32_t i = 0; is_queued && i < count; i++)
+        if (records[i].pvalue.command.value != NULL)
+            driver->held[driver->held_count++] = (struct held_value){
+                lsn + 1 + i, decree_value_ref(records[i].pvalue.command.value)};
+}
+
+/* After a call for the owner's write; returns the time. */
+static uint64_t note_wait(struct journal_driver *driver, uint64_t began_ns)
+{
+    uint64_t now_ns = driver_now_ns(driver);
+
+    if (schedule_note_wait(&driver->schedule, began_ns, now_ns))
+        log_warn(driver->jobs.options.logger, "journal_held_up",
+                 "ms=%" PRIu64
+                 " reason=\"a write has delayed the node; the journal's thread writes for 10 s\"",
+                 (now_ns - began_ns) / MS_NS);
+    return now_ns;
+}
+
+static void port_flush(struct journal *journal)
+{
+    struct journal_driver *driver = driver_of(journal);
+    struct job *job;
+    uint64_t now_ns;
+    bool has_ended;
+
+    if (!driver->schedule.flush_is_due ||
+        driver->schedule.workers[WORKER_OWNER].job.type != JOB_NONE)
+        return;
+    now_ns = driver_now_ns(driver);
+    job = schedule_flush(driver_lock(driver), now_ns);
+    driver_unlock(driver);
+    if (job == NULL)
+        return;
+    has_ended = jobs_begin_direct(&driver->jobs, job);
+    now_ns = note_wait(driver, now_ns);
+    if (has_ended) {
+        schedule_done(driver_lock(driver), WORKER_OWNER, now_ns);
+        driver_unlock(driver);
+    }
+}
+
+static void port_fetch(struct journal *journal, const struct decree_fetch *fetch)
+{
+    schedule_fetch(driver_lock(driver_of(journal)), fetch);
+    driver_unlock(driver_of(journal));
+}
+
+static void port_permit_checkpoints(struct journal *journal)
+{
+    if (driver_of(journal)->schedule.policy.state.is_permitted)
+        return;
+    schedule_permit(driver_lock(driver_of(journal)));
+    driver_unlock(driver_of(journal));
+}
+
+static void port_note_state_size(struct journal *journal, uint64_t bytes)
+{
+    driver_of(journal)->schedule.policy.state_bytes = bytes;
+}
+
+static bool port_wants_checkpoint(struct journal *journal, bool is_smaller)
+{
+    struct journal_driver *driver = driver_of(journal);
+    struct checkpoint_policy *policy = &driver->schedule.policy;
+
+    if (!checkpoint_policy_is_ripe(policy, is_smaller) ||
+        !checkpoint_policy_is_due(policy, is_smaller, driver_now_ns(driver)))
+        return false;
+    if (!policy->state.is_permitted && checkpoint_policy_warns(policy, driver_now_ns(driver)))
+        log_warn(
+            driver->jobs.options.logger, "checkpoint_waits",
+            "reason=\"the journal grows until the members are known to load checkpoints; one is silent, "
+            "runs release 0.1.0, or has a machine without load functions\"");
+    return policy->state.is_permitted;
+}
+
+static void port_write_checkpoint(struct journal *journal, struct decree_value *piece, bool first)
+{
+    struct journal_driver *driver = driver_of(journal);
+    struct checkpoint_order order = {.piece = piece, .first = first};
+
+    assert(driver->piece == NULL);
+    driver->piece = decree_value_ref(piece);
+    schedule_checkpoint(driver_lock(driver), &order);
+    driver_unlock(driver);
+}
+
+static void port_finish_checkpoint(struct journal *journal, decree_lsn first_lsn,
+                                   uint64_t again_bytes)
+{
+    struct checkpoint_order order = {.cut = {.first_lsn = first_lsn, .again_bytes = again_bytes}};
+
+    schedule_checkpoint(driver_lock(driver_of(journal)), &order);
+    driver_unlock(driver_of(journal));
+}
+
+static void port_read_checkpoint(struct journal *journal, decree_node_id to, uint64_t digest,
+                                 uint64_t offset)
+{
+    struct send_order order = {.to = to, .digest = digest, .offset = offset};
+
+    schedule_send(driver_lock(driver_of(journal)), &order);
+    driver_unlock(driver_of(journal));
+}
+
+/* The schedule gets a copy of the contents, so no count of references is shared between threads. */
+static void port_keep_members(struct journal *journal, const struct journal_members *members)
+{
+    struct journal_driver *driver = driver_of(journal);
+    struct journal_members copy = *members;
+
+    copy.contents = decree_value_copy(members->contents->data, members->contents->size);
+    if (copy.contents == NULL) {
+        lack_memory(driver);
+        return;
+    }
+    schedule_members(driver_lock(driver), &copy);
+    driver_unlock(driver);
+}
+
+/* ---- the owner's news ---- */
+
+/* Returns true if the owner's write has ended; the caller then has the lock. */
+static bool end_direct(struct journal_driver *driver, bool wait)
+{
+    struct job *job = &driver->schedule.workers[WORKER_OWNER].job;
+    uint64_t now_ns;
+
+    if (job->type == JOB_NONE)
+        return false;
+    now_ns = driver_now_ns(driver);
+    if (!jobs_end_direct(&driver->jobs, job, wait))
+        return false;
+    now_ns = wait ? driver_now_ns(driver) : note_wait(driver, now_ns);
+    schedule_done(driver_lock(driver), WORKER_OWNER, now_ns);
+    if (job->outcome.result == 0) {
+        count_batch(&driver->metrics, now_ns - job->began_ns, now_ns - job->began_ns,
+                    job->outcome.count);
+        driver->metrics.direct_batches++;
+    }
+    return true;
+}
+
+static void deliver_answers(const struct journal_sink *sink, struct journal_answer *answers)
+{
+    while (answers != NULL) {
+        struct journal_answer *answer = answers;
+
+        answers = answer->next;
+        if (answer->piece.value == NULL && sink->fetched != NULL)
+            sink->fetched(sink->context, answer->to, answer->pvalues, answer->count);
+        else if (answer->piece.value != NULL && sink->checkpoint_read != NULL)
+            sink->checkpoint_read(sink->context, answer->to, &answer->piece);
+        journal_answer_free(answer);
+    }
+}
+
+bool driver_poll(struct journal_driver *driver)
+{
+    const struct journal_sink *sink = &driver->jobs.options.sink;
+    struct journal_answer *answers;
+    bool has_answers;
+    struct schedule_news news;
+    decree_lsn before = driver->delivered;
+
+    if (!end_direct(driver, false)) {
+        if (!atomic_load_explicit(&driver->has_news, memory_order_relaxed))
+            return false;
+        driver_lock(driver);
+    }
+    atomic_store_explicit(&driver->has_news, false, memory_order_relaxed);
+    schedule_take_news(&driver->schedule, &news);
+    answers = driver->answers;
+    has_answers = answers != NULL;
+    driver->answers = NULL;
+    driver->answers_end = &driver->answers;
+    driver_unlock(driver);
+
+    if (news.has_trouble && news.trouble.fatal)
+        driver->failure = news.trouble;
+    if (news.synced > driver->delivered) {
+        driver->delivered = news.synced;
+        held_release(driver, news.synced);
+        sink->persisted(sink->context, news.synced);
+    }
+    deliver_answers(sink, answers);
+    if (news.has_trouble && sink->trouble != NULL)
+        sink->trouble(sink->context, news.trouble.system_errno, news.trouble.text);
+    if (!news.has_report)
+        return news.synced > before || has_answers;
+    decree_value_unref(driver->piece);
+    driver->piece = NULL;
+    if (sink->checkpointed != NULL)
+        sink->checkpointed(sink->context, news.checkpoint_bytes, news.report.code,
+                           news.report.text);
+    return true;
+}
+
+/* ---- beginning and end ---- */
+
+void driver_init(struct journal_driver *driver, const struct journal_executor *executor,
+                 struct disk_journal *disk, const struct journal_thread_options *options,
+                 const struct schedule_limits *limits)
+{
+    struct schedule_start start;
+
+    assert(options->sink.persisted != NULL);
+    assert(options->sink.fetched != NULL);
+    memset(driver, 0, sizeof(*driver));
+    driver->port.ops = &driver->ops;
+    driver->ops = (struct journal_ops){.append = port_append,
+                                       .flush = port_flush,
+                                       .fetch = port_fetch,
+                                       .permit_checkpoints = port_permit_checkpoints,
+                                       .note_state_size = port_note_state_size,
+                                       .wants_checkpoint = port_wants_checkpoint,
+                                       .write_checkpoint = port_write_checkpoint,
+                                       .finish_checkpoint = port_finish_checkpoint,
+                                       .read_checkpoint = port_read_checkpoint,
+                                       .keep_members = port_keep_members};
+    driver->executor = *executor;
+    jobs_init(&driver->jobs, disk, options, &start);
+    schedule_init(&driver->schedule, limits, &start);
+    driver->answers_end = &driver->answers;
+    driver->delivered = start.lsn;
+    /* Bounds as etcd has them for its disk, and powers of two for counts. */
+    histogram_init(&driver->metrics.sync_ns, MS_NS, 2, 14);
+    histogram_init(&driver->metrics.batch_ns, MS_NS, 2, 14);
+    histogram_init(&driver->metrics.batch_records, 1, 2, 14);
+}
+
+void driver_stop(struct journal_driver *driver)
+{
+    if (!end_direct(driver, true))
+        driver_lock(driver);
+    schedule_stop(&driver->schedule);
+    driver_unlock(driver);
+}
+
+void driver_release(struct journal_driver *driver)
+{
+    deliver_answers(&(struct journal_sink){.context = NULL}, driver->answers);
+    jobs_release(&driver->jobs);
+    schedule_release(&driver->schedule);
+    held_release(driver, UINT64_MAX);
+    free(driver->held);
+    decree_value_unref(driver->piece);
+}

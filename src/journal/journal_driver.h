@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: MIT */
+/* journal_driver.h -- the journal port: joins the schedule, its jobs and the owner's sink. An executor adds a lock, a
+ * clock, and workers that run this loop with the lock held:
+ *
+ *     job = schedule_next()    if there is one: driver_work(); else sleep until asleep_until_ns or a wake
+ *
+ * No system call is made under the lock. Values are counted on the owner's thread only: a reference is taken by
+ * append(), and dropped by the poll that reports the record persisted.
+ */
+#ifndef DECREE_STORE_JOURNAL_DRIVER_H
+#define DECREE_STORE_JOURNAL_DRIVER_H
+
+#include <stdatomic.h>
+
+#include "journal_jobs.h"
+
+struct journal_driver;
+
+struct journal_executor {
+    void (*lock)(struct journal_driver *driver);
+    void (*unlock)(struct journal_driver *driver);
+    uint64_t (*now_ns)(struct journal_driver *driver);
+    /* Without the lock. The owner then calls driver_poll(), and any other worker schedule_next(). */
+    void (*wake)(struct journal_driver *driver, enum worker worker);
+};
+
+struct held_value { /* released when its lsn is durable */
+    decree_lsn lsn;
+    struct decree_value *value;
+};
+
+struct journal_driver {
+    struct journal port;    /* first */
+    struct journal_ops ops; /* the executor adds close() */
+    struct journal_executor executor;
+    struct journal_jobs jobs;
+    atomic_bool has_news; /* so a poll without news takes no lock */
+
+    /* Under the lock. */
+    struct journal_schedule schedule;
+    struct journal_answer *answers, **answers_end;
+    struct journal_metrics metrics; /* without the sizes */
+
+    /* The owner's. */
+    struct held_value *held;
+    size_t held_count, held_capacity;
+    struct decree_value *piece; /* of a checkpoint, until it is written */
+    decree_lsn delivered;
+    struct store_error failure; /* that a poll has found; code 0: none */
+};
+
+/* disk is open and recovered. The executor then starts the writer. */
+void driver_init(struct journal_driver *driver, const struct journal_executor *executor,
+                 struct disk_journal *disk, const struct journal_thread_options *options,
+                 const struct schedule_limits *limits);
+
+/* Carries out the job that schedule_next() has given to the worker, without the lock meanwhile. Returns the time. */
+uint64_t driver_work(struct journal_driver *driver, enum worker worker);
+
+/* For the owner: delivers what has happened to the sink. Returns true if the owner has to take a turn for it. */
+bool driver_poll(struct journal_driver *driver);
+
+/* For the owner: waits for its own write, and has the workers end. */
+void driver_stop(struct journal_driver *driver);
+
+/* When no worker runs: drops all references. The disk belongs to the caller again. */
+void driver_release(struct journal_driver *driver);
+
+#endif

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: MIT */
+/* journal_jobs.c -- see journal_jobs.h. */
+#include "journal_jobs.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "members_file.h"
+
+static void log_failure(const struct journal_jobs *jobs, const char *event, const struct job *job)
+{
+    log_warn(jobs->options.logger, event, "errno=%d reason=\"%s\"", job->error.system_errno,
+             job->error.text);
+}
+
+static void log_way_of_writes(struct journal_jobs *jobs)
+{
+    const char *file_system = disk_journal_file_system(jobs->disk);
+    const struct logger *logger = jobs->options.logger;
+
+    jobs->is_direct = disk_journal_is_direct(jobs->disk);
+    if (jobs->is_direct)
+        log_info(logger, "journal_writes", "way=direct file_system=%s", file_system);
+    else if (file_system[0] == '\0')
+        log_info(logger, "journal_writes", "way=cached");
+    else
+        log_info(
+            logger, "journal_writes",
+            "way=cached file_system=%s reason=\"direct writes are not known to be durable here, "
+            "so a sync follows each batch\"",
+            file_system);
+}
+
+void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
+               const struct journal_thread_options *options, struct schedule_start *ret_start)
+{
+    uint64_t dropped = disk_journal_dropped_bytes(disk);
+    decree_lsn lsn = disk_journal_synced_lsn(disk);
+
+    assert(lsn == disk_journal_written_lsn(disk));
+    *jobs = (struct journal_jobs){.options = *options, .disk = disk};
+    disk_journal_checkpoint_place(disk, &jobs->place);
+    if (dropped > 0)
+        log_warn(options->logger, "journal_tail_dropped",
+                 "lsn=%" PRIu64 " bytes=%" PRIu64 " reason=\"the last write was cut off\"", lsn,
+                 dropped);
+    log_info(options->logger, "journal_open", "lsn=%" PRIu64, lsn);
+    log_way_of_writes(jobs);
+    *ret_start = (struct schedule_start){
+        .lsn = lsn,
+        .needed_lsn = disk_journal_needed_lsn(disk),
+        .checkpoint_bytes = disk_journal_checkpoint_bytes(disk),
+        .state.is_permitted = disk_journal_permits_checkpoints(disk),
+        .is_direct = jobs->is_direct,
+        .is_flushed = options->is_flushed};
+    disk_journal_measure(disk, &ret_start->state.sizes);
+}
+
+void jobs_release(struct journal_jobs *jobs)
+{
+    segment_abandon(&jobs->segment);
+    checkpoint_writer_abandon(&jobs->checkpoint);
+    checkpoint_reader_close(&jobs->sending);
+}
+
+/* ---- records ---- */
+
+static int run_write(struct journal_jobs *jobs, struct job *job)
+{
+    const struct decree_record *records = job->u.write.records;
+    struct job_outcome *outcome = &job->outcome;
+    int result;
+
+    outcome->lacks_segment = job->u.write.has_order &&
+                             disk_journal_needs_segment(jobs->disk, records, job->u.write.count);
+    if (outcome->lacks_segment)
+        return 0;
+    result = disk_journal_write(jobs->disk, records, job->u.write.count, &outcome->count,
+                                &job->error);
+    outcome->bytes = disk_journal_frame_bytes(jobs->disk);
+    outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
+    outcome->is_direct = disk_journal_is_direct(jobs->disk);
+    if (outcome->is_direct != jobs->is_direct)
+        log_way_of_writes(jobs);
+    return result;
+}
+
+static int run_sync(struct journal_jobs *jobs, struct job *job)
+{
+    int result = disk_journal_sync(jobs->disk, &job->error);
+
+    disk_journal_measure(jobs->disk, &job->outcome.sizes);
+    return result;
+}
+
+bool jobs_begin_direct(struct journal_jobs *jobs, struct job *job)
+{
+    job->outcome.result = disk_journal_begin(jobs->disk, job->u.write.records, job->u.write.count,
+                                             jobs->options.wake_descriptor);
+    return job->outcome.result != 0;
+}
+
+bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
+{
+    struct job_outcome *outcome = &job->outcome;
+
+    outcome->result = disk_journal_end(jobs->disk, job->u.write.records, wait, &outcome->count);
+    if (outcome->count == 0)
+        return outcome->result != 0;
+    outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
+    disk_journal_measure(jobs->disk, &outcome->sizes);
+    return true;
+}
+
+static void run_fail(struct journal_jobs *jobs, const struct store_error *error)
+{
+    disk_journal_abandon(jobs->disk, error);
+    log_error(jobs->options.logger,
+              error->code == DECREE_NOMEM ? "journal_failed" : "journal_sync_failed",
+              "errno=%d reason=\"%s\"", error->system_errno, error->text);
+    if (jobs->options.fatal != NULL)
+        jobs->options.fatal(jobs->options.fatal_context, error->text);
+}
+
+/* ---- the writer's other files ---- */
+
+static int run_members(struct journal_jobs *jobs, struct job *job)
+{
+    int result;
+
+    assert(job->u.members.after <= disk_journal_synced_lsn(jobs->disk));
+    result = members_file_write(jobs->disk, &job->u.members.members, &job->error);
+    if (result != 0 && !jobs->members_fail && !job->error.fatal)
+        log_failure(jobs, "members_not_stored", job);
+    jobs->members_fail = result != 0;
+    return result;
+}
+
+static int run_permit(struct journal_jobs *jobs, struct job *job)
+{
+    int result = disk_journal_permit_checkpoints(jobs->disk, &job->error);
+
+    if (result != 0 && !job->error.fatal)
+        log_warn(jobs->options.logger, "checkpoints_not_permitted", "reason=\"%s\"",
+                 job->error.text);
+    return result;
+}
+
+static void run_cut(struct journal_jobs *jobs, struct job *job)
+{
+    const struct cut_order *order = &job->u.cut;
+    struct job_outcome *outcome = &job->outcome;
+    uint64_t bytes;
+
+    if (order->first_lsn != 0)
+        disk_journal_appended_again(jobs->disk, order->again_bytes);
+    outcome->bytes = bytes = disk_journal_cut(jobs->disk, order->first_lsn, order->tail_bytes);
+    while (job->type == JOB_MAKE_ROOM && bytes > 0)
+        outcome->bytes += bytes = disk_journal_cut(jobs->disk, 0, order->tail_bytes);
+    disk_journal_measure(jobs->disk, &outcome->sizes);
+    if (job->type == JOB_CUT && outcome->bytes > 0) {
+        jobs->cut_bytes += outcome->bytes;
+    } else if (outcome->bytes > 0) {
+        log_warn(jobs->options.logger, "journal_tail_deleted",
+                 "bytes=%" PRIu64 " reason=\"the disk is full\"", outcome->bytes);
+    } else if (jobs->cut_bytes > 0) {
+        log_info(jobs->options.logger, "journal_cut",
+                 "lsn=%" PRIu64 " deleted_bytes=%" PRIu64 " left_bytes=%" PRIu64,
+                 disk_journal_needed_lsn(jobs->disk), jobs->cut_bytes, outcome->sizes.bytes);
+        jobs->cut_bytes = 0;
+    }
+}
+
+/* ---- reading for peers; a peer without an answer asks again ---- */
+
+void journal_answer_free(struct journal_answer *answer)
+{
+    for (uint32_t i = 0; i < answer->count; i++)
+        decree_value_unref(answer->pvalues[i].command.value);
+    decree_value_unref(answer->piece.value);
+    free(answer);
+}
+
+static struct journal_answer *answer_new(decree_node_id to, uint32_t slots)
+{
+    struct journal_answer *answer = malloc(sizeof(*answer) + slots * sizeof(*answer->pvalues));
+
+    if (answer != NULL)
+        *answer = (struct journal_answer){.to = to};
+    return answer;
+}
+
+/* Damaged slots count as gone: the peer gets them from another member or with a checkpoint. Returns false if the peer
+ * gets no answer. */
+static bool read_slots(struct journal_jobs *jobs, struct job *job, struct journal_answer *answer,
+                       uint32_t slots)
+{
+    const struct decree_fetch *fetch = &job->u.fetch.fetch;
+    uint64_t known_damage = disk_journal_damaged_segment(jobs->disk);
+    int result = disk_journal_fetch(jobs->disk, fetch->first, fetch->last, answer->pvalues, slots,
+                                    &answer->count, &job->error);
+
+    if (result == 0)
+        return answer->count > 0 || disk_journal_has_checkpoint(jobs->disk);
+    if (result != DECREE_CORRUPT || disk_journal_damaged_segment(jobs->disk) != known_damage)
+        log_error(jobs->options.logger, "journal_fetch_failed", "slot=%" PRIu64 " reason=\"%s%s\"",
+                  fetch->first, job->error.text,
+                  result == DECREE_CORRUPT ? "; a checkpoint replaces the file" : "");
+    return result == DECREE_CORRUPT;
+}
+
+static void run_fetch(struct journal_jobs *jobs, struct job *job)
+{
+    const struct decree_fetch *fetch = &job->u.fetch.fetch;
+    uint32_t slots = fetch->last > fetch->first ? (uint32_t)(fetch->last - fetch->first) + 1 : 1;
+    struct journal_answer *answer = answer_new(fetch->to, slots);
+
+    assert(job->u.fetch.after <= disk_journal_written_lsn(jobs->disk));
+    if (answer != NULL && read_slots(jobs, job, answer, slots)) {
+        job->outcome.count = answer->count;
+        jobs->answer = answer;
+    } else {
+        free(answer);
+    }
+    disk_journal_measure(jobs->disk, &job->outcome.sizes);
+}
+
+static int open_latest(struct journal_jobs *jobs, struct store_error *error)
+{
+    uint64_t number;
+    int result;
+
+    checkpoint_reader_close(&jobs->sending);
+    if ((result = checkpoint_find(jobs->place.fs, jobs->place.directory, &number, error)) != 0)
+        return result;
+    if (number == 0)
+        return store_error_set(error, DECREE_NOT_FOUND, 0, "there is no checkpoint");
+    return checkpoint_reader_open(&jobs->sending, &jobs->place, number, error);
+}
+
+static int run_send(struct journal_jobs *jobs, struct job *job)
+{
+    const struct checkpoint_header *header = &jobs->sending.header;
+    const struct send_order *order = &job->u.send;
+    int result = order->reopens ? open_latest(jobs, &job->error) : 0;
+    uint64_t index = order->digest == header->digest ? order->offset / CHECKPOINT_PIECE_BYTES : 0;
+    bool is_open = result == 0;
+    struct decree_value *value;
+    const uint8_t *data;
+    size_t size;
+
+    if (!is_open ||
+        (result = checkpoint_reader_piece(&jobs->sending, index, &data, &size, &job->error)) != 0) {
+        logger_write(jobs->options.logger, is_open ? DECREE_LOG_ERROR : DECREE_LOG_WARN,
+                     "checkpoint_not_sent", "peer=%" PRIu32 " reason=\"%s\"", order->to,
+                     job->error.text);
+        checkpoint_reader_close(&jobs->sending);
+        job->outcome.is_damaged = is_open || result == DECREE_CORRUPT;
+        return result;
+    }
+    job->outcome = (struct job_outcome){
+        .number = header->number, .digest = header->digest, .bytes = header->bytes};
+    value = size > 0 ? decree_value_copy(data, (uint32_t)size) : NULL;
+    if (value != NULL && (jobs->answer = answer_new(order->to, 0)) != NULL)
+        jobs->answer->piece = (struct journal_piece){header->digest, header->bytes,
+                                                     index * CHECKPOINT_PIECE_BYTES, value};
+    else
+        decree_value_unref(value);
+    return 0;
+}
+
+/* ---- the makers ---- */
+
+static int run_fill(struct journal_jobs *jobs, struct job *job)
+{
+    int result = segment_step(&jobs->segment, job->u.fill.bytes, job->u.fill.hurries, &job->error);
+
+    if (result != 0 && !job->error.fatal)
+        log_failure(jobs, "segment_not_made", job);
+    job->outcome.bytes = jobs->segment.filled;
+    job->outcome.is_complete = jobs->segment.is_complete;
+    return result;
+}
+
+/* After an error or a JOB_DROP_CHECKPOINT, orders fail until the first piece of another file. */
+static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
+{
+    const struct checkpoint_order *order = &job->u.checkpoint;
+    struct checkpoint_writer *writer = &jobs->checkpoint;
+    int result = 0;
+
+    if (order->first) {
+        checkpoint_writer_abandon(writer);
+        result = checkpoint_writer_open(writer, &jobs->place, &job->error);
+    } else if (writer->stage == CHECKPOINT_NONE) {
+        result = store_error_set(&job->error, DECREE_CLOSED, 0, "the checkpoint was given up");
+    }
+    if (result == 0 && job->type == JOB_PIECE)
+        result = checkpoint_writer_add(writer, order->piece->data, order->piece->size, &job->error);
+    else if (result == 0)
+        result = checkpoint_writer_step(writer, order->cut.first_lsn, order->read_number,
+                                        &job->error);
+    if (result != 0) {
+        checkpoint_writer_abandon(writer);
+        log_failure(jobs, "checkpoint_failed", job);
+        return result;
+    }
+    job->outcome = (struct job_outcome){.bytes = writer->header.bytes,
+                                        .is_complete = writer->stage == CHECKPOINT_NONE,
+                                        .is_named = writer->stage >= CHECKPOINT_REMOVE,
+                                        .has_flushed = writer->cached == 0};
+    return 0;
+}
+
+static int job_run(struct journal_jobs *jobs, struct job *job)
+{
+    switch (job->type) {
+    case JOB_FAIL:
+        run_fail(jobs, job->u.failure);
+        break;
+    case JOB_MAKE_ROOM:
+    case JOB_CUT:
+        run_cut(jobs, job);
+        break;
+    case JOB_TAKE_SEGMENT:
+        disk_journal_order_done(jobs->disk, job->u.is_made);
+        break;
+    case JOB_WRITE:
+        return run_write(jobs, job);
+    case JOB_SYNC:
+        return run_sync(jobs, job);
+    case JOB_MEMBERS:
+        return run_members(jobs, job);
+    case JOB_FETCH:
+        run_fetch(jobs, job);
+        break;
+    case JOB_SEND:
+        return run_send(jobs, job);
+    case JOB_END_SENDING:
+        checkpoint_reader_close(&jobs->sending);
+        break;
+    case JOB_PERMIT:
+        return run_permit(jobs, job);
+    case JOB_SEAL:
+        disk_journal_seal(jobs->disk);
+        break;
+    case JOB_ORDER_SEGMENT:
+        jobs->segment = (struct segment_maker){.is_open = false};
+        job->outcome.is_complete = disk_journal_order_segment(jobs->disk, &jobs->segment.order);
+        break;
+    case JOB_DROP_SEGMENT:
+        segment_abandon(&jobs->segment);
+        break;
+    case JOB_FILL:
+        return run_fill(jobs, job);
+    case JOB_DROP_CHECKPOINT:
+        checkpoint_writer_abandon(&jobs->checkpoint);
+        break;
+    case JOB_PIECE:
+    case JOB_FINISH:
+        return run_checkpoint(jobs, job);
+    case JOB_DIRECT:
+    case JOB_NONE:
+        break;
+    }
+    return 0;
+}
+
+void jobs_run(struct journal_jobs *jobs, struct job *job)
+{
+    int result;
+
+    assert(job->type > JOB_DIRECT);
+    job->outcome = (struct job_outcome){.result = 0};
+    result = job_run(jobs, job);
+    job->outcome.result = result;
+}

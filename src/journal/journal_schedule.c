@@ -1,0 +1,874 @@
+/* SPDX-License-Identifier: MIT */
+/* journal_schedule.c -- requests, then for each kind of job when it is due, what it is given, and what follows from
+ * its outcome. The numbers in comments are those of the argument in journal_schedule.h. */
+#include "journal_schedule.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NEVER SCHEDULE_NEVER
+#define MS_NS UINT64_C(1000000)
+
+#define RETRY_FIRST_NS (10 * MS_NS) /* after a failed write; it doubles up to a second */
+#define PERMIT_AGAIN_SECONDS 60u
+#define CHECKPOINT_AGAIN_SECONDS 30u
+#define MEMBERS_PER_SECOND 4u
+#define CUT_AGAIN_NS (20 * MS_NS)
+#define HOLD_NS_PER_BYTE 50u /* the peer checks its copy before it asks for the slots that follow */
+
+#define REFUSALS_MAX \
+    16u /* of direct writes in a row; then the file system is taken to refuse always */
+#define HELD_UP_NS (100 * MS_NS)
+#define DIRECT_AGAIN_SECONDS 10u
+
+#define REST_MIN_NS MS_NS /* of the maker of segments */
+#define REST_MAX_NS (20 * MS_NS)
+#define QUIET_NS (100 * MS_NS) /* without a sync; then the maker of checkpoints does not rest */
+#define COMPARED_STEPS_MIN 2u  /* of zeros; a single large batch proves nothing */
+#define BUSY_PART 4u /* a busy journal writes more than this part of what the maker does */
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t due_if(bool condition, uint64_t at_ns)
+{
+    return condition ? at_ns : NEVER;
+}
+
+/* To wake a worker is dear, and it checks for itself when it is awake, or soon will be. */
+static void wake_by(struct journal_schedule *schedule, enum worker worker, uint64_t at_ns)
+{
+    if (schedule->workers[worker].asleep_until_ns <= at_ns)
+        return;
+    schedule->workers[worker].asleep_until_ns = 0;
+    schedule->wakes |= 1u << worker;
+}
+
+static void wake(struct journal_schedule *schedule, enum worker worker)
+{
+    wake_by(schedule, worker, 0);
+}
+
+static void wake_owner(struct journal_schedule *schedule)
+{
+    schedule->wakes |= 1u << WORKER_OWNER;
+}
+
+static bool is_lent(const struct journal_schedule *schedule)
+{
+    return schedule->workers[WORKER_OWNER].job.type != JOB_NONE;
+}
+
+static bool is_ending(const struct journal_schedule *schedule)
+{
+    return schedule->is_stopping || schedule->failure.code != 0;
+}
+
+void schedule_init(struct journal_schedule *schedule, const struct schedule_limits *limits,
+                   const struct schedule_start *start)
+{
+    assert(limits->weight > 0);
+    assert(limits->fill_bytes > 0);
+    memset(schedule, 0, sizeof(*schedule));
+    schedule->limits = *limits;
+    schedule->workers[WORKER_SEGMENTS].asleep_until_ns = NEVER;
+    schedule->workers[WORKER_CHECKPOINTS].asleep_until_ns = NEVER;
+    schedule->state = start->state;
+    schedule->is_direct = start->is_direct;
+    schedule->is_flushed = start->is_flushed;
+    schedule->appended = schedule->written = schedule->synced = start->lsn;
+    schedule->needed_lsn = start->needed_lsn;
+    schedule->segment.state = SEGMENT_WANTED;
+    schedule->cut_ns = NEVER;
+    schedule->policy = (struct checkpoint_policy){.chosen_bytes = limits->checkpoint_bytes,
+                                                  .weight = limits->weight,
+                                                  .state = start->state,
+                                                  .checkpoint_bytes = start->checkpoint_bytes};
+}
+
+void schedule_release(struct journal_schedule *schedule)
+{
+    const struct job *job = &schedule->workers[WORKER_WRITER].job;
+
+    if (job->type == JOB_MEMBERS)
+        decree_value_unref(job->u.members.members.contents);
+    decree_value_unref(schedule->members.members.contents);
+    free(schedule->queued.records);
+    free(schedule->batch.records);
+}
+
+/* ---- ends and errors ---- */
+
+static void cancel_checkpoint(struct journal_schedule *schedule)
+{
+    schedule->checkpoint.is_cancelled = true;
+    wake(schedule, WORKER_CHECKPOINTS);
+}
+
+static void begin_end(struct journal_schedule *schedule)
+{
+    cancel_checkpoint(schedule);
+    wake(schedule, WORKER_SEGMENTS);
+    wake(schedule, WORKER_WRITER);
+}
+
+/* (3) */
+static void fail(struct journal_schedule *schedule, const struct store_error *error)
+{
+    assert(error->fatal);
+    if (schedule->failure.code == 0)
+        schedule->failure = *error;
+    begin_end(schedule);
+}
+
+void schedule_lack_memory(struct journal_schedule *schedule)
+{
+    static const struct store_error error = {DECREE_NOMEM, ENOMEM, true,
+                                             "the journal is out of memory"};
+
+    fail(schedule, &error);
+}
+
+/* Each write that has failed gets one more attempt. */
+void schedule_stop(struct journal_schedule *schedule)
+{
+    assert(!schedule->is_stopping);
+    assert(!is_lent(schedule));
+    schedule->is_stopping = true;
+    schedule->sync_wanted = schedule->appended;
+    schedule->trouble.again_ns = schedule->members_ns = 0;
+    schedule->fetch_count = schedule->send_count = 0;
+    begin_end(schedule);
+}
+
+bool schedule_has_ended(const struct journal_schedule *schedule, enum worker worker)
+{
+    return schedule->is_stopping &&
+           (worker != WORKER_WRITER || !schedule->segment.is_awaited || schedule->is_dead);
+}
+
+static uint64_t again_ns(const struct journal_schedule *schedule, uint64_t at_ns)
+{
+    return due_if(!schedule->is_stopping, at_ns);
+}
+
+/* (7) Returns true if the disk is full. */
+static bool seek_room(struct journal_schedule *schedule, const struct store_error *error)
+{
+    if (!store_errno_is_full(error->system_errno))
+        return false;
+    schedule->trouble.needs_room = true;
+    cancel_checkpoint(schedule);
+    return true;
+}
+
+static void set_stuck(struct journal_schedule *schedule, bool is_stuck)
+{
+    if (schedule->trouble.is_stuck == is_stuck)
+        return;
+    schedule->trouble.is_stuck = is_stuck;
+    schedule->trouble.is_news = true;
+    wake_owner(schedule);
+}
+
+/* ---- records ---- */
+
+/* The copies get the journal's numbers. Returns false without memory. */
+static bool record_list_add(struct record_list *list, const struct decree_record *records,
+                            uint32_t count, decree_lsn first_lsn)
+{
+    uint32_t needed = list->count + count;
+
+    assert(needed >= count);
+    if (needed > list->capacity) {
+        uint32_t capacity = needed > 2 * list->capacity ? needed : 2 * list->capacity;
+        struct decree_record *larger = realloc(list->records, capacity * sizeof(*larger));
+
+        if (larger == NULL)
+            return false;
+        list->records = larger;
+        list->capacity = capacity;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        list->records[list->count] = records[i];
+        list->records[list->count++].lsn = first_lsn + i;
+    }
+    return true;
+}
+
+bool schedule_append(struct journal_schedule *schedule, const struct decree_record *records,
+                     uint32_t count, decree_lsn sync_lsn, uint64_t now_ns)
+{
+    if (schedule->queued.count == 0)
+        schedule->queued_ns = now_ns;
+    if (schedule->failure.code == 0 &&
+        !record_list_add(&schedule->queued, records, count, schedule->appended + 1))
+        schedule_lack_memory(schedule);
+    if (schedule->failure.code != 0)
+        return false;
+    schedule->appended += count;
+    assert(sync_lsn <= schedule->appended);
+    if (sync_lsn > schedule->sync_wanted && sync_lsn > schedule->synced) {
+        schedule->sync_wanted = sync_lsn;
+        schedule->flush_is_due = schedule->is_flushed;
+        if (!schedule->is_flushed)
+            wake(schedule, WORKER_WRITER);
+    } else if (count > 0 && !is_lent(schedule)) {
+        wake_by(schedule, WORKER_WRITER, schedule->queued_ns + schedule->limits.idle_ns);
+    }
+    return true;
+}
+
+static uint64_t write_due_ns(const struct journal_schedule *schedule)
+{
+    if (schedule->batch.count > 0) /* (1) */
+        return due_if(!schedule->segment.is_awaited, schedule->trouble.again_ns);
+    if (schedule->queued.count == 0)
+        return NEVER;
+    if (schedule->sync_wanted > schedule->written ||
+        (schedule->fetch_count > 0 && schedule->fetches[0].after > schedule->written))
+        return 0;
+    return schedule->queued_ns + schedule->limits.idle_ns;
+}
+
+static uint64_t sync_due_ns(const struct journal_schedule *schedule)
+{
+    if (schedule->batch.count > 0 || schedule->synced == schedule->written)
+        return NEVER;
+    return schedule->sync_wanted > schedule->synced
+               ? 0
+               : schedule->unsynced_ns + schedule->limits.idle_ns;
+}
+
+static void swap_lists(struct journal_schedule *schedule)
+{
+    struct record_list batch = schedule->batch;
+
+    schedule->batch = schedule->queued;
+    schedule->queued = batch;
+}
+
+/* The worker reads the batch without a lock, so the owner appends to the other list. */
+static void give_records(struct journal_schedule *schedule, struct job *job)
+{
+    if (schedule->batch.count == 0) {
+        swap_lists(schedule);
+        if (schedule->synced == schedule->written) {
+            schedule->unsynced_ns = schedule->queued_ns;
+            schedule->batch_ns = job->began_ns;
+        }
+    }
+    job->u.write.records = schedule->batch.records + schedule->batch_written;
+    job->u.write.count = schedule->batch.count - schedule->batch_written;
+    job->u.write.has_order = schedule->segment.state >= SEGMENT_FILLING;
+}
+
+/* After a failure the next segment is ordered again only when the journal is in use. */
+static void note_written(struct journal_schedule *schedule, const struct job_outcome *outcome,
+                         uint64_t now_ns)
+{
+    schedule->written += outcome->count;
+    schedule->batch_written += outcome->count;
+    assert(schedule->batch_written <= schedule->batch.count);
+    if (schedule->batch_written == schedule->batch.count)
+        schedule->batch.count = schedule->batch_written = 0;
+    if (outcome->wants_segment && schedule->segment.state == SEGMENT_NONE &&
+        now_ns >= schedule->segment.due_ns) {
+        schedule->segment.state = SEGMENT_WANTED;
+        wake(schedule, WORKER_WRITER);
+    }
+}
+
+/* (2) */
+static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
+                        uint64_t now_ns)
+{
+    schedule->synced = schedule->written;
+    schedule->synced_ns = now_ns;
+    schedule->is_unsealed = true;
+    schedule->state.sizes = outcome->sizes;
+}
+
+static void done_write(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    const struct job_outcome *outcome = &job->outcome;
+
+    if (outcome->lacks_segment) {
+        schedule->segment.is_awaited = true;
+        wake(schedule, WORKER_SEGMENTS);
+    } else if (outcome->result == 0) {
+        note_written(schedule, outcome, now_ns);
+        schedule->is_direct = outcome->is_direct;
+        schedule->segment.journal_bytes += outcome->bytes;
+        schedule->trouble.error.code = 0;
+        schedule->trouble.again_ns = schedule->trouble.pause_ns = 0;
+        set_stuck(schedule, false);
+        if (schedule->batch.count > 0)
+            schedule->workers[WORKER_WRITER].turn = JOB_WRITE;
+    } else if (!job->error.fatal) {
+        uint64_t pause_ns = schedule->trouble.pause_ns == 0 ? RETRY_FIRST_NS
+                                                            : 2 * schedule->trouble.pause_ns;
+
+        schedule->trouble.error = job->error;
+        schedule->trouble.pause_ns = least(pause_ns, schedule->limits.second_ns);
+        schedule->trouble.again_ns = again_ns(schedule, now_ns + schedule->trouble.pause_ns);
+        if (!seek_room(schedule, &job->error))
+            set_stuck(schedule, true);
+    }
+}
+
+/* ---- direct writes ----
+ *
+ * The owner gives a small batch to the kernel itself, which saves two wake-ups. Anything else is left to the writer: a
+ * large batch, a new segment, a write that failed or would have had to wait. The owner borrows the segments only from a
+ * writer that sleeps, and returns them before it borrows again, so other jobs do not starve.
+ *
+ * A file system may still make the owner wait, for example to update the times of a file. So the disk must have
+ * finished a write in the last idle_ns, and after one long wait the writer takes over for a while. */
+
+/* An unsealed journal has a writer that wakes soon, and so seals the owner's writes. */
+static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
+{
+    return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
+           schedule->failure.code == 0 && schedule->batch.count == 0 &&
+           schedule->synced == schedule->written && schedule->is_unsealed &&
+           now_ns < schedule->synced_ns + schedule->limits.idle_ns && now_ns >= schedule->direct_ns;
+}
+
+struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns)
+{
+    struct job *job = &schedule->workers[WORKER_OWNER].job;
+
+    assert(!is_lent(schedule));
+    schedule->flush_is_due = false;
+    if (schedule->sync_wanted <= schedule->synced)
+        return NULL;
+    if (!may_borrow(schedule, now_ns)) {
+        wake(schedule, WORKER_WRITER);
+        return NULL;
+    }
+    job->type = JOB_DIRECT;
+    job->began_ns = now_ns;
+    give_records(schedule, job);
+    return job;
+}
+
+bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, uint64_t now_ns)
+{
+    if (now_ns - began_ns < HELD_UP_NS)
+        return false;
+    schedule->direct_ns = now_ns + DIRECT_AGAIN_SECONDS * schedule->limits.second_ns;
+    return true;
+}
+
+/* The writer repeats a write that has failed, and so finds out whether the error is fatal. */
+static void done_direct(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    if (job->outcome.result == 0) {
+        schedule->direct_refusals = 0;
+        note_written(schedule, &job->outcome, now_ns);
+        note_synced(schedule, &job->outcome, now_ns);
+        wake_by(schedule, WORKER_WRITER, NEVER - 1); /* if it waits for the segments */
+        return;
+    }
+    if (job->outcome.result == DECREE_IO && ++schedule->direct_refusals >= REFUSALS_MAX)
+        schedule->direct_ns = now_ns + DIRECT_AGAIN_SECONDS * schedule->limits.second_ns;
+    if (schedule->queued.count ==
+        0) /* so records that arrive until the writer wakes join the batch */
+        swap_lists(schedule);
+    wake(schedule, WORKER_WRITER);
+}
+
+/* ---- the next segment ----
+ *
+ * A maker rests after each step for as long as that took, so that the batches do not queue behind it.
+ *
+ * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is only reserved
+ * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
+ * bandwidth, and not for single syncs. */
+
+static bool segment_hurries(const struct journal_schedule *schedule)
+{
+    return schedule->segment.is_awaited ||
+           (schedule->segment.filled >= COMPARED_STEPS_MIN * schedule->limits.fill_bytes &&
+            schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
+}
+
+/* The maker may have ended meanwhile. */
+static void done_order(struct journal_schedule *schedule, const struct job *job)
+{
+    schedule->segment.state = SEGMENT_NONE;
+    if (!job->outcome.is_complete)
+        return;
+    schedule->segment.state = is_ending(schedule) ? SEGMENT_FAILED : SEGMENT_FILLING;
+    schedule->segment.filled = schedule->segment.journal_bytes = 0;
+    wake(schedule, WORKER_SEGMENTS);
+}
+
+static void done_fill(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    uint64_t rest_ns = least(now_ns - job->began_ns, REST_MAX_NS);
+
+    schedule->segment.filled = job->outcome.bytes;
+    schedule->segment.due_ns = now_ns + (rest_ns > REST_MIN_NS ? rest_ns : REST_MIN_NS);
+    if (job->type == JOB_FILL && job->outcome.result == 0 && !job->outcome.is_complete)
+        return;
+    schedule->segment.state = job->outcome.is_complete ? SEGMENT_MADE : SEGMENT_FAILED;
+    schedule->segment.due_ns = job->outcome.is_complete ? 0 : now_ns + schedule->limits.second_ns;
+    if (job->outcome.result != 0)
+        (void)seek_room(schedule, &job->error);
+    wake(schedule, WORKER_WRITER);
+}
+
+/* ---- the file "members" ---- */
+
+/* The flags of contents that were never written stay in force. */
+static void members_supersede(struct journal_members *later, const struct journal_members *earlier)
+{
+    decree_value_unref(earlier->contents);
+    later->binding = later->binding || earlier->binding;
+    later->repaired = later->repaired || earlier->repaired;
+    later->recovered = later->recovered || earlier->recovered;
+}
+
+void schedule_members(struct journal_schedule *schedule, const struct journal_members *members)
+{
+    struct members_order order = {.members = *members, .after = schedule->appended};
+
+    members_supersede(&order.members, &schedule->members.members);
+    schedule->members = order;
+    schedule->sync_wanted = schedule->appended;
+    wake(schedule, WORKER_WRITER);
+}
+
+static void done_members(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    if (job->outcome.result == 0) {
+        decree_value_unref(job->u.members.members.contents);
+        return;
+    }
+    if (schedule->members.members.contents == NULL)
+        schedule->members = job->u.members;
+    else
+        members_supersede(&schedule->members.members, &job->u.members.members);
+    schedule->members_ns = again_ns(schedule,
+                                    now_ns + schedule->limits.second_ns / MEMBERS_PER_SECOND);
+    (void)seek_room(schedule, &job->error);
+}
+
+/* ---- reading for peers ----
+ *
+ * A peer on a slow link may need longer for a checkpoint than the next one takes to come. So a checkpoint that is being
+ * sent stays open, though its name is gone, until no piece was asked for in a while. But a peer that begins anew gets
+ * the latest: it may have loaded the other one, and lack what came after it. */
+
+void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch)
+{
+    assert(fetch->first > 0);
+    if (schedule->fetch_count < SCHEDULE_FETCHES_MAX)
+        schedule->fetches[schedule->fetch_count++] = (struct fetch_order){*fetch,
+                                                                          schedule->appended};
+    wake(schedule, WORKER_WRITER);
+}
+
+void schedule_send(struct journal_schedule *schedule, const struct send_order *order)
+{
+    if (schedule->send_count < SCHEDULE_SENDS_MAX)
+        schedule->sends[schedule->send_count++] = *order;
+    wake(schedule, WORKER_WRITER);
+}
+
+static uint64_t sending_ends_ns(const struct journal_schedule *schedule)
+{
+    return schedule->sending.asked_ns + schedule->limits.hold_ns +
+           schedule->sending.bytes * HOLD_NS_PER_BYTE;
+}
+
+static bool is_sending(const struct journal_schedule *schedule, uint64_t now_ns)
+{
+    return schedule->sending.number != 0 && now_ns < sending_ends_ns(schedule);
+}
+
+static void give_send(struct journal_schedule *schedule, struct job *job)
+{
+    struct send_order *order = &job->u.send;
+
+    *order = schedule->sends[0];
+    memmove(schedule->sends, schedule->sends + 1, --schedule->send_count * sizeof(*order));
+    order->reopens = !is_sending(schedule, job->began_ns) ||
+                     (order->digest == 0 && order->to == schedule->sending.to);
+}
+
+static void done_send(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    const struct send_order *order = &job->u.send;
+
+    schedule->sending.number = job->outcome.number;
+    schedule->sending.bytes = job->outcome.bytes;
+    if (order->reopens || order->digest == job->outcome.digest)
+        schedule->sending.to = order->to;
+    if (order->to == schedule->sending.to)
+        schedule->sending.asked_ns = now_ns;
+    if (job->outcome.is_damaged) /* the next start would fail, so another one is due */
+        schedule->state.is_damaged = true;
+    wake_owner(schedule);
+}
+
+static void done_fetch(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    if (job->outcome.count > 0 && job->u.fetch.fetch.to == schedule->sending.to)
+        schedule->sending.asked_ns = now_ns; /* it has the checkpoint, and now gets what followed */
+    schedule->state.sizes = job->outcome.sizes;
+    wake_owner(schedule);
+}
+
+/* ---- checkpoints and cuts ---- */
+
+/* The owner asks again in each turn until it is permitted. */
+void schedule_permit(struct journal_schedule *schedule)
+{
+    if (schedule->wants_permit || schedule->state.is_permitted)
+        return;
+    schedule->wants_permit = true;
+    wake(schedule, WORKER_WRITER);
+}
+
+static void done_permit(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    schedule->wants_permit = false;
+    schedule->state.is_permitted = job->outcome.result == 0;
+    schedule->permit_ns = now_ns + PERMIT_AGAIN_SECONDS * schedule->limits.second_ns;
+    wake_owner(schedule);
+}
+
+/* A peer's state comes without a first_lsn, because it replaces no records of this node. */
+void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
+{
+    assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
+    assert(order->cut.first_lsn <= schedule->synced); /* (5) */
+    schedule->checkpoint.order = *order;
+    schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
+    if (order->first)
+        schedule->checkpoint.is_cancelled = false;
+    if (order->cut.first_lsn != 0)
+        schedule->policy.rewritten_bytes = order->cut.again_bytes;
+    else
+        schedule->checkpoint.order.cut.first_lsn = schedule->needed_lsn;
+    wake_by(schedule, WORKER_CHECKPOINTS, schedule->checkpoint.due_ns);
+}
+
+/* (8) A send that begins after the new name finds the new file. One that is under way may be opening the old one. */
+static void give_checkpoint(struct journal_schedule *schedule, struct job *job)
+{
+    const struct job *writers = &schedule->workers[WORKER_WRITER].job;
+    bool may_open = writers->type == JOB_SEND && writers->u.send.reopens;
+
+    job->u.checkpoint = schedule->checkpoint.order;
+    job->u.checkpoint.read_number = may_open || schedule->checkpoint.is_cancelled
+                                        ? UINT64_MAX
+                                        : schedule->sending.number;
+}
+
+static void done_checkpoint(struct journal_schedule *schedule, const struct job *job,
+                            uint64_t now_ns)
+{
+    const struct job_outcome *outcome = &job->outcome;
+    bool rests = outcome->has_flushed && now_ns < schedule->synced_ns + QUIET_NS;
+
+    schedule->checkpoint.due_ns = now_ns + (rests ? least(now_ns - job->began_ns, REST_MAX_NS) : 0);
+    schedule->checkpoint.is_named = outcome->is_named;
+    if (job->type == JOB_FINISH && outcome->result == 0 && !outcome->is_complete)
+        return;
+    schedule->checkpoint.type = JOB_NONE;
+    schedule->checkpoint.bytes = outcome->is_complete ? outcome->bytes : 0;
+    schedule->checkpoint.error = outcome->result != 0 ? job->error
+                                                      : (struct store_error){.code = 0};
+    schedule->checkpoint.is_news = true;
+    wake_owner(schedule);
+}
+
+/* (6) The cut begins when the owner hears of the checkpoint, so no fetch misses slots before that. */
+static void take_report(struct journal_schedule *schedule, struct schedule_news *news)
+{
+    schedule->checkpoint.is_news = false;
+    news->report = schedule->checkpoint.error;
+    news->checkpoint_bytes = schedule->checkpoint.bytes;
+    if (news->report.code != 0) {
+        checkpoint_policy_on_failure(&schedule->policy,
+                                     schedule->checkpoint.due_ns +
+                                         CHECKPOINT_AGAIN_SECONDS * schedule->limits.second_ns);
+    } else if (schedule->checkpoint.order.piece == NULL) {
+        checkpoint_policy_on_complete(&schedule->policy, news->checkpoint_bytes);
+        schedule->cut = schedule->checkpoint.order.cut;
+        schedule->needed_lsn = schedule->cut.first_lsn;
+        schedule->state.is_cutting = true;
+        schedule->state.is_damaged = false;
+        schedule->policy.state = schedule->state;
+        wake(schedule, WORKER_WRITER);
+    }
+}
+
+/* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
+ * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
+static void give_cut(struct journal_schedule *schedule, struct job *job)
+{
+    job->u.cut = schedule->cut;
+    job->u.cut.tail_bytes = schedule->limits.tail_bytes;
+    if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
+        job->u.cut.tail_bytes = schedule->sending.bytes;
+    if (job->type == JOB_MAKE_ROOM) {
+        job->u.cut.tail_bytes = 0;
+        schedule->trouble.needs_room = false;
+    }
+    schedule->cut.first_lsn = 0;
+}
+
+static void done_cut(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    schedule->state.sizes = job->outcome.sizes;
+    schedule->state.is_cutting = schedule->cut.first_lsn != 0;
+    if (job->type == JOB_CUT)
+        schedule->cut_ns = due_if(job->outcome.bytes > 0, now_ns + CUT_AGAIN_NS);
+    if (job->outcome.bytes > 0) {
+        schedule->trouble.again_ns = schedule->members_ns = 0;
+        if (schedule->segment.state != SEGMENT_FILLING)
+            schedule->segment.due_ns = 0;
+    } else if (job->type == JOB_MAKE_ROOM && schedule->trouble.error.code != 0) {
+        set_stuck(schedule, true);
+    }
+    if (job->outcome.bytes > 0 || job->u.cut.first_lsn != 0)
+        wake_owner(schedule);
+}
+
+/* ---- jobs ---- */
+
+static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_type type)
+{
+    bool is_filling = schedule->segment.state == SEGMENT_FILLING;
+    bool is_cancelled = schedule->checkpoint.is_cancelled;
+
+    switch (type) {
+    case JOB_FAIL:
+        return due_if(schedule->failure.code != 0 && !schedule->is_dead, 0);
+    case JOB_MAKE_ROOM:
+        return due_if(schedule->trouble.needs_room, 0);
+    case JOB_TAKE_SEGMENT:
+        return due_if(schedule->segment.state >= SEGMENT_MADE, 0);
+    case JOB_WRITE:
+        return write_due_ns(schedule);
+    case JOB_SYNC:
+        return sync_due_ns(schedule);
+    case JOB_MEMBERS: /* (4) */
+        return due_if(schedule->members.members.contents != NULL &&
+                          schedule->members.after <= schedule->synced,
+                      schedule->members_ns);
+    case JOB_FETCH: /* (4) */
+        return due_if(schedule->fetch_count > 0 && schedule->fetches[0].after <= schedule->written,
+                      0);
+    case JOB_SEND:
+        return due_if(schedule->send_count > 0, 0);
+    case JOB_END_SENDING:
+        return schedule->sending.number != 0 ? sending_ends_ns(schedule) : NEVER;
+    case JOB_PERMIT:
+        return due_if(schedule->wants_permit, schedule->permit_ns);
+    case JOB_CUT:
+        return schedule->cut.first_lsn != 0 ? 0 : schedule->cut_ns;
+    case JOB_SEAL:
+        return due_if(schedule->is_unsealed && schedule->synced == schedule->appended,
+                      schedule->synced_ns + schedule->limits.idle_ns);
+    case JOB_ORDER_SEGMENT:
+        return due_if(schedule->segment.state == SEGMENT_WANTED && !schedule->is_stopping, 0);
+    case JOB_DROP_SEGMENT:
+        return due_if(is_filling && is_ending(schedule), 0);
+    case JOB_FILL:
+        return due_if(is_filling && !is_ending(schedule),
+                      schedule->segment.is_awaited ? 0 : schedule->segment.due_ns);
+    case JOB_DROP_CHECKPOINT:
+        return due_if(is_cancelled && !schedule->checkpoint.is_named, 0);
+    case JOB_PIECE:
+    case JOB_FINISH: /* one that has its name is not dropped, but it hurries */
+        return due_if(schedule->checkpoint.type == type && !is_ending(schedule) &&
+                          (!is_cancelled || schedule->checkpoint.is_named),
+                      is_cancelled ? 0 : schedule->checkpoint.due_ns);
+    case JOB_DIRECT:
+    case JOB_NONE:
+        break;
+    }
+    return NEVER;
+}
+
+static void job_give(struct journal_schedule *schedule, struct job *job)
+{
+    switch (job->type) {
+    case JOB_FAIL:
+        job->u.failure = &schedule->failure;
+        break;
+    case JOB_MAKE_ROOM:
+    case JOB_CUT:
+        give_cut(schedule, job);
+        break;
+    case JOB_TAKE_SEGMENT:
+        job->u.is_made = schedule->segment.state == SEGMENT_MADE;
+        schedule->segment.state = SEGMENT_NONE;
+        schedule->segment.is_awaited = false;
+        break;
+    case JOB_WRITE:
+        give_records(schedule, job);
+        break;
+    case JOB_SYNC:
+        job->u.sync.batch_ns = schedule->batch_ns;
+        job->u.sync.count = schedule->written - schedule->synced;
+        break;
+    case JOB_MEMBERS:
+        job->u.members = schedule->members;
+        schedule->members = (struct members_order){.after = 0};
+        break;
+    case JOB_FETCH:
+        job->u.fetch = schedule->fetches[0];
+        memmove(schedule->fetches, schedule->fetches + 1,
+                --schedule->fetch_count * sizeof(job->u.fetch));
+        job->u.fetch.fetch.last = least(
+            job->u.fetch.fetch.last, job->u.fetch.fetch.first + schedule->limits.fetch_slots - 1);
+        break;
+    case JOB_SEND:
+        give_send(schedule, job);
+        break;
+    case JOB_END_SENDING:
+        schedule->sending.number = 0;
+        break;
+    case JOB_SEAL:
+        schedule->is_unsealed = false;
+        break;
+    case JOB_FILL:
+        job->u.fill.bytes = schedule->limits.fill_bytes;
+        job->u.fill.hurries = segment_hurries(schedule);
+        break;
+    case JOB_DROP_CHECKPOINT:
+        schedule->checkpoint.is_cancelled = false;
+        break;
+    case JOB_PIECE:
+    case JOB_FINISH:
+        give_checkpoint(schedule, job);
+        break;
+    case JOB_PERMIT:
+    case JOB_ORDER_SEGMENT:
+    case JOB_DROP_SEGMENT:
+    case JOB_DIRECT:
+    case JOB_NONE:
+        break;
+    }
+}
+
+struct job *schedule_next(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns)
+{
+    static const enum job_type firsts[] = {[WORKER_WRITER] = JOB_FAIL,
+                                           [WORKER_SEGMENTS] = JOB_DROP_SEGMENT,
+                                           [WORKER_CHECKPOINTS] = JOB_DROP_CHECKPOINT,
+                                           [WORKERS_END] = JOB_FINISH + 1};
+    enum job_type first = firsts[worker], end = firsts[worker + 1],
+                  type = schedule->workers[worker].turn;
+    struct job *job = &schedule->workers[worker].job;
+    uint64_t until_ns = NEVER;
+
+    assert(worker != WORKER_OWNER && job->type == JOB_NONE);
+    if (worker == WORKER_WRITER && schedule->failure.code != 0) /* (3) */
+        end = JOB_FAIL + 1;
+    if (worker == WORKER_WRITER && is_lent(schedule)) /* (2) */
+        end = first;
+    for (enum job_type left = first; left < end; left++, type++) {
+        if (type < first || type >= end)
+            type = first;
+        until_ns = least(until_ns, job_due_ns(schedule, type));
+        if (until_ns > now_ns)
+            continue;
+        schedule->workers[worker].turn = type + 1;
+        schedule->workers[worker].asleep_until_ns = 0;
+        job->type = type;
+        job->began_ns = now_ns;
+        job_give(schedule, job);
+        return job;
+    }
+    schedule->workers[worker].asleep_until_ns = until_ns;
+    return NULL;
+}
+
+void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns)
+{
+    struct job *job = &schedule->workers[worker].job;
+
+    assert(job->type != JOB_NONE);
+    if (job->outcome.result != 0 && job->type != JOB_DIRECT && job->error.fatal)
+        fail(schedule, &job->error);
+    switch (job->type) {
+    case JOB_DIRECT:
+        done_direct(schedule, job, now_ns);
+        break;
+    case JOB_FAIL:
+        schedule->is_dead = schedule->trouble.is_news = true;
+        wake_owner(schedule);
+        break;
+    case JOB_MAKE_ROOM:
+    case JOB_CUT:
+        done_cut(schedule, job, now_ns);
+        break;
+    case JOB_WRITE:
+        done_write(schedule, job, now_ns);
+        break;
+    case JOB_SYNC:
+        if (job->outcome.result == 0)
+            note_synced(schedule, &job->outcome, now_ns);
+        wake_owner(schedule);
+        break;
+    case JOB_MEMBERS:
+        done_members(schedule, job, now_ns);
+        break;
+    case JOB_FETCH:
+        done_fetch(schedule, job, now_ns);
+        break;
+    case JOB_SEND:
+        done_send(schedule, job, now_ns);
+        break;
+    case JOB_PERMIT:
+        done_permit(schedule, job, now_ns);
+        break;
+    case JOB_ORDER_SEGMENT:
+        done_order(schedule, job);
+        break;
+    case JOB_DROP_SEGMENT:
+    case JOB_FILL:
+        done_fill(schedule, job, now_ns);
+        break;
+    case JOB_PIECE:
+    case JOB_FINISH:
+        done_checkpoint(schedule, job, now_ns);
+        break;
+    case JOB_TAKE_SEGMENT:
+    case JOB_END_SENDING:
+    case JOB_SEAL:
+    case JOB_DROP_CHECKPOINT:
+    case JOB_NONE:
+        break;
+    }
+    job->type = JOB_NONE;
+}
+
+void schedule_take_news(struct journal_schedule *schedule, struct schedule_news *ret_news)
+{
+    static const struct store_error none = {.text = "the journal writes again"};
+
+    schedule->policy.state = schedule->state;
+    ret_news->synced = schedule->synced;
+    ret_news->has_trouble = schedule->trouble.is_news;
+    ret_news->has_report = schedule->checkpoint.is_news;
+    if (ret_news->has_trouble)
+        ret_news->trouble = schedule->is_dead            ? schedule->failure
+                            : schedule->trouble.is_stuck ? schedule->trouble.error
+                                                         : none;
+    schedule->trouble.is_news = false;
+    if (ret_news->has_report)
+        take_report(schedule, ret_news);
+}

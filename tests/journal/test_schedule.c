@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: MIT */
+/* test_schedule.c -- the schedule without a disk: each story gives the outcomes, and checks the next jobs. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "journal_schedule.h"
+
+#define MS UINT64_C(1000000)
+#define IDLE_NS (20 * MS)
+#define TAIL_BYTES 5000u
+
+static struct journal_schedule schedule;
+static struct schedule_news news;
+static uint64_t now_ns;
+
+static struct job *take(enum worker worker, enum job_type type)
+{
+    struct job *job = schedule_next(&schedule, worker, now_ns);
+
+    assert_non_null(job);
+    assert_int_equal(job->type, type);
+    job->outcome = (struct job_outcome){.is_direct = true};
+    if (type == JOB_WRITE)
+        job->outcome.count = job->u.write.count;
+    return job;
+}
+
+static void done(enum worker worker)
+{
+    schedule_done(&schedule, worker, now_ns);
+}
+
+static void succeed(enum job_type type)
+{
+    (void)take(WORKER_WRITER, type);
+    done(WORKER_WRITER);
+}
+
+static void fail_job(enum worker worker, enum job_type type, int system_errno, bool is_fatal)
+{
+    struct job *job = take(worker, type);
+
+    job->outcome.result = store_error_set(&job->error, DECREE_IO, system_errno, "it fails");
+    job->error.fatal = is_fatal;
+    done(worker);
+}
+
+/* Returns the end of the sleep. */
+static uint64_t sleeps(enum worker worker)
+{
+    assert_null(schedule_next(&schedule, worker, now_ns));
+    schedule.wakes = 0;
+    return schedule.workers[worker].asleep_until_ns;
+}
+
+static void append(bool is_awaited)
+{
+    struct decree_record record = {.type = DECREE_RECORD_BOOT};
+
+    assert_true(
+        schedule_append(&schedule, &record, 1, is_awaited ? schedule.appended + 1 : 0, now_ns));
+}
+
+static decree_lsn reported(void)
+{
+    schedule_take_news(&schedule, &news);
+    return news.synced;
+}
+
+/* One record is durable, and the writer sleeps until the seal. */
+static int begin(void **state)
+{
+    const struct schedule_limits limits = {.idle_ns = IDLE_NS,
+                                           .second_ns = 1000 * MS,
+                                           .hold_ns = 10000 * MS,
+                                           .weight = 1,
+                                           .tail_bytes = TAIL_BYTES,
+                                           .fill_bytes = 4096,
+                                           .fetch_slots = 64};
+
+    (void)state;
+    now_ns = 1000 * MS;
+    schedule_init(&schedule, &limits,
+                  &(struct schedule_start){.needed_lsn = 1, .is_direct = true, .is_flushed = true});
+    succeed(JOB_ORDER_SEGMENT);
+    append(true);
+    assert_null(schedule_flush(&schedule, now_ns));
+    succeed(JOB_WRITE);
+    assert_int_equal(reported(), 0);
+    succeed(JOB_SYNC);
+    assert_int_equal(reported(), 1);
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + IDLE_NS);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    schedule_release(&schedule);
+    return 0;
+}
+
+static void test_the_owners_writes_wake_no_thread(void **state)
+{
+    (void)state;
+    for (decree_lsn lsn = 2; lsn < 10; lsn++, now_ns += MS) {
+        struct job *job;
+
+        append(true);
+        assert_non_null(job = schedule_flush(&schedule, now_ns));
+        assert_int_equal(reported(), lsn - 1);
+        job->outcome = (struct job_outcome){.count = job->u.write.count};
+        done(WORKER_OWNER);
+        assert_int_equal(reported(), lsn);
+    }
+    assert_int_equal(schedule.wakes, 0);
+}
+
+static void test_after_a_long_wait_the_writer_takes_over(void **state)
+{
+    (void)state;
+    assert_false(schedule_note_wait(&schedule, now_ns - 99 * MS, now_ns));
+    assert_true(schedule_note_wait(&schedule, now_ns - 100 * MS, now_ns));
+    append(true);
+    assert_null(schedule_flush(&schedule, now_ns));
+    assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
+}
+
+static void test_records_that_nobody_awaits_are_synced_after_the_idle_time(void **state)
+{
+    (void)state;
+    now_ns += MS;
+    append(false);
+    assert_int_equal(schedule.wakes, 0);
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + IDLE_NS);
+    now_ns += IDLE_NS;
+    succeed(JOB_WRITE);
+    succeed(JOB_SYNC);
+    now_ns += IDLE_NS;
+    succeed(JOB_SEAL);
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+}
+
+static void test_nothing_follows_a_failed_sync(void **state)
+{
+    (void)state;
+    append(true);
+    succeed(JOB_WRITE);
+    append(true);
+    fail_job(WORKER_WRITER, JOB_SYNC, EIO, true);
+    assert_null(schedule_flush(&schedule, now_ns));
+    succeed(JOB_FAIL);
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+    assert_int_equal(reported(), 1);
+    assert_true(news.has_trouble && news.trouble.fatal);
+}
+
+/* The checkpoint has its name, and its last step is under way. */
+static struct job *name_checkpoint(void)
+{
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
+    take(WORKER_CHECKPOINTS, JOB_FINISH)->outcome.is_named = true;
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    assert_false(news.has_report);
+    return take(WORKER_CHECKPOINTS, JOB_FINISH);
+}
+
+/* Only the cut can free the space that the write waits for. */
+static void test_a_write_on_a_full_disk_delays_no_cut(void **state)
+{
+    struct job *job = name_checkpoint();
+
+    (void)state;
+    append(true);
+    fail_job(WORKER_WRITER, JOB_WRITE, ENOSPC, false);
+    succeed(JOB_MAKE_ROOM);
+    assert_int_equal(reported(), 1);
+    assert_int_equal(news.trouble.system_errno, ENOSPC);
+    job->outcome.is_complete = true;
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    assert_true(news.has_report && news.report.code == 0);
+    job = take(WORKER_WRITER, JOB_CUT);
+    assert_int_equal(job->u.cut.first_lsn, 1);
+    assert_int_equal(job->u.cut.tail_bytes, TAIL_BYTES);
+    job->outcome.bytes = 100;
+    done(WORKER_WRITER);
+    succeed(JOB_WRITE);
+    succeed(JOB_SYNC);
+    assert_int_equal(reported(), 2);
+    assert_true(news.has_trouble && news.trouble.code == 0);
+}
+
+static void test_a_failed_checkpoint_brings_no_cut(void **state)
+{
+    (void)state;
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
+    fail_job(WORKER_CHECKPOINTS, JOB_FINISH, ENOSPC, false);
+    (void)reported();
+    assert_int_equal(news.report.code, DECREE_IO);
+    (void)sleeps(WORKER_WRITER);
+}
+
+static void test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail(void **state)
+{
+    struct job *send, *finish;
+
+    (void)state;
+    schedule_send(&schedule, &(struct send_order){.to = 2});
+    send = take(WORKER_WRITER, JOB_SEND);
+    finish = name_checkpoint();
+    assert_int_equal(finish->u.checkpoint.read_number, UINT64_MAX);
+    done(WORKER_CHECKPOINTS);
+    send->outcome = (struct job_outcome){.number = 7, .digest = 9, .bytes = 3 * TAIL_BYTES};
+    done(WORKER_WRITER);
+    finish = take(WORKER_CHECKPOINTS, JOB_FINISH);
+    assert_int_equal(finish->u.checkpoint.read_number, 7);
+    finish->outcome.is_complete = true;
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    assert_int_equal(take(WORKER_WRITER, JOB_CUT)->u.cut.tail_bytes, 3 * TAIL_BYTES);
+}
+
+static void test_the_writer_awaits_no_maker_that_has_ended(void **state)
+{
+    (void)state;
+    append(true);
+    take(WORKER_WRITER, JOB_WRITE)->outcome.wants_segment = true;
+    done(WORKER_WRITER);
+    succeed(JOB_SYNC);
+    take(WORKER_WRITER, JOB_ORDER_SEGMENT)->outcome.is_complete = true;
+    append(false);
+    schedule_stop(&schedule);
+    (void)sleeps(WORKER_SEGMENTS);
+    assert_true(schedule_has_ended(&schedule, WORKER_SEGMENTS));
+    done(WORKER_WRITER);
+    assert_false(take(WORKER_WRITER, JOB_TAKE_SEGMENT)->u.is_made);
+    done(WORKER_WRITER);
+    succeed(JOB_WRITE);
+    succeed(JOB_SYNC);
+    (void)sleeps(WORKER_WRITER);
+    assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
+}
+
+#define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(test_the_owners_writes_wake_no_thread),
+        STORY(test_after_a_long_wait_the_writer_takes_over),
+        STORY(test_records_that_nobody_awaits_are_synced_after_the_idle_time),
+        STORY(test_nothing_follows_a_failed_sync),
+        STORY(test_a_write_on_a_full_disk_delays_no_cut),
+        STORY(test_a_failed_checkpoint_brings_no_cut),
+        STORY(test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail),
+        STORY(test_the_writer_awaits_no_maker_that_has_ended),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
