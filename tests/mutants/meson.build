@@ -30,7 +30,7 @@ test('mutants-leases', import('python').find_installation(), suite: 'mutants', t
     'tests/server/test_lessor_pair'],
   depends: lessor_pair)
 test('mutants-users', import('python').find_installation(), suite: 'mutants', timeout: 600,
-  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/kv/auth_test'],
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/machines/kv/auth_test'],
   depends: auth_stories)
 test('mutants-synod', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('synod.txt'), 'tests/paxos/test_synod'],
