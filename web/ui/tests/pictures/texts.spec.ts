@@ -12,7 +12,7 @@ import { openRun } from "../open-run";
 
 test("each type of message in the public headers has a sentence", () => {
   for (const [protocol, header] of Object.entries({ synod: "synod", register: "register", log: "paxos" })) {
-    const source = readFileSync(new URL(`../../../include/decree/${header}.h`, import.meta.url), "utf8");
+    const source = readFileSync(new URL(`../../../../include/decree/${header}.h`, import.meta.url), "utf8");
     const table = /#define \w+MESSAGE_TABLE.*?\n\n/s.exec(source)?.[0] ?? "";
     const types = [...table.matchAll(/X\(\w+, "(\w+)"/g)].map((match) => match[1]);
     expect(types.length).toBeGreaterThan(7);

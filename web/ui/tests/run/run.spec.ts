@@ -153,7 +153,7 @@ async function expectUsablePast(run: Run): Promise<void> {
 test("a failed assert names its place, and the run goes on from its past", async () => {
   const run = await openStarvedRun();
   const [, file, line] = /in (\S+), line (\d+)/.exec(run.moment(run.horizon).violation?.text ?? "") ?? [];
-  const source = readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
+  const source = readFileSync(new URL(`../../../../${file}`, import.meta.url), "utf8");
   expect(source.split("\n")[Number(line) - 1]).toContain("assert(");
   await expectUsablePast(run);
 });
