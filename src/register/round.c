@@ -45,6 +45,11 @@ static struct round_vote round_vote_in(const struct decree_register_message *mes
                                .decided = decided || message->decided};
 }
 
+static bool round_vote_is_chosen(const struct round_vote *vote)
+{
+    return vote->decided && round_vote_is_filled(vote);
+}
+
 /* --- quorums --- */
 
 static bool round_misses_voter(const struct decree_registers *registers, const struct round *round,
@@ -711,6 +716,10 @@ static enum round_outcome round_on_refused(struct decree_registers *registers, s
         cell->highest = message->ballot;
     if (round->phase == ROUND_PREPARE && round->run != NULL)
         return round_gather_run(registers, cell, round, bit, message);
+    /* A chosen value needs no promises. But it needs a quorum of answers, since it may be compacted or deleted. */
+    if (round->phase == ROUND_PREPARE && round->version != 0 &&
+        (round_vote_is_chosen(&vote) || round_vote_is_chosen(&round->best)))
+        return round_gather(registers, cell, round, bit, message);
     if (round->version != 0 && message->version == round->version && vote.decided &&
         vote.value != NULL) {
         round_vote_set(&round->best, &vote); /* whatever the ballots, this value is chosen */

@@ -266,6 +266,40 @@ static void test_an_absent_node_does_not_bring_a_deleted_key_back(void **state)
     assert_int_equal(expect(bed, 2, bed_history(bed, 2, "k", 0, 0), 0)->version_count, 1);
 }
 
+static void split_off_4_and_5(struct bed *bed, bool is_split)
+{
+    for (decree_node_id from = 1; from <= 5; from++)
+        for (decree_node_id to = 1; to <= 5; to++)
+            bed->links[from][to].cut = is_split && (from > 3) != (to > 3);
+}
+
+static void test_a_refusal_alone_does_not_show_a_deleted_version(void **state)
+{
+    struct bed *bed = *state;
+    struct decree_register_message rival = {.type = DECREE_REGISTER_PREPARE,
+                                            .from = 2,
+                                            .to = 5,
+                                            .number = 1,
+                                            .key = bed_key("k"),
+                                            .ballot = {.round = UINT64_C(1) << 40, .node = 2}};
+    uint64_t name;
+
+    bed_release(bed);
+    bed_init(bed, 5, &(struct decree_registers_config){.seed = 1});
+    bed->runs = bed->upgraded = true;
+    bed_start_all(bed);
+    expect(bed, 5, bed_set(bed, 5, "k", "a", 0), 0);
+    bed_send(bed, &rival);
+    bed_drain(bed);
+    split_off_4_and_5(bed, true);
+    expect(bed, 1, delete_key(bed, 1), 0);
+    name = bed_set(bed, 4, "k", "b", 1);
+    bed_drain(bed);
+    assert_null(bed_answer(bed, 4, name));
+    split_off_4_and_5(bed, false);
+    expect(bed, 4, name, DECREE_COMPACTED);
+}
+
 static void lose_everywhere(struct bed *bed, uint64_t version)
 {
     for (decree_node_id id = 1; id <= 3; id++) {
@@ -322,6 +356,7 @@ int main(void)
         TEST(test_promises_for_absent_keys_are_freed_and_kept),
         TEST(test_a_compare_finds_a_key_that_its_node_has_missed),
         TEST(test_an_absent_node_does_not_bring_a_deleted_key_back),
+        TEST(test_a_refusal_alone_does_not_show_a_deleted_version),
         TEST(test_a_version_that_is_damaged_everywhere_gets_no_second_value),
     };
 
