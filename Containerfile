@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-# An image of the package that `make deb` has built; see docs/containers.md. BASE must be the release of Debian that built it.
+# An image of the package that `make deb` has built; see docs/running/installing.md.
+# BASE must be the release of Debian that built it.
 ARG BASE=docker.io/library/debian:13-slim
 FROM $BASE
 

@@ -78,7 +78,7 @@ slow:
 	ninja -C $(BUILD) tests/clients/kube-apiserver
 	meson test -C $(BUILD) --print-errorlogs --suite slow
 
-# The model within its larger bounds, and many runs of the simulator against it: docs/model.md.
+# The model within its larger bounds, and many runs of the simulator against it: docs/internals/model.md.
 model:
 	scripts/install-deps build test
 	$(MAKE) $(BUILD)/build.ninja

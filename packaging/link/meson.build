@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The ways in which other projects find libdecree: Meson, pkg-config and CMake. See docs/linking.md.
+# The ways in which other projects find libdecree: Meson, pkg-config and CMake. See docs/embedding/linking.md.
 
 archive_needs = []
 foreach need : decree_needs

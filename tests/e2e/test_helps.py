@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: MIT
 """test_helps.py -- what the helps, the completions and the README say of commands and options is the same."""
 import functools
-import os
 import re
 import subprocess
 
 import pytest
 
+from manual_pages import PAGES, text_of
 from nodes import DECREE
 
-SOURCE = os.environ["DECREE_SOURCE"]
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
 PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact", "del"],
          "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
@@ -19,7 +18,6 @@ PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "
          "role": ["add", "delete", "get", "list", "grant-permission", "revoke-permission"],
          "auth": ["enable", "disable", "status", "token"],
          "member": ["list", "status", "replace", "set", "add", "remove", "update", "promote"]}
-PAGES = ["README.md", *sorted("docs/" + name for name in os.listdir(os.path.join(SOURCE, "docs")) if name.endswith(".md"))]
 
 
 def run(*words):
@@ -52,11 +50,6 @@ def options(*words):
         text += help_of("help", "connection")
     return {option for line in text.splitlines() if line.strip().startswith("-")
             for option in OPTION.findall(re.split(r"\s{2,}", line.strip())[0])}
-
-
-def page(name):
-    with open(os.path.join(SOURCE, name), encoding="utf-8") as file:
-        return file.read()
 
 
 def unknown_options(line):
@@ -96,8 +89,8 @@ def test_what_helps_show_can_be_typed():
 
 @pytest.mark.parametrize("name", PAGES)
 def test_what_pages_show_can_be_typed(name):
-    text = page(name)
-    lines = re.findall(r"^(?:\$ )?decree (.*)", text.replace("\\\n", " "), re.MULTILINE) + re.findall(r"`decree ([^`]+)`", text)
+    text = text_of(name)
+    lines = re.findall(r"^ *(?:\$ )?decree (.*)", text.replace("\\\n", " "), re.MULTILINE) + re.findall(r"`decree ([^`]+)`", text)
     assert [fault for line in lines for fault in unknown_options(line)] == []
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_pictures.py -- the pictures of docs/paxos.md are what the simulator draws now, and all are shown."""
+"""test_pictures.py -- the pictures of docs/learning/paxos.md are what the simulator draws now, and all are shown."""
 import os
 import re
 import subprocess
@@ -24,10 +24,10 @@ def test_pictures_are_what_the_simulator_draws(tmp_path):
     now, then = drawings(tmp_path), drawings(PICTURES)
     assert sorted(now) == sorted(then)
     stale = [name for name in now if now[name] != then[name]]
-    assert not stale, f"run docs/pictures/make {DECREE}, look at {stale}, and see what docs/paxos.md says of them"
+    assert not stale, f"run docs/pictures/make {DECREE}, look at {stale}, and see what docs/learning/paxos.md says of them"
 
 
 def test_all_pictures_are_shown_and_there():
-    with open(os.path.join(SOURCE, "docs", "paxos.md"), encoding="utf-8") as file:
-        shown = re.findall(r"!\[[^]]+\]\(pictures/([^)]+)\)", file.read())
+    with open(os.path.join(SOURCE, "docs", "learning", "paxos.md"), encoding="utf-8") as file:
+        shown = re.findall(r"!\[[^]]+\]\(\.\./pictures/([^)]+)\)", file.read())
     assert sorted(shown) == sorted(drawings(PICTURES))

@@ -7,26 +7,29 @@ A block after <!-- file NAME --> is saved in that folder first; pkg-config finds
 Blocks after <!-- recipe --> share one shell, with its variables and jobs, and wait for their servers themselves.
 """
 import contextlib
+import importlib
 import os
 import re
 import signal
 import subprocess
+import sys
 
 import pytest
 
-from missing_clients import require_clients_of
+from manual_pages import PAGES, text_of
+from missing_clients import PACKAGES, require_clients_of
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
 SOURCE, BUILD = os.environ["DECREE_SOURCE"], os.environ["DECREE_BUILD"]
-PAGES = [page for page in ["README.md", *(os.path.join("docs", name) for name in sorted(os.listdir(os.path.join(SOURCE, "docs"))))]
-         if page.endswith(".md")]
+# A page that uses the files of another one.
+PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
+RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^<!-- (?:tested|file (\S+)) -->\n```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 
 
 def blocks(page):
-    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
-        return BLOCK.findall(file.read())
+    return BLOCK.findall(text_of(page))
 
 
 def environment(folder):
@@ -35,6 +38,8 @@ def environment(folder):
     for name, target in (("decree", DECREE), ("include", os.path.join(SOURCE, "include"))):
         if not (tools / name).exists():
             (tools / name).symlink_to(target)
+    (tools / "python3").write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')  # this one has the clients of etcd
+    (tools / "python3").chmod(0o755)
     (tools / "decree.pc").write_text(f"Name: decree\nDescription: this build\nVersion: 0\nCflags: -Wall -Werror -I{tools}/include\n"
                                      f"Libs: -L{BUILD} -Wl,-rpath,{BUILD} -ldecree\n")
     return dict(os.environ, PATH=f"{tools}:{os.environ['PATH']}", ETCDCTL_API="3", PKG_CONFIG_PATH=str(tools),
@@ -62,12 +67,14 @@ def run_c(text, folder):
     return subprocess.run(["./example"], cwd=folder, check=True, capture_output=True, text=True, timeout=60).stdout
 
 
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", [page for page in PAGES if blocks(page) and page not in PREDECESSORS.values()])
 def test_page(page, tmp_path):
     sessions = []
     try:
-        for name, language, text, expected in blocks(page):
+        for name, language, text, expected in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
             if name:
+                for client in PACKAGES.keys() & re.findall(r"^from (\w+)", text, re.MULTILINE):
+                    importlib.import_module(client)  # a missing client skips the test
                 (tmp_path / name).write_text(text)
                 continue
             if language == "c":
@@ -82,10 +89,9 @@ def test_page(page, tmp_path):
             subprocess.run(["pkill", "-KILL", "-s", str(session)], check=False)
 
 
-@pytest.mark.parametrize("page", ["docs/members.md", "docs/security.md"])
+@pytest.mark.parametrize("page", [page for page in PAGES if RECIPE.search(text_of(page))])
 def test_recipes(page, tmp_path):
-    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
-        recipes = re.findall(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", file.read(), re.MULTILINE | re.DOTALL)
+    recipes = RECIPE.findall(text_of(page))
     assert len(recipes) >= 7
     script = "".join(recipe + 'test "$(decree get city --print-value-only --timeout 30s)" = Paris\n' for recipe in recipes)
     shell = subprocess.Popen([*WITH_PARENT, "bash", "-euxo", "pipefail", "-c", script], cwd=tmp_path, env=environment(tmp_path),
@@ -103,6 +109,19 @@ def test_a_command_waits_for_a_server_that_starts_just_now():
     assert result.returncode == 69 and result.stderr.count("connection refused") > 2, result.stderr
 
 
+@pytest.mark.parametrize("page", PAGES)
+def test_each_comment_marks_a_block(page):
+    """A block that is indented, or whose comment is misspelt, would not run."""
+    text = text_of(page)
+    assert len(re.findall(r"^ *<!--", text, re.MULTILINE)) == len(blocks(page)) + len(RECIPE.findall(text))
+
+
 def test_pages_have_tested_blocks():
+    tested = {page.removeprefix("docs/").removesuffix(".md") for page in PAGES if blocks(page) or RECIPE.search(text_of(page))}
+    assert tested >= {"README", "log-protocol", "internals/simulator", "internals/transports",
+                      *("running/" + name for name in ("store", "clusters", "members", "security", "http", "registers")),
+                      *("embedding/" + name for name in ("tutorial", "testing", "linking", "python")),
+                      *("learning/" + name for name in ("paxos", "simulator", "origins"))}
+    assert all(blocks(page) for page in PREDECESSORS)
     assert [language for _, language, _, _ in blocks("README.md")].count("sh") >= 2
-    assert "c" in [language for _, language, _, _ in blocks("docs/library.md")]
+    assert ("", "c") in [(name, language) for name, language, _, _ in blocks("docs/learning/origins.md")]

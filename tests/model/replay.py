@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""replay.py BUILD [--seeds A..B] [OPTION...] -- checks runs of the simulator against the model; see docs/model.md.
+"""replay.py BUILD [--seeds A..B] [OPTION...] -- checks runs of the simulator against the model; see docs/internals/model.md.
 
 The program `trace` writes what the cores do, and spin takes each event as a step of rules.pml. This file has none of the
 rules. It only numbers the members, ballots, commands and messages of a trace, and puts spin's answer into words.

@@ -5,7 +5,7 @@
  *   - A step that only adds a message follows at once (settle). Nobody has to take the message.
  *   - A variable that no step reads again becomes 0 (forget).
  *   - A record reaches the disk at once, unless slow_disk is set. A p1b reaches its scout at once, unless slow_p1b is set.
- *     docs/model.md has the argument.
+ *     docs/internals/model.md has the argument.
  */
 #define NODES 3
 #define P1BS NODES /* with slow_p1b, the latest one of each acceptor is under way */

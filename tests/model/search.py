@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""search.py [--large] [NAME...] -- spin visits all states of the model within the bounds of searches.py; see docs/model.md."""
+"""search.py [--large] [NAME...] -- spin visits all states of the model within the bounds of searches.py.
+
+See docs/internals/model.md.
+"""
 import argparse
 import re
 import sys

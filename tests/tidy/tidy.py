@@ -4,6 +4,7 @@
 Each check is a function that yields one sentence per offence. `meson test --suite tidy` runs each as a test of
 its own; test_tidy.py shows that each finds what it is for. Nothing but Python's own library is used.
 """
+import fnmatch
 import os
 import re
 import subprocess
@@ -13,6 +14,7 @@ import wording
 
 LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
+EVENTS_PAGE = "docs/running/monitoring.md"
 
 # Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
@@ -325,18 +327,53 @@ def check_public(root):
             start = text.index(paragraph, start) + len(paragraph)
 
 
+def prose_of(root, path):
+    return re.sub(r"^ *```.*?^ *```$", "", read(root, path), flags=re.MULTILINE | re.DOTALL)
+
+
+def anchors_of(root, path):
+    """The names that GitHub gives to the headings of a page."""
+    return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in re.findall(r"^#+ (.*)", prose_of(root, path), re.MULTILINE)}
+
+
+def links_of(root, path):
+    """Yields each link that stays in the tree: as it is written, as a path from the root, and its anchor."""
+    for link, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", prose_of(root, path)):
+        yield link, os.path.normpath(os.path.join(os.path.dirname(path), link)) if link else path, anchor
+
+
 def check_pages(root):
-    """Links and paths such as `paxos/scout.c` exist; so do names behind a path in the same list, such as `leader.c`."""
-    for path in sources(root, ".md"):
-        text = re.sub(r"^```.*?^```$", "", read(root, path), flags=re.MULTILINE | re.DOTALL)
-        for link in re.findall(r"\]\(([^):#]+)[^):]*\)", text):
-            if not os.path.exists(os.path.join(root, os.path.dirname(path), link)):
+    """Links, their anchors and paths such as `paxos/scout.c` exist; so do names behind a path in the same list, such as `leader.c`.
+
+    Each page of the manual is in an index, which is a README.md below docs/.
+    """
+    pages = sources(root, ".md")
+    indexes = [path for path in pages if path.startswith("docs/") and path.endswith("/README.md")]
+    listed = {"docs/README.md", *(target for index in indexes for _, target, _ in links_of(root, index))}
+    for path in pages:
+        if indexes and path.startswith("docs/") and path not in listed:
+            yield f"{path}: no index of the manual lists this page"
+        for link, target, anchor in links_of(root, path):
+            if not os.path.exists(os.path.join(root, target)):
                 yield f"{path}: the link to {link} leads nowhere"
+            elif anchor and target.endswith(".md") and anchor not in anchors_of(root, target):
+                yield f"{path}: {target} has no heading for #{anchor}"
+        text = prose_of(root, path)
         for folder, first, rest in re.findall(
                 r"`([a-z0-9_/]+/)([\w.]+\.(?:c|h|txt|py|proto|tsx?))`((?:,\s+`[\w.]+\.(?:c|h|txt|py)`)*)", text):
             for name in [first, *re.findall(r"`([\w.]+)`", rest)]:
                 if not any(os.path.exists(os.path.join(root, place, folder, name)) for place in ("", "include", "src")):
                     yield f"{path}: {folder}{name} does not exist"
+
+
+def check_events(root):
+    """The manual's list of events has each one that a source logs by its name. `config_*` there stands for a family."""
+    listed = re.findall(r"`([a-z_]+\*?)`", read(root, EVENTS_PAGE))
+    for path in sources(root, ".c"):
+        text = read(root, path) if path.startswith("src/") else ""
+        for match in re.finditer(r'\blog_(?:info|warn|error)\(\s*[^,()]+,\s*"(\w+)"', text):
+            if not any(fnmatch.fnmatch(match[1], name) for name in listed):
+                yield f"{path}:{line_of(text, match.start())}: {EVENTS_PAGE} does not list the event {match[1]}"
 
 
 def nm(arguments):

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* etcdctl_name.h -- the program under the name etcdctl, as through a link.
  *
- * Where decree and etcdctl give the same words different meanings, the program's name decides. docs/etcdctl.md lists
- * these cases.
+ * Where decree and etcdctl give the same words different meanings, the program's name decides.
+ * docs/running/etcdctl.md lists these cases.
  */
 #ifndef DECREE_CMD_ETCDCTL_NAME_H
 #define DECREE_CMD_ETCDCTL_NAME_H

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
-// The remedies of docs/operating.md and docs/members.md, for the problems in view. Harmless steps come first.
+// The remedies of docs/running/failures.md and docs/running/members.md, for the problems in view.
+// Harmless steps come first.
 
 import { type Parts, words } from "../../shared/words";
 import english from "../../words/en/console-advice.json" with { type: "json" };

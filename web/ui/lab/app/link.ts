@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// The part of a link after "#", as docs/lab.md defines it. A link is untrusted: this file checks its form, and the run
-// checks whether its setup and actions are possible.
+// The part of a link after "#", as docs/learning/lab.md defines it. A link is untrusted: this file checks its form,
+// and the run checks whether its setup and actions are possible.
 
 import type { Action, HandSetup, Setup, Time, TimedAction } from "../run/script";
 import { say } from "./say";
