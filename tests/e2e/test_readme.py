@@ -38,7 +38,7 @@ def environment(folder):
     for name, target in (("decree", DECREE), ("include", os.path.join(SOURCE, "include"))):
         if not (tools / name).exists():
             (tools / name).symlink_to(target)
-    (tools / "python3").write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')  # this one has the clients of etcd
+    (tools / "python3").write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')  # this Python has etcd's clients
     (tools / "python3").chmod(0o755)
     (tools / "decree.pc").write_text(f"Name: decree\nDescription: this build\nVersion: 0\nCflags: -Wall -Werror -I{tools}/include\n"
                                      f"Libs: -L{BUILD} -Wl,-rpath,{BUILD} -ldecree\n")

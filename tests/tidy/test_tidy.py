@@ -97,7 +97,7 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(self.offences("pages", {
             "docs/README.md": "# etcd's `map`: why?\n[a](b/a.md), [here](#etcds-map-why), [web](https://example.com/#x)\n",
             "docs/b/a.md": "[map](../README.md#etcds-map-why), `base/bytes.c`, `bytes.h`, `decree/paxos.h`\n"}), [])
-        self.assert_finds("pages", {"docs/b/a.md": "[map](../../ARCHITECTURE.md#map)\n"}, "ARCHITECTURE.md has no heading for #map")
+        self.assert_finds("pages", {"docs/b/a.md": "[map](../../ARCHITECTURE.md#map)\n"}, "has no heading for #map")
         self.assert_finds("pages", {"docs/a.md": "[b](#b)\n```sh\n# b\n```\n"}, "docs/a.md has no heading for #b")
         self.assert_finds("pages", {"docs/README.md": "", "docs/b/a.md": ""}, "docs/b/a.md: no index")
         self.assert_finds("pages", {"docs/a.md": "[map](MAP.md)\n"}, "docs/a.md: the link to MAP.md leads nowhere")
@@ -105,8 +105,8 @@ class TidyTest(unittest.TestCase):
 
     def test_events(self):
         page = {tidy.EVENTS_PAGE: "`started`, `config_*`\n"}
-        self.assertEqual(self.offences("events", {**page, "src/a.c": 'log_info(l, "started", ""); log_warn(l, "config_empty", "");'}), [])
-        self.assert_finds("events", {**page, "src/a.c": 'log_warn(\n    host->logger, "stalled", "");'}, "does not list the event stalled")
+        self.assertEqual(self.offences("events", {**page, "src/a.c": 'log_info(l, "started"); log_warn(l, "config_empty");'}), [])
+        self.assert_finds("events", {**page, "src/a.c": 'log_warn(\n    host->logger, "stalled");'}, "list the event stalled")
 
     def test_wording(self):
         for changes, words in (

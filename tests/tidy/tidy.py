@@ -333,7 +333,8 @@ def prose_of(root, path):
 
 def anchors_of(root, path):
     """The names that GitHub gives to the headings of a page."""
-    return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in re.findall(r"^#+ (.*)", prose_of(root, path), re.MULTILINE)}
+    titles = re.findall(r"^#+ (.*)", prose_of(root, path), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in titles}
 
 
 def links_of(root, path):
@@ -343,7 +344,7 @@ def links_of(root, path):
 
 
 def check_pages(root):
-    """Links, their anchors and paths such as `paxos/scout.c` exist; so do names behind a path in the same list, such as `leader.c`.
+    """Links, anchors and paths such as `paxos/scout.c` exist; so do names behind a path in the same list, such as `leader.c`.
 
     Each page of the manual is in an index, which is a README.md below docs/.
     """
