@@ -17,26 +17,6 @@ static bool damage_has_suffix(const struct disk_name *name, const char *suffix)
     return dot != NULL && strcmp(dot, suffix) == 0;
 }
 
-/* Returns a random file with the suffix, or without prng the newest; NULL: there is no such file. */
-static const struct disk_name *damage_pick(const struct disk_names *names, const char *suffix,
-                                           struct prng *prng)
-{
-    const struct disk_name *picked = NULL;
-    uint64_t count = 0;
-
-    for (unsigned i = 0; i < names->count; i++) {
-        const struct disk_name *name = &names->names[i];
-
-        if (!damage_has_suffix(name, suffix))
-            continue;
-        count++;
-        if (picked == NULL ||
-            (prng != NULL ? prng_below(prng, count) == 0 : strcmp(name->path, picked->path) > 0))
-            picked = name;
-    }
-    return picked;
-}
-
 /* The size of the file without the zeros at its end. */
 static uint64_t damage_used_bytes(const struct disk_file *file)
 {
@@ -45,6 +25,27 @@ static uint64_t damage_used_bytes(const struct disk_file *file)
     while (end > 1 && file->cache[end - 1] == 0)
         end--;
     return end;
+}
+
+/* Returns a random file with the suffix that has more than used_bytes, or without prng the newest; NULL: there is
+ * no such file. */
+static const struct disk_name *damage_pick(const struct disk_names *names, const char *suffix,
+                                           uint64_t used_bytes, struct prng *prng)
+{
+    const struct disk_name *picked = NULL;
+    uint64_t count = 0;
+
+    for (unsigned i = 0; i < names->count; i++) {
+        const struct disk_name *name = &names->names[i];
+
+        if (!damage_has_suffix(name, suffix) || damage_used_bytes(name->file) <= used_bytes)
+            continue;
+        count++;
+        if (picked == NULL ||
+            (prng != NULL ? prng_below(prng, count) == 0 : strcmp(name->path, picked->path) > 0))
+            picked = name;
+    }
+    return picked;
 }
 
 static void damage_put(struct disk_file *file, uint64_t offset, uint64_t byte)
@@ -73,17 +74,27 @@ static void damage_overwrite_end(struct disk_file *file, struct prng *prng)
         damage_put(file, offset, zeros ? 0 : prng_next(prng));
 }
 
+/* The two may be the same. */
+static void damage_delete(struct fs *fs, const struct disk_name *one, const struct disk_name *other)
+{
+    struct disk_name names[] = {*one, *other}; /* an unlink moves the originals */
+
+    (void)fs->ops->unlink(fs, names[0].path);
+    (void)fs->ops->unlink(fs, names[1].path);
+}
+
 void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *prng)
 {
     const struct disk_names *names = disk_flush(disk);
-    const struct disk_name *checkpoint = damage_pick(names, ".checkpoint", NULL);
-    const struct disk_name *newest = damage_pick(names, ".journal", NULL);
-    const struct disk_name *any = damage_pick(names, ".journal", prng);
-    struct fs *fs = disk_fs(disk);
+    const struct disk_name *checkpoint = damage_pick(names, ".checkpoint", 0, NULL);
+    const struct disk_name *last = damage_pick(names, ".journal", 0, NULL); /* may be made ahead */
+    const struct disk_name *used = damage_pick(names, ".journal", SEGMENT_FRAMES_AT, NULL);
+    const struct disk_name *newest = used != NULL ? used : last;
+    const struct disk_name *any = damage_pick(names, ".journal", 0, prng);
 
     assert(newest != NULL && any != NULL);
     if (damage == FOLDER_SEGMENT_DELETED)
-        (void)fs->ops->unlink(fs, newest->path);
+        damage_delete(disk_fs(disk), newest, prng_below(prng, 2) == 0 ? last : newest);
     else if (damage == FOLDER_END_OVERWRITTEN)
         damage_overwrite_end(newest->file, prng);
     else if (damage == FOLDER_CHECKPOINT_ROTS && checkpoint != NULL)

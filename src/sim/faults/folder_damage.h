@@ -8,7 +8,7 @@
 enum folder_damage {
     FOLDER_SEGMENT_ROTS = 1,
     FOLDER_CHECKPOINT_ROTS, /* or a segment, if there is no checkpoint */
-    FOLDER_SEGMENT_DELETED, /* the newest one */
+    FOLDER_SEGMENT_DELETED, /* the newest one in use, and perhaps the one that is made ahead */
     FOLDER_END_OVERWRITTEN  /* with zeros or with noise */
 };
 
