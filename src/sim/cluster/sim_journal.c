@@ -62,8 +62,10 @@ static uint64_t draw_duration_ns(struct sim_journal *journal, enum job_type type
         return journal->options->thread_delay != 0 ? journal->executor->members_ns : 0;
     if (type == JOB_FETCH)
         return random_between(&journal->prng, 0, SIM_MILLISECOND);
-    if (type == JOB_SEND || type == JOB_FILL || type == JOB_PIECE || type == JOB_FINISH)
+    if (type == JOB_SEND || type == JOB_FILL || type == JOB_PIECE)
         return random_between(&journal->luck, 0, 2 * sync_ns);
+    if (type == JOB_FINISH) /* a step syncs a whole file, or reads it back */
+        return random_between(&journal->luck, 0, 5 * sync_ns);
     return 0;
 }
 
@@ -339,7 +341,8 @@ static void journal_end(struct sim_journal *journal)
     journal->life++;
 }
 
-/* Each job that is under way gets as far as some operation of the disk. */
+/* One in three jobs that are under way gets as far as some operation of the disk. The others leave no trace, which is
+ * the hardest case for a node that has not waited for a sync. */
 void sim_journal_kill(struct sim_journal *journal)
 {
     bool cuts_off = journal->executor->runs && journal->options->thread_delay != 0;
@@ -347,7 +350,8 @@ void sim_journal_kill(struct sim_journal *journal)
     if (journal->life % 2 == 0)
         return;
     for (enum worker worker = WORKER_OWNER; cuts_off && worker < WORKERS_END; worker++) {
-        if (job_of(journal, worker)->type == JOB_NONE || job_of(journal, worker)->type == JOB_FAIL)
+        if (job_of(journal, worker)->type == JOB_NONE ||
+            job_of(journal, worker)->type == JOB_FAIL || prng_below(&journal->luck, 3) != 0)
             continue;
         disk_allow(journal->disk, (unsigned)random_magnitude(&journal->luck, 0, JOB_OPERATIONS));
         carry_out(journal, worker);
