@@ -8,25 +8,16 @@
 
 #include "auth_state.h"
 #include "deferred_calls.h"
-#include "election.pb-c.h"
-#include "health.pb-c.h"
+#include "grpc_counters.h"
 #include "leader_watch.h"
 #include "learner_gate.h"
 #include "lessor.h"
-#include "lock.pb-c.h"
 #include "lock_tasks.h"
-#include "members.pb-c.h"
 #include "members_service.h"
-#include "paxoskv.pb-c.h"
-#include "reflection.pb-c.h"
-#include "reflection_v1alpha.pb-c.h"
-#include "register.pb-c.h"
 #include "register_load.h"
 #include "request_inflate.h"
 #include "rights.h"
-#include "rpc.pb-c.h"
 #include "sentence.h"
-#include "service_routes.h"
 #include "services.h"
 #include "snapshot_pump.h"
 #include "txn_request.h"
@@ -66,44 +57,12 @@ struct etcd_front {
     struct register_load register_load;
 };
 
-static const ProtobufCServiceDescriptor *const SERVICES[] = {
-    &etcdserverpb__kv__descriptor,
-    &etcdserverpb__watch__descriptor,
-    &etcdserverpb__lease__descriptor,
-    &etcdserverpb__cluster__descriptor,
-    &etcdserverpb__maintenance__descriptor,
-    &etcdserverpb__auth__descriptor,
-    &v3lockpb__lock__descriptor,
-    &v3electionpb__election__descriptor,
-    &decree__v1__members__descriptor,
-    &decree__v1__register__descriptor,
-    &paxoskv__paxos_kv__descriptor,
-    &grpc__health__v1__health__descriptor,
-    &grpc__reflection__v1__server_reflection__descriptor,
-    &grpc__reflection__v1alpha__server_reflection__descriptor,
-    NULL,
-};
-
-static const struct grpc_route *const ROUTES[] = {kv_routes,
-                                                  txn_routes,
-                                                  lease_routes,
-                                                  maintenance_routes,
-                                                  cluster_routes,
-                                                  members_routes,
-                                                  register_routes,
-                                                  paxoskv_routes,
-                                                  health_routes,
-                                                  lock_routes,
-                                                  election_routes,
-                                                  auth_routes,
-                                                  NULL};
-
-static const struct grpc_stream_route *const STREAM_ROUTES[] = {
-    watch_routes,           snapshot_routes,
-    lease_stream_routes,    health_stream_routes,
-    reflection_routes,      lock_stream_routes,
-    election_stream_routes, observe_routes,
-    members_stream_routes,  NULL};
+#define ROUTE(path, name, ...) {path, &name},
+static const struct grpc_route UNARY[] = {METHOD_TABLE(ROUTE, METHOD_SKIP, METHOD_SKIP){0}};
+static const struct grpc_stream_route STREAMS[] = {
+    METHOD_TABLE(METHOD_SKIP, ROUTE, METHOD_SKIP){0}};
+static const struct grpc_route *const ROUTES[] = {UNARY, NULL};
+static const struct grpc_stream_route *const STREAM_ROUTES[] = {STREAMS, NULL};
 
 /* A new stream is admitted until the leader watch has run out, as open streams go on until then:
  * when a leader dies, its clients come to the other members at once, while these are still
@@ -126,7 +85,7 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_API_VERSION);
         return false;
     }
-    if (learner_gate_refuses_method(call))
+    if (!call_method(call)->on_learner && learner_gate_refuses(call))
         return false;
     if (call->requires_leader && !finds_leader(call)) {
         etcd_fail(call, ETCD_NO_LEADER);
@@ -278,6 +237,17 @@ static int make_parts(struct etcd_front *front, uv_loop_t *loop,
     return sentence_explain(error_text, error);
 }
 
+/* A call with another method's row would need that method's right. */
+static bool has_rows_in_order(const struct grpc_server *grpc)
+{
+    const struct grpc_method_counters *method;
+
+    for (size_t i = 0; (method = grpc_method_counters(grpc, i)) != NULL; i++)
+        if (method_table[i].path == NULL || strcmp(method_table[i].path, method->path) != 0)
+            return false;
+    return true;
+}
+
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
                     const struct etcd_front_options *options, char *error_text)
 {
@@ -285,7 +255,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     struct http2_limits limits = options->limits != NULL ? *options->limits
                                                          : (struct http2_limits){0};
     struct grpc_options grpc = {
-        .services = SERVICES,
+        .services = method_services,
         .routes = ROUTES,
         .stream_routes = STREAM_ROUTES,
         .admit = admit,
@@ -317,6 +287,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         http1_close(front->web.http1, 0, on_web_closed, front);
         return sentence_explain(error_text, error);
     }
+    assert(has_rows_in_order(front->grpc));
     start_services(front, loop, options);
     *ret_front = front;
     return 0;

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* learner_gate.h -- which calls a learner serves: as in etcd, only those that need no other member. */
+/* learner_gate.h -- refuses the calls that a learner does not serve. */
 #ifndef DECREE_SERVER_LEARNER_GATE_H
 #define DECREE_SERVER_LEARNER_GATE_H
 
 #include "grpc.h"
 
-/* Returns true, after it has answered the call, if this member is a learner. For handlers whose
- * method is served for some requests only. */
+/* Returns true, after it has answered the call, if this member is a learner. Handlers call it too,
+ * if a learner serves their method for some requests only. */
 bool learner_gate_refuses(struct grpc_call *call);
-
-/* The same, unless learners serve the call's method. */
-bool learner_gate_refuses_method(struct grpc_call *call);
 
 #endif

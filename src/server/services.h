@@ -6,6 +6,7 @@
 #include "backend.h"
 #include "etcd_errors.h"
 #include "grpc.h"
+#include "method_table.h"
 
 struct auth_state;
 struct rights;
@@ -39,6 +40,11 @@ struct services {
 static inline const struct services *call_services(const struct grpc_call *call)
 {
     return grpc_context(call);
+}
+
+static inline const struct method *call_method(const struct grpc_call *call)
+{
+    return &method_table[grpc_method_index(call)];
 }
 
 static inline struct backend *call_backend(const struct grpc_call *call)

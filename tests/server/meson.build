@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['auto_compaction', 'chosen_ids', 'gateway_large', 'kv_messages', 'kv_stores', 'line_server', 'ports', 'range_sort', 'txn_duplicates']
+foreach name : ['auto_compaction', 'chosen_ids', 'gateway_large', 'kv_messages', 'kv_stores', 'line_server', 'method_table', 'ports', 'range_sort', 'txn_duplicates']
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
     suite: 'server', timeout: 60)
 endforeach

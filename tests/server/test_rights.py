@@ -78,10 +78,10 @@ def reflected_methods(caller):
 
 
 def gateway_routes():
-    with open(os.path.join(os.environ["DECREE_SOURCE"], "src/server/web/gateway.c"), encoding="utf-8") as file:
+    with open(os.path.join(os.environ["DECREE_SOURCE"], "src/server/method_table.h"), encoding="utf-8") as file:
         text = file.read()
-    rows = re.findall(r'X\("(\S+)", "(\w+)", "(\w+)"\)', text) + re.findall(r'\{"(\S+)", "/\S+\.(\w+)/(\w+)"\}', text)
-    return [(path, f"{service}/{method}") for path, service, method in rows]
+    rows = re.findall(r'\("/\S+\.(\w+/\w+)",[^()]*\.json = \{(.*?)\}', text)
+    return [(path, method) for method, paths in rows for path in re.findall(r'"(\S+)"', paths)]
 
 
 def request_of(method):

@@ -141,18 +141,6 @@ enum etcd_error call_check_proof(struct grpc_call *call)
 
 /* ---- admission ---- */
 
-static bool call_path_begins(const struct grpc_call *call, const char *prefix)
-{
-    return strncmp(grpc_call_path(call), prefix, strlen(prefix)) == 0;
-}
-
-/* Health checks need no user, and the Auth service checks the proof after a read of its own. */
-static bool call_needs_caller_now(const struct grpc_call *call)
-{
-    return !call_path_begins(call, "/grpc.health.") &&
-           !call_path_begins(call, "/etcdserverpb.Auth/");
-}
-
 static void call_on_caught_up(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
@@ -198,7 +186,7 @@ static bool call_count(struct grpc_call *call, struct admission *admission)
         etcd_fail(call, ETCD_NO_MEMORY);
         return false;
     }
-    if (account->open_calls < auth->user_requests_max || call_path_begins(call, "/grpc.health.")) {
+    if (account->open_calls < auth->user_requests_max || call_method(call)->is_probe) {
         account->open_calls++;
         admission->account = account;
         return true;
@@ -223,7 +211,7 @@ bool call_identify(struct grpc_call *call)
     admission->proof_error = call_prove(call, &admission->caller);
     if (admission->caller.kind == CALLER_USER)
         return admission->account != NULL || call_count(call, admission);
-    if (admission->has_waited || !call_needs_caller_now(call) ||
+    if (admission->has_waited || call_method(call)->is_probe || call_method(call)->reads_first ||
         !caller_token_may_be_new(auth, call_token(call)))
         return true;
     call_catch_up(call);

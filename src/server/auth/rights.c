@@ -5,14 +5,9 @@
 #include "kept_call.h"
 #include "services.h"
 
-static const struct rights_rule *rights_rule_of(const struct grpc_call *call)
-{
-    return rights_table_find(&call_services(call)->rights->table, call);
-}
-
 static enum rights_need rights_need_of(const struct grpc_call *call)
 {
-    enum rights_need need = rights_rule_of(call)->need;
+    enum rights_need need = call_method(call)->need;
 
     return need == RIGHTS_LISTING && call_services(call)->rights->public_member_list ? RIGHTS_NOBODY
                                                                                      : need;
@@ -105,9 +100,8 @@ bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
     if (verdict == ETCD_USER_EMPTY)
         return rights_wait(call, RIGHTS_WAIT_BRIEFLY);
     if (verdict == ETCD_PERMISSION_DENIED || verdict == ETCD_USER_NOT_FOUND)
-        return rights_wait(call, rights_rule_of(call)->wait == RIGHTS_WAIT_QUORUM
-                                     ? RIGHTS_WAIT_BRIEFLY
-                                     : RIGHTS_WAIT_READ);
+        return rights_wait(call, call_method(call)->wait == RIGHTS_WAIT_QUORUM ? RIGHTS_WAIT_BRIEFLY
+                                                                               : RIGHTS_WAIT_READ);
     return false;
 }
 
@@ -117,7 +111,7 @@ bool rights_enforce(struct grpc_call *call, enum etcd_error verdict)
 
     if (verdict == ETCD_OK)
         return true;
-    wording = rights_rule_of(call)->wording;
+    wording = call_method(call)->wording;
     if (wording == RIGHTS_BARE)
         etcd_fail_bare(call, verdict);
     else if (wording == RIGHTS_RAW && verdict == ETCD_PERMISSION_DENIED)
@@ -133,7 +127,7 @@ bool rights_pass(struct grpc_call *call, enum etcd_error verdict)
 }
 
 /* A member that rebuilds its store passes through states in which authentication was still off. */
-static bool rights_postpone_until_built(struct grpc_call *call, const struct rights_rule *rule)
+static bool rights_postpone_until_built(struct grpc_call *call, const struct method *rule)
 {
     struct rights *rights = call_services(call)->rights;
     struct backend *backend = call_backend(call);
@@ -148,7 +142,7 @@ static bool rights_postpone_until_built(struct grpc_call *call, const struct rig
 
 bool rights_admit(struct grpc_call *call)
 {
-    const struct rights_rule *rule = rights_rule_of(call);
+    const struct method *rule = call_method(call);
 
     if (kv_auth_is_enabled(call_kv(call))
             ? !rights_pass(call, rights_on_arrival(call, rights_need_of(call)))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* rights.h -- judges whether the caller of a call has the rights that the call needs.
  *
- *     rights_admit()     the method's row in rights_table.c: a user, or root
+ *     rights_admit()     the method's row in method_table.h: a user, or root
  *     the handler        keys and leases, which only the request names
  *     kv_apply()         commands once more, with the same verdict on all members
  *
@@ -14,12 +14,10 @@
 
 #include "caller.h"
 #include "rights_barrier.h"
-#include "rights_table.h"
 
 struct rights { /* all zero before the barrier is started */
     bool public_member_list;
     bool is_built; /* this member was not rebuilding its store at the last check */
-    struct rights_table table;
     struct rights_barrier barrier;
 };
 

@@ -139,7 +139,7 @@ static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct ba
 
 static void barrier_fail_unhealthy(struct grpc_call *call)
 {
-    if (strncmp(grpc_call_path(call), "/decree.", strlen("/decree.")) == 0)
+    if (call_method(call)->wording == RIGHTS_OWN)
         grpc_fail(
             call, GRPC_UNAVAILABLE,
             "decree: this member hears no quorum, and a change needs one; start the missing members, or see `decree recover --help`");

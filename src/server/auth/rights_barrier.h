@@ -10,16 +10,7 @@
 #include "backend.h"
 #include "grpc.h"
 #include "loop_part.h"
-
-enum rights_wait {
-    RIGHTS_WAIT_NEVER = 1,
-    RIGHTS_WAIT_BRIEFLY,  /* goes on after a second, and at once if no leader is known */
-    RIGHTS_WAIT_READ,     /* fails when the request times out */
-    RIGHTS_WAIT_HEALTHY,  /* fails after a second if this member hears no quorum */
-    RIGHTS_WAIT_QUORUM,   /* goes on if this member has applied all that a quorum has reported */
-    RIGHTS_WAIT_VOTE,     /* likewise, or if it has never had users and shows no sign of lagging */
-    RIGHTS_WAIT_OR_ALONE, /* goes on after a second, unless there are signs that this member lags */
-};
+#include "method_table.h"
 
 struct rights_barrier {
     struct loop_part part; /* its timer runs while calls wait */

@@ -18,7 +18,6 @@
 #include "kv_propose.h"
 #include "learner_gate.h"
 #include "rights.h"
-#include "service_routes.h"
 
 /* ---- Put and DeleteRange ---- */
 
@@ -40,7 +39,7 @@ static void put_done(void *argument, int error, decree_slot slot, void *result)
     answer_end(&answer, NULL);
 }
 
-static int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
+int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct put_request request;
     struct command command = {.op = COMMAND_PUT};
@@ -88,7 +87,7 @@ static void delete_range_done(void *argument, int error, decree_slot slot, void 
     answer_end(&answer, NULL);
 }
 
-static int delete_range(struct grpc_call *call, const uint8_t *message, size_t size)
+int kv_delete_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct delete_range_request request;
     struct command command = {.op = COMMAND_DELETE_RANGE};
@@ -140,7 +139,7 @@ static void range_done(void *argument, int error, decree_slot slot, void *result
         grpc_answer_in_turn(call, reply_range);
 }
 
-static int range(struct grpc_call *call, const uint8_t *message, size_t size)
+int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct range_request *request = (struct range_request *)(void *)call->state;
     enum etcd_error error;
@@ -162,10 +161,3 @@ static int range(struct grpc_call *call, const uint8_t *message, size_t size)
     }
     return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
 }
-
-const struct grpc_route kv_routes[] = {
-    {"/etcdserverpb.KV/Range", range},
-    {"/etcdserverpb.KV/Put", kv_put_call},
-    {"/etcdserverpb.KV/DeleteRange", delete_range},
-    {NULL, NULL},
-};

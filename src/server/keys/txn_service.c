@@ -14,8 +14,8 @@
 #include "kept_call.h"
 #include "kv_checks.h"
 #include "kv_propose.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 #include "txn_request.h"
 #include "txn_response.h"
 
@@ -158,7 +158,7 @@ static int perform(struct grpc_call *call, const uint8_t *message, size_t size,
     return ask_query(call, pending->txn);
 }
 
-static int txn(struct grpc_call *call, const uint8_t *message, size_t size)
+int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct pending pending = {.arena = malloc(sizeof(*pending.arena))};
     const struct services *services = call_services(call);
@@ -233,7 +233,7 @@ static void physical_compact_done(void *argument, int error, decree_slot slot, v
     deferred_calls_add(call_services(call)->deferred_calls, &compaction->deferred);
 }
 
-static int compact_store(struct grpc_call *call, const uint8_t *message, size_t size)
+int kv_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct compaction_request request;
     struct command command = {.op = COMMAND_COMPACT};
@@ -251,9 +251,3 @@ static int compact_store(struct grpc_call *call, const uint8_t *message, size_t 
     return kv_propose(call, &command,
                       request.physical ? physical_compact_done : compact_store_done);
 }
-
-const struct grpc_route txn_routes[] = {
-    {"/etcdserverpb.KV/Txn", txn},
-    {"/etcdserverpb.KV/Compact", compact_store},
-    {NULL, NULL},
-};

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_list.c -- see lease_list.h. */
-#include "lease_list.h"
-
+/* lease_list.c -- etcdserverpb.Lease/LeaseLeases: the ids of all leases.
+ *
+ * The caller needs READ on every key of every lease. Unless it may read all keys, the leases are judged
+ * in slices between turns of the loop.
+ */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -137,7 +139,7 @@ static void leases_done(void *argument, int error, decree_slot slot, void *resul
     }
 }
 
-int lease_list(struct grpc_call *call, const uint8_t *message, size_t size)
+int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     if (grpc_decode(call, &etcdserverpb__lease_leases_request__descriptor, message, size) == NULL)
         return 0;

@@ -6,12 +6,11 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lease_id.h"
-#include "lease_list.h"
 #include "lessor.h"
+#include "method_table.h"
 #include "random_seed.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
-#include "service_routes.h"
 
 #define LEASE_SECONDS_MAX INT64_C(9000000000)
 
@@ -43,7 +42,7 @@ static void grant_done(void *argument, int error, decree_slot slot, void *result
     grpc_reply_end(call);
 }
 
-static int grant(struct grpc_call *call, const uint8_t *message, size_t size)
+int lease_grant_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const struct services *services = grpc_context(call);
     const Etcdserverpb__LeaseGrantRequest *request = grpc_decode(
@@ -77,7 +76,7 @@ static void revoke_done(void *argument, int error, decree_slot slot, void *resul
         kv_reply(argument, outcome->revision);
 }
 
-static int revoke_lease(struct grpc_call *call, const uint8_t *message, size_t size)
+int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__LeaseRevokeRequest *request = grpc_decode(
         call, &etcdserverpb__lease_revoke_request__descriptor, message, size);
@@ -177,7 +176,7 @@ static void time_to_live_done(void *argument, int error, decree_slot slot, void 
     lessor_ask(call_services(call)->lessor, &asked->question);
 }
 
-static int time_to_live(struct grpc_call *call, const uint8_t *message, size_t size)
+int lease_time_to_live_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__LeaseTimeToLiveRequest *request = grpc_decode(
         call, &etcdserverpb__lease_time_to_live_request__descriptor, message, size);
@@ -187,11 +186,3 @@ static int time_to_live(struct grpc_call *call, const uint8_t *message, size_t s
     *question_of(call) = (struct question){request->id, request->keys};
     return kept_call_read(call, time_to_live_done);
 }
-
-const struct grpc_route lease_routes[] = {
-    {"/etcdserverpb.Lease/LeaseGrant", grant},
-    {"/etcdserverpb.Lease/LeaseRevoke", revoke_lease},
-    {"/etcdserverpb.Lease/LeaseTimeToLive", time_to_live},
-    {"/etcdserverpb.Lease/LeaseLeases", lease_list},
-    {NULL, NULL},
-};

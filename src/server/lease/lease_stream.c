@@ -13,9 +13,9 @@
 
 #include "kv_propose.h"
 #include "lessor.h"
+#include "method_table.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
-#include "service_routes.h"
 
 #define RENEWALS_MAX 1024u /* of a stream, at a time */
 
@@ -222,15 +222,10 @@ static void keep_alive_gone(struct grpc_call *call)
     }
 }
 
-static const struct grpc_stream_handler KEEP_ALIVE = {
+const struct grpc_stream_handler lease_keep_alive_handler = {
     .open = keep_alive_open,
     .message = keep_alive_message,
     .half_close = keep_alive_half_close,
     .writable = keep_alive_writable,
     .gone = keep_alive_gone,
-};
-
-const struct grpc_stream_route lease_stream_routes[] = {
-    {"/etcdserverpb.Lease/LeaseKeepAlive", &KEEP_ALIVE},
-    {NULL, NULL},
 };

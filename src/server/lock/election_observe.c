@@ -18,8 +18,8 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_call.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 #include "watch_hub.h"
 
 enum observer_state { READING = 1, SEARCHING, FOLLOWING, AWAITING };
@@ -422,15 +422,10 @@ static void observe_gone(struct grpc_call *call)
         observer_free(observer);
 }
 
-static const struct grpc_stream_handler OBSERVE = {
+const struct grpc_stream_handler election_observe_handler = {
     .open = observe_open,
     .message = observe_message,
     .half_close = observe_half_close,
     .writable = observe_writable,
     .gone = observe_gone,
-};
-
-const struct grpc_stream_route observe_routes[] = {
-    {"/v3electionpb.Election/Observe", &OBSERVE},
-    {NULL, NULL},
 };

@@ -14,8 +14,8 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_call.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 
 static struct kv_bytes bytes_of_message(ProtobufCBinaryData data)
 {
@@ -66,17 +66,12 @@ static int campaign(struct grpc_call *call, const uint8_t *message, size_t size)
     return lock_call_begin(call, size, &wanted, &events);
 }
 
-static const struct grpc_stream_handler CAMPAIGN = {
+const struct grpc_stream_handler election_campaign_handler = {
     .answers_once = true,
     .open = lock_call_open,
     .message = campaign,
     .half_close = lock_call_half_close,
     .gone = lock_call_gone,
-};
-
-const struct grpc_stream_route election_stream_routes[] = {
-    {"/v3electionpb.Election/Campaign", &CAMPAIGN},
-    {NULL, NULL},
 };
 
 /* ---- Proclaim and Resign ---- */
@@ -105,7 +100,7 @@ static void proclaim_done(void *argument, int error, decree_slot slot, void *res
         etcd_fail_bare(argument, ETCD_NOT_LEADER);
 }
 
-static int proclaim(struct grpc_call *call, const uint8_t *message, size_t size)
+int election_proclaim_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const V3electionpb__ProclaimRequest *request = grpc_decode(
         call, &v3electionpb__proclaim_request__descriptor, message, size);
@@ -135,7 +130,7 @@ static void resign_done(void *argument, int error, decree_slot slot, void *resul
         kv_reply(argument, outcome->revision);
 }
 
-static int resign(struct grpc_call *call, const uint8_t *message, size_t size)
+int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const V3electionpb__ResignRequest *request = grpc_decode(
         call, &v3electionpb__resign_request__descriptor, message, size);
@@ -202,7 +197,7 @@ static void leader_done(void *argument, int error, decree_slot slot, void *resul
     free(bytes);
 }
 
-static int leader(struct grpc_call *call, const uint8_t *message, size_t size)
+int election_leader_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     static const struct wire_field fields[] = {{WIRE_BYTES, offsetof(struct question, name)}};
 
@@ -213,10 +208,3 @@ static int leader(struct grpc_call *call, const uint8_t *message, size_t size)
     }
     return kept_call_read(call, leader_done);
 }
-
-const struct grpc_route election_routes[] = {
-    {"/v3electionpb.Election/Proclaim", proclaim},
-    {"/v3electionpb.Election/Resign", resign},
-    {"/v3electionpb.Election/Leader", leader},
-    {NULL, NULL},
-};

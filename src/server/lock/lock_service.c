@@ -11,7 +11,7 @@
 #include "kv_propose.h"
 #include "lock.pb-c.h"
 #include "lock_call.h"
-#include "service_routes.h"
+#include "method_table.h"
 
 /* ---- Lock ---- */
 
@@ -45,17 +45,12 @@ static int lock(struct grpc_call *call, const uint8_t *message, size_t size)
     return lock_call_begin(call, size, &wanted, &events);
 }
 
-static const struct grpc_stream_handler LOCK = {
+const struct grpc_stream_handler lock_handler = {
     .answers_once = true,
     .open = lock_call_open,
     .message = lock,
     .half_close = lock_call_half_close,
     .gone = lock_call_gone,
-};
-
-const struct grpc_stream_route lock_stream_routes[] = {
-    {"/v3lockpb.Lock/Lock", &LOCK},
-    {NULL, NULL},
 };
 
 /* ---- Unlock ---- */
@@ -69,7 +64,7 @@ static void unlock_done(void *argument, int error, decree_slot slot, void *resul
         kv_reply(argument, outcome->revision);
 }
 
-static int unlock(struct grpc_call *call, const uint8_t *message, size_t size)
+int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const V3lockpb__UnlockRequest *request = grpc_decode(
         call, &v3lockpb__unlock_request__descriptor, message, size);
@@ -84,8 +79,3 @@ static int unlock(struct grpc_call *call, const uint8_t *message, size_t size)
     command.u.delete_range.key = (struct kv_bytes){request->key.data, request->key.len};
     return kv_propose(call, &command, unlock_done);
 }
-
-const struct grpc_route lock_routes[] = {
-    {"/v3lockpb.Lock/Unlock", unlock},
-    {NULL, NULL},
-};

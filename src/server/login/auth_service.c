@@ -5,7 +5,6 @@
  */
 #include "auth_task.h"
 
-#include "service_routes.h"
 #include "services.h"
 
 /* A task keeps its request after the client has gone, where the port's limits do not count it. */
@@ -16,35 +15,6 @@
         kind, offsetof(struct auth_request, member) \
     }
 #define BYTES(member) FIELD(WIRE_BYTES, member)
-
-/* X(method, first step, action, event, the request's fields in the order of their numbers) */
-#define AUTH_METHOD_TABLE(X)                                                                     \
-    X(Authenticate, auth_login_begin, AUTH_LOGIN, "login", BYTES(user), BYTES(password))         \
-    X(AuthStatus, auth_list_status, 0, NULL, {0})                                                \
-    X(AuthEnable, auth_change_begin, AUTH_ENABLE, "auth_enable", {0})                            \
-    X(AuthDisable, auth_change_begin, AUTH_DISABLE, "auth_disable", {0})                         \
-    X(UserList, auth_list_users, 0, NULL, {0})                                                   \
-    X(UserGet, auth_list_user, 0, NULL, BYTES(user))                                             \
-    X(UserAdd, auth_change_begin, AUTH_USER_ADD, "user_add", BYTES(user), BYTES(password),       \
-      BYTES(options_message), BYTES(hashed_password))                                            \
-    X(UserDelete, auth_change_begin, AUTH_USER_DELETE, "user_delete", BYTES(user))               \
-    X(UserChangePassword, auth_change_begin, AUTH_USER_SET_PASSWORD, "user_change_password",     \
-      BYTES(user), BYTES(password), BYTES(hashed_password))                                      \
-    X(UserGrantRole, auth_change_begin, AUTH_USER_GRANT_ROLE, "user_grant_role", BYTES(user),    \
-      BYTES(role))                                                                               \
-    X(UserRevokeRole, auth_change_begin, AUTH_USER_REVOKE_ROLE, "user_revoke_role", BYTES(user), \
-      BYTES(role))                                                                               \
-    X(RoleList, auth_list_roles, 0, NULL, {0})                                                   \
-    X(RoleGet, auth_list_role, 0, NULL, BYTES(role))                                             \
-    X(RoleAdd, auth_change_begin, AUTH_ROLE_ADD, "role_add", BYTES(role))                        \
-    X(RoleDelete, auth_change_begin, AUTH_ROLE_DELETE, "role_delete", BYTES(role))               \
-    X(RoleGrantPermission, auth_change_begin, AUTH_ROLE_GRANT, "role_grant_permission",          \
-      BYTES(role), BYTES(permission_message))                                                    \
-    X(RoleRevokePermission, auth_change_begin, AUTH_ROLE_REVOKE, "role_revoke_permission",       \
-      BYTES(role), BYTES(permission.key), BYTES(permission.range_end))
-
-#define AUTH_METHOD(name, begin, action, event, ...) {begin, action, event, {__VA_ARGS__}},
-static const struct auth_method METHODS[] = {AUTH_METHOD_TABLE(AUTH_METHOD)};
 
 static bool auth_request_read_part(struct auth_request *request, struct kv_bytes message,
                                    const struct wire_field *fields)
@@ -74,19 +44,10 @@ static bool auth_request_read(struct auth_request *request, const struct auth_me
     return true;
 }
 
-static const struct auth_method *auth_method_of(const struct grpc_call *call)
+static int auth_handle(struct grpc_call *call, const struct auth_method *method,
+                       const uint8_t *message, size_t size)
 {
-    size_t i = 0;
-
-    while (strcmp(auth_routes[i].path, grpc_call_path(call)) != 0)
-        i++;
-    assert(i < sizeof(METHODS) / sizeof(METHODS[0]));
-    return &METHODS[i];
-}
-
-static int auth_handle(struct grpc_call *call, const uint8_t *message, size_t size)
-{
-    struct auth_task *task = auth_task_new(call, auth_method_of(call), message, size);
+    struct auth_task *task = auth_task_new(call, method, message, size);
 
     if (task == NULL)
         return 0;
@@ -99,5 +60,34 @@ static int auth_handle(struct grpc_call *call, const uint8_t *message, size_t si
     return 0;
 }
 
-#define AUTH_ROUTE(name, ...) {"/etcdserverpb.Auth/" #name, auth_handle},
-const struct grpc_route auth_routes[] = {AUTH_METHOD_TABLE(AUTH_ROUTE){NULL, NULL}};
+/* The last arguments are the request's fields in the order of their numbers. */
+#define AUTH_HANDLER(name, first_step, action, ...)                                   \
+    int name(struct grpc_call *call, const uint8_t *message, size_t size)             \
+    {                                                                                 \
+        static const struct auth_method METHOD = {first_step, action, {__VA_ARGS__}}; \
+        return auth_handle(call, &METHOD, message, size);                             \
+    }
+
+AUTH_HANDLER(auth_authenticate_call, auth_login_begin, AUTH_LOGIN, BYTES(user), BYTES(password))
+AUTH_HANDLER(auth_status_call, auth_list_status, 0, {0})
+AUTH_HANDLER(auth_enable_call, auth_change_begin, AUTH_ENABLE, {0})
+AUTH_HANDLER(auth_disable_call, auth_change_begin, AUTH_DISABLE, {0})
+AUTH_HANDLER(auth_user_list_call, auth_list_users, 0, {0})
+AUTH_HANDLER(auth_user_get_call, auth_list_user, 0, BYTES(user))
+AUTH_HANDLER(auth_user_add_call, auth_change_begin, AUTH_USER_ADD, BYTES(user), BYTES(password),
+             BYTES(options_message), BYTES(hashed_password))
+AUTH_HANDLER(auth_user_delete_call, auth_change_begin, AUTH_USER_DELETE, BYTES(user))
+AUTH_HANDLER(auth_user_change_password_call, auth_change_begin, AUTH_USER_SET_PASSWORD, BYTES(user),
+             BYTES(password), BYTES(hashed_password))
+AUTH_HANDLER(auth_user_grant_role_call, auth_change_begin, AUTH_USER_GRANT_ROLE, BYTES(user),
+             BYTES(role))
+AUTH_HANDLER(auth_user_revoke_role_call, auth_change_begin, AUTH_USER_REVOKE_ROLE, BYTES(user),
+             BYTES(role))
+AUTH_HANDLER(auth_role_list_call, auth_list_roles, 0, {0})
+AUTH_HANDLER(auth_role_get_call, auth_list_role, 0, BYTES(role))
+AUTH_HANDLER(auth_role_add_call, auth_change_begin, AUTH_ROLE_ADD, BYTES(role))
+AUTH_HANDLER(auth_role_delete_call, auth_change_begin, AUTH_ROLE_DELETE, BYTES(role))
+AUTH_HANDLER(auth_role_grant_permission_call, auth_change_begin, AUTH_ROLE_GRANT, BYTES(role),
+             BYTES(permission_message))
+AUTH_HANDLER(auth_role_revoke_permission_call, auth_change_begin, AUTH_ROLE_REVOKE, BYTES(role),
+             BYTES(permission.key), BYTES(permission.range_end))

@@ -11,7 +11,7 @@ static void auth_task_audit(const struct auth_task *task, enum audit_outcome out
                             const char *reason)
 {
     struct auth_state *auth = task->auth;
-    struct audit_entry entry = {.event = task->method->event,
+    struct audit_entry entry = {.event = task->event,
                                 .outcome = outcome,
                                 .reason = reason,
                                 .client = task->client,
@@ -166,6 +166,7 @@ struct auth_task *auth_task_new(struct grpc_call *call, const struct auth_method
     task->deferred = (struct deferred_call){.call = call, .step = auth_task_step};
     task->auth = call_services(call)->auth;
     task->method = method;
+    task->event = call_method(call)->audit;
     task->began_ms = uv_now(task->auth->loop);
     task->message_size = size;
     memcpy(task->client, grpc_call_peer(call)->address, sizeof(task->client));

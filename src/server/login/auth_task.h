@@ -26,7 +26,6 @@ typedef enum deferred_state auth_step(struct auth_task *task);
 struct auth_method {
     auth_step *begin;                                  /* called when the store is current */
     enum auth_action action;                           /* 0: the method only reads */
-    const char *event;                                 /* in the audit log */
     struct wire_field fields[AUTH_REQUEST_FIELDS_MAX]; /* of struct auth_request */
 };
 
@@ -49,6 +48,7 @@ struct auth_task {
     struct auth_job job;
     struct auth_state *auth;
     const struct auth_method *method;
+    const char *event; /* in the audit log */
     auth_step *next;
     struct auth_request request; /* borrows from message */
     char client[CHANNEL_ADDRESS_BYTES];

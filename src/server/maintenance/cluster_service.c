@@ -15,8 +15,8 @@
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "learner_gate.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 
 #define LEADER_STEPS_MAX 30u  /* of 10 ms */
 #define ANSWER_MARGIN_MS 100u /* a change ends so long before its call, for the reason to arrive */
@@ -60,7 +60,7 @@ static void member_list_done(void *argument, int error, decree_slot slot, void *
         reply_members(argument);
 }
 
-static int member_list(struct grpc_call *call, const uint8_t *message, size_t size)
+int cluster_member_list_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__MemberListRequest *request = grpc_decode(
         call, &etcdserverpb__member_list_request__descriptor, message, size);
@@ -218,7 +218,7 @@ static bool change_read_urls(struct grpc_call *call, char *const *urls, size_t c
     return verdict == PEER_URLS_VALID;
 }
 
-static int member_add(struct grpc_call *call, const uint8_t *message, size_t size)
+int cluster_member_add_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__MemberAddRequest *request = grpc_decode(
         call, &etcdserverpb__member_add_request__descriptor, message, size);
@@ -230,7 +230,7 @@ static int member_add(struct grpc_call *call, const uint8_t *message, size_t siz
     return change_begin(call, &change);
 }
 
-static int member_remove(struct grpc_call *call, const uint8_t *message, size_t size)
+int cluster_member_remove_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__MemberRemoveRequest *request = grpc_decode(
         call, &etcdserverpb__member_remove_request__descriptor, message, size);
@@ -242,7 +242,7 @@ static int member_remove(struct grpc_call *call, const uint8_t *message, size_t 
     return change_begin(call, &change);
 }
 
-static int member_update(struct grpc_call *call, const uint8_t *message, size_t size)
+int cluster_member_update_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__MemberUpdateRequest *request = grpc_decode(
         call, &etcdserverpb__member_update_request__descriptor, message, size);
@@ -254,7 +254,7 @@ static int member_update(struct grpc_call *call, const uint8_t *message, size_t 
     return change_begin(call, &change);
 }
 
-static int member_promote(struct grpc_call *call, const uint8_t *message, size_t size)
+int cluster_member_promote_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__MemberPromoteRequest *request = grpc_decode(
         call, &etcdserverpb__member_promote_request__descriptor, message, size);
@@ -265,12 +265,3 @@ static int member_promote(struct grpc_call *call, const uint8_t *message, size_t
     change.target = request->id;
     return change_begin(call, &change);
 }
-
-const struct grpc_route cluster_routes[] = {
-    {"/etcdserverpb.Cluster/MemberList", member_list},
-    {"/etcdserverpb.Cluster/MemberAdd", member_add},
-    {"/etcdserverpb.Cluster/MemberRemove", member_remove},
-    {"/etcdserverpb.Cluster/MemberUpdate", member_update},
-    {"/etcdserverpb.Cluster/MemberPromote", member_promote},
-    {NULL, NULL},
-};

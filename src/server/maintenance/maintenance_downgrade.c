@@ -30,7 +30,7 @@ static bool is_version(const char *text)
     return at != NULL && (*at == '\0' || *at == '-' || *at == '+');
 }
 
-int maintenance_downgrade(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_downgrade_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__DowngradeRequest *request = grpc_decode(
         call, &etcdserverpb__downgrade_request__descriptor, message, size);

@@ -68,7 +68,7 @@ static void hash_begin(struct grpc_call *call, int64_t revision, bool all)
     deferred_calls_add(call_services(call)->deferred_calls, &hashing->deferred);
 }
 
-int maintenance_hash(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     if (grpc_decode(call, &etcdserverpb__hash_request__descriptor, message, size) != NULL)
         hash_begin(call, 0, true);
@@ -77,7 +77,7 @@ int maintenance_hash(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* Hashes of two members can be compared only if revision and compact_revision are equal: compacted
  * revisions are not hashed. */
-int maintenance_hash_kv(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__HashKVRequest *request = grpc_decode(
         call, &etcdserverpb__hash_kvrequest__descriptor, message, size);

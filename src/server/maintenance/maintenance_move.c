@@ -92,7 +92,7 @@ static void move_begin(struct grpc_call *call, uint64_t target)
     deferred_calls_add(call_services(call)->deferred_calls, &move->deferred);
 }
 
-int maintenance_move_leader(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_move_leader_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct backend *backend = call_backend(call);
     const Etcdserverpb__MoveLeaderRequest *request = grpc_decode(

@@ -13,8 +13,8 @@
 #include "kv_checks.h"
 #include "kv_propose.h"
 #include "maintenance_inside.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 
 /* Reported as the version of the stored data. */
 #define STORAGE_VERSION "3.6.0"
@@ -57,7 +57,7 @@ static void fill_status(Etcdserverpb__StatusResponse *response, const struct bac
     response->raftappliedindex = now->applied;
 }
 
-static int status(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct backend *backend = call_backend(call);
     struct backend_status now;
@@ -178,7 +178,7 @@ static int change_alarm(struct grpc_call *call, bool activate)
     return kv_propose(call, &command, change_done);
 }
 
-static int ask_alarm(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_alarm_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__AlarmRequest *request = grpc_decode(
         call, &etcdserverpb__alarm_request__descriptor, message, size);
@@ -201,7 +201,7 @@ static int ask_alarm(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- Defragment ---- */
 
-static int defragment(struct grpc_call *call, const uint8_t *message, size_t size)
+int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     Etcdserverpb__DefragmentResponse response = ETCDSERVERPB__DEFRAGMENT_RESPONSE__INIT;
 
@@ -210,14 +210,3 @@ static int defragment(struct grpc_call *call, const uint8_t *message, size_t siz
     grpc_reply(call, &response.base);
     return 0;
 }
-
-const struct grpc_route maintenance_routes[] = {
-    {"/etcdserverpb.Maintenance/Status", status},
-    {"/etcdserverpb.Maintenance/Alarm", ask_alarm},
-    {"/etcdserverpb.Maintenance/Hash", maintenance_hash},
-    {"/etcdserverpb.Maintenance/HashKV", maintenance_hash_kv},
-    {"/etcdserverpb.Maintenance/Defragment", defragment},
-    {"/etcdserverpb.Maintenance/MoveLeader", maintenance_move_leader},
-    {"/etcdserverpb.Maintenance/Downgrade", maintenance_downgrade},
-    {NULL, NULL},
-};

@@ -9,8 +9,8 @@
 #include "cluster_spec.h"
 #include "kept_call.h"
 #include "members_report.h"
+#include "method_table.h"
 #include "rights.h"
-#include "service_routes.h"
 
 #define REPORT_INTERVAL_NS UINT64_C(200000000)
 #define CHANGE_TIMEOUT_NS \
@@ -54,7 +54,7 @@ static void members_on_read(void *argument, int error, decree_slot slot, void *r
         members_reply(argument, 0);
 }
 
-static int members_status(struct grpc_call *call, const uint8_t *message, size_t size)
+int members_status_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Decree__V1__MembersStatusRequest *request = grpc_decode(
         call, &decree__v1__members_status_request__descriptor, message, size);
@@ -120,7 +120,7 @@ static bool members_parse(struct grpc_call *call, const char *text, struct roste
     return true;
 }
 
-static int members_add(struct grpc_call *call, const uint8_t *message, size_t size)
+int members_add_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Decree__V1__MembersAddRequest *request = grpc_decode(
         call, &decree__v1__members_add_request__descriptor, message, size);
@@ -133,7 +133,7 @@ static int members_add(struct grpc_call *call, const uint8_t *message, size_t si
     return members_change(call, &change);
 }
 
-static int members_replace(struct grpc_call *call, const uint8_t *message, size_t size)
+int members_replace_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Decree__V1__MembersReplaceRequest *request = grpc_decode(
         call, &decree__v1__members_replace_request__descriptor, message, size);
@@ -146,7 +146,7 @@ static int members_replace(struct grpc_call *call, const uint8_t *message, size_
     return members_change(call, &change);
 }
 
-static int members_set(struct grpc_call *call, const uint8_t *message, size_t size)
+int members_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Decree__V1__MembersSetRequest *request = grpc_decode(
         call, &decree__v1__members_set_request__descriptor, message, size);
@@ -159,7 +159,7 @@ static int members_set(struct grpc_call *call, const uint8_t *message, size_t si
     return members_change(call, &change);
 }
 
-static int members_settle(struct grpc_call *call, const uint8_t *message, size_t size)
+int members_settle_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct roster_change change = {.kind = ROSTER_SETTLE};
 
@@ -250,20 +250,9 @@ static void observer_gone(struct grpc_call *call)
             observers->calls[i] = observers->calls[--observers->count];
 }
 
-static const struct grpc_stream_handler OBSERVE = {
+const struct grpc_stream_handler members_observe_handler = {
     .open = observer_open,
     .message = observer_message,
     .half_close = observer_half_close,
     .gone = observer_gone,
-};
-
-const struct grpc_route members_routes[] = {
-    {"/decree.v1.Members/Status", members_status},   {"/decree.v1.Members/Add", members_add},
-    {"/decree.v1.Members/Replace", members_replace}, {"/decree.v1.Members/Set", members_set},
-    {"/decree.v1.Members/Settle", members_settle},   {NULL, NULL},
-};
-
-const struct grpc_stream_route members_stream_routes[] = {
-    {"/decree.v1.Members/Observe", &OBSERVE},
-    {NULL, NULL},
 };

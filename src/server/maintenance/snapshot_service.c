@@ -14,7 +14,6 @@
 #include "etcd_version.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
-#include "service_routes.h"
 #include "snapshot_pump.h"
 
 struct asked { /* in the state of a call */
@@ -91,15 +90,10 @@ static void snapshot_call_gone(struct grpc_call *call)
     snapshot_stream_close(&snapshot_state_of(call)->stream);
 }
 
-static const struct grpc_stream_handler SNAPSHOT = {
+const struct grpc_stream_handler maintenance_snapshot_handler = {
     .open = snapshot_call_open,
     .message = snapshot_call_message,
     .half_close = snapshot_call_half_close,
     .writable = snapshot_call_writable,
     .gone = snapshot_call_gone,
-};
-
-const struct grpc_stream_route snapshot_routes[] = {
-    {"/etcdserverpb.Maintenance/Snapshot", &SNAPSHOT},
-    {NULL, NULL},
 };

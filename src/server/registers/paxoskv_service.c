@@ -24,10 +24,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "method_table.h"
 #include "paxoskv.pb-c.h"
 #include "protobuf_wire.h"
 #include "register_errors.h"
-#include "service_routes.h"
 
 #define ROUND_MAX ((INT64_C(1) << 62) - 1) /* leaves the members room to go higher */
 #define PROPOSER_MAX INT32_MAX
@@ -258,7 +258,7 @@ static int paxoskv_ask(struct grpc_call *call, const struct decree_register_mess
     return register_offered(call, error);
 }
 
-static int prepare(struct grpc_call *call, const uint8_t *bytes, size_t size)
+int paxoskv_prepare_call(struct grpc_call *call, const uint8_t *bytes, size_t size)
 {
     struct decree_register_message message = {.type = DECREE_REGISTER_PREPARE};
     struct proposer proposer;
@@ -266,7 +266,7 @@ static int prepare(struct grpc_call *call, const uint8_t *bytes, size_t size)
     return decode(call, bytes, size, &proposer, &message) ? paxoskv_ask(call, &message) : 0;
 }
 
-static int accept_value(struct grpc_call *call, const uint8_t *bytes, size_t size)
+int paxoskv_accept_call(struct grpc_call *call, const uint8_t *bytes, size_t size)
 {
     struct decree_register_message message = {.type = DECREE_REGISTER_ACCEPT};
     struct proposer proposer;
@@ -292,9 +292,3 @@ static int accept_value(struct grpc_call *call, const uint8_t *bytes, size_t siz
     decree_value_unref(message.value);
     return error;
 }
-
-const struct grpc_route paxoskv_routes[] = {
-    {"/paxoskv.PaxosKV/Prepare", prepare},
-    {"/paxoskv.PaxosKV/Accept", accept_value},
-    {NULL, NULL},
-};

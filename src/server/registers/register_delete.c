@@ -22,7 +22,7 @@ static void delete_done(void *argument, const struct decree_register_answer *ans
     grpc_reply(call, &response.base);
 }
 
-int register_delete(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_delete_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_DELETE};
     const Decree__V1__RegisterDeleteRequest *wire = grpc_decode(

@@ -13,12 +13,12 @@
 #include <uv.h>
 
 #include "kept_call.h"
+#include "method_table.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
 #include "register_load.h"
 #include "register_service.h"
 #include "rights.h"
-#include "service_routes.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -198,7 +198,7 @@ static void set_done(void *argument, const struct decree_register_answer *answer
     grpc_reply(call, &response.base);
 }
 
-static int set(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_SET};
     const Decree__V1__RegisterSetRequest *wire = grpc_decode(
@@ -231,7 +231,7 @@ static void get_done(void *argument, const struct decree_register_answer *answer
     grpc_reply(call, &response.base);
 }
 
-static int get(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_get_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_GET};
     const Decree__V1__RegisterGetRequest *wire = grpc_decode(
@@ -242,7 +242,8 @@ static int get(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     if (wire->named_case == DECREE__V1__REGISTER_GET_REQUEST__NAMED_VERSION)
         request.version = core_version(wire->version);
-    *read_call_of(call) = (struct read_call){get, message, size, rights_version(call_kv(call))};
+    *read_call_of(call) = (struct read_call){register_get_call, message, size,
+                                             rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, get_done);
 }
 
@@ -271,7 +272,7 @@ static void compare_and_set_done(void *argument, const struct decree_register_an
     grpc_reply(call, &response.base);
 }
 
-static int compare_and_set(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_compare_and_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_CAS};
     const Decree__V1__RegisterCompareAndSetRequest *wire = grpc_decode(
@@ -307,7 +308,7 @@ static void history_done(void *argument, const struct decree_register_answer *an
     grpc_reply(call, &response.base);
 }
 
-static int history(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_history_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_HISTORY};
     const Decree__V1__RegisterHistoryRequest *wire = grpc_decode(
@@ -318,7 +319,8 @@ static int history(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     request.version = core_version(wire->from);
     request.limit = wire->limit;
-    *read_call_of(call) = (struct read_call){history, message, size, rights_version(call_kv(call))};
+    *read_call_of(call) = (struct read_call){register_history_call, message, size,
+                                             rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, history_done);
 }
 
@@ -333,7 +335,7 @@ static void compact_done(void *argument, const struct decree_register_answer *an
         grpc_reply(call, &response.base);
 }
 
-static int register_compact(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_FORGET};
     const Decree__V1__RegisterCompactRequest *wire = grpc_decode(
@@ -345,13 +347,3 @@ static int register_compact(struct grpc_call *call, const uint8_t *message, size
     request.version = core_version(wire->version);
     return register_ask(call, &request, NULL, compact_done);
 }
-
-const struct grpc_route register_routes[] = {
-    {"/decree.v1.Register/Set", set},
-    {"/decree.v1.Register/Get", get},
-    {"/decree.v1.Register/CompareAndSet", compare_and_set},
-    {"/decree.v1.Register/History", history},
-    {"/decree.v1.Register/Compact", register_compact},
-    {"/decree.v1.Register/Delete", register_delete},
-    {NULL, NULL},
-};

@@ -9,7 +9,4 @@
 int register_ask(struct grpc_call *call, struct decree_register_request *request,
                  const ProtobufCBinaryData *value, decree_register_done *done);
 
-/* register_delete.c: the handler of Delete. */
-int register_delete(struct grpc_call *call, const uint8_t *message, size_t size);
-
 #endif

@@ -15,7 +15,6 @@
 
 #include "member_memory.h"
 #include "rights.h"
-#include "service_routes.h"
 #include "spool.h"
 #include "watch_hub.h"
 
@@ -191,15 +190,10 @@ static void watch_call_gone(struct grpc_call *call)
     watch_stream_close(watch_stream_of(call));
 }
 
-static const struct grpc_stream_handler WATCH = {
+const struct grpc_stream_handler watch_handler = {
     .open = watch_call_open,
     .message = watch_call_message,
     .half_close = watch_call_half_close,
     .writable = watch_call_writable,
     .gone = watch_call_gone,
-};
-
-const struct grpc_stream_route watch_routes[] = {
-    {"/etcdserverpb.Watch/Watch", &WATCH},
-    {NULL, NULL},
 };

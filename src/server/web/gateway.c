@@ -10,79 +10,12 @@
 #include <decree/error.h>
 
 #include "command.h"
+#include "method_table.h"
 #include "protobuf_json.h"
 
 #define JSON_TYPE "application/json"
 /* A txn within a txn takes three levels: the list, the operation and the txn. */
 #define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
-
-/* X(path below /v3/, service, method) */
-#define GATEWAY_TABLE(X)                                              \
-    X("kv/range", "KV", "Range")                                      \
-    X("kv/put", "KV", "Put")                                          \
-    X("kv/deleterange", "KV", "DeleteRange")                          \
-    X("kv/txn", "KV", "Txn")                                          \
-    X("kv/compaction", "KV", "Compact")                               \
-    X("watch", "Watch", "Watch")                                      \
-    X("lease/grant", "Lease", "LeaseGrant")                           \
-    X("lease/revoke", "Lease", "LeaseRevoke")                         \
-    X("kv/lease/revoke", "Lease", "LeaseRevoke")                      \
-    X("lease/keepalive", "Lease", "LeaseKeepAlive")                   \
-    X("lease/timetolive", "Lease", "LeaseTimeToLive")                 \
-    X("kv/lease/timetolive", "Lease", "LeaseTimeToLive")              \
-    X("lease/leases", "Lease", "LeaseLeases")                         \
-    X("kv/lease/leases", "Lease", "LeaseLeases")                      \
-    X("cluster/member/add", "Cluster", "MemberAdd")                   \
-    X("cluster/member/remove", "Cluster", "MemberRemove")             \
-    X("cluster/member/update", "Cluster", "MemberUpdate")             \
-    X("cluster/member/list", "Cluster", "MemberList")                 \
-    X("cluster/member/promote", "Cluster", "MemberPromote")           \
-    X("maintenance/alarm", "Maintenance", "Alarm")                    \
-    X("maintenance/status", "Maintenance", "Status")                  \
-    X("maintenance/defragment", "Maintenance", "Defragment")          \
-    X("maintenance/hash", "Maintenance", "Hash")                      \
-    X("maintenance/hashkv", "Maintenance", "HashKV")                  \
-    X("maintenance/snapshot", "Maintenance", "Snapshot")              \
-    X("maintenance/transfer-leadership", "Maintenance", "MoveLeader") \
-    X("maintenance/downgrade", "Maintenance", "Downgrade")            \
-    X("auth/enable", "Auth", "AuthEnable")                            \
-    X("auth/disable", "Auth", "AuthDisable")                          \
-    X("auth/status", "Auth", "AuthStatus")                            \
-    X("auth/authenticate", "Auth", "Authenticate")                    \
-    X("auth/user/add", "Auth", "UserAdd")                             \
-    X("auth/user/get", "Auth", "UserGet")                             \
-    X("auth/user/list", "Auth", "UserList")                           \
-    X("auth/user/delete", "Auth", "UserDelete")                       \
-    X("auth/user/changepw", "Auth", "UserChangePassword")             \
-    X("auth/user/grant", "Auth", "UserGrantRole")                     \
-    X("auth/user/revoke", "Auth", "UserRevokeRole")                   \
-    X("auth/role/add", "Auth", "RoleAdd")                             \
-    X("auth/role/get", "Auth", "RoleGet")                             \
-    X("auth/role/list", "Auth", "RoleList")                           \
-    X("auth/role/delete", "Auth", "RoleDelete")                       \
-    X("auth/role/grant", "Auth", "RoleGrantPermission")               \
-    X("auth/role/revoke", "Auth", "RoleRevokePermission")
-
-static const struct gateway_route {
-    const char *path, *method;
-} ROUTES[] = {
-#define GATEWAY_ROW(path, service, method) {path, "/etcdserverpb." service "/" method},
-    GATEWAY_TABLE(GATEWAY_ROW)
-#undef GATEWAY_ROW
-        {"lock/lock", "/v3lockpb.Lock/Lock"},
-    {"lock/unlock", "/v3lockpb.Lock/Unlock"},
-    {"election/campaign", "/v3electionpb.Election/Campaign"},
-    {"election/proclaim", "/v3electionpb.Election/Proclaim"},
-    {"election/leader", "/v3electionpb.Election/Leader"},
-    {"election/observe", "/v3electionpb.Election/Observe"},
-    {"election/resign", "/v3electionpb.Election/Resign"},
-    {"members/status", "/decree.v1.Members/Status"},
-    {"members/observe", "/decree.v1.Members/Observe"},
-    {"members/add", "/decree.v1.Members/Add"},
-    {"members/replace", "/decree.v1.Members/Replace"},
-    {"members/set", "/decree.v1.Members/Set"},
-    {"members/settle", "/decree.v1.Members/Settle"},
-};
 
 /* A request while its method is asked. */
 struct gateway_question {
@@ -342,7 +275,7 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
 }
 
 /* NULL: no method has this path. */
-static const struct gateway_route *find_route(const char *path)
+static const struct method *find_route(const char *path)
 {
     if (strncmp(path, "/v3/", 4) == 0)
         path += 4;
@@ -350,16 +283,17 @@ static const struct gateway_route *find_route(const char *path)
         path += 8;
     else
         return NULL;
-    for (size_t i = 0; i < sizeof(ROUTES) / sizeof(ROUTES[0]); i++)
-        if (strcmp(ROUTES[i].path, path) == 0)
-            return &ROUTES[i];
+    for (const struct method *method = method_table; method->path != NULL; method++)
+        for (size_t i = 0; i < METHOD_JSON_PATHS_MAX && method->json[i] != NULL; i++)
+            if (strcmp(method->json[i], path) == 0)
+                return method;
     return NULL;
 }
 
 void gateway_handle(struct gateway *gateway, struct http_call *call)
 {
     const struct http_request *request = http_call_request(call);
-    const struct gateway_route *route = find_route(request->path);
+    const struct method *route = find_route(request->path);
     const ProtobufCMethodDescriptor *descriptor;
     uint8_t *message;
     size_t size;
@@ -373,17 +307,13 @@ void gateway_handle(struct gateway *gateway, struct http_call *call)
         fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed");
         return;
     }
-    descriptor = grpc_method_descriptor(gateway->grpc, route->method);
-    if (descriptor == NULL) {
-        gateway_fail(call, GRPC_UNIMPLEMENTED, "decree: this service is not implemented yet");
-        return;
-    }
+    descriptor = grpc_method_descriptor(gateway->grpc, route->path);
     message = read_body(gateway, call, descriptor->input, &size);
     arena_reset(&gateway->arena);
     if (message == NULL)
         return;
     http_call_drop_body(call);
-    ask(gateway, call, route->method, descriptor, message, size);
+    ask(gateway, call, route->path, descriptor, message, size);
     if (password_field(descriptor->input) != NULL)
         explicit_bzero(message, size);
     free(message);

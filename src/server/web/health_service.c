@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "health.pb-c.h"
-#include "service_routes.h"
 #include "services.h"
 
 #define STATUS(name) GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__##name
@@ -26,7 +25,7 @@ static Grpc__Health__V1__HealthCheckResponse status_of(const char *service)
     return response;
 }
 
-static int health_check(struct grpc_call *call, const uint8_t *message, size_t size)
+int health_check_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Grpc__Health__V1__HealthCheckRequest *request = read_request(call, message, size);
     Grpc__Health__V1__HealthCheckResponse response;
@@ -41,7 +40,7 @@ static int health_check(struct grpc_call *call, const uint8_t *message, size_t s
     return 0;
 }
 
-static int health_list(struct grpc_call *call, const uint8_t *message, size_t size)
+int health_list_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     static char WHOLE[] = "";
     Grpc__Health__V1__HealthListResponse response = GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__INIT;
@@ -106,20 +105,9 @@ static void health_watch_gone(struct grpc_call *call)
     assert(call->method != NULL);
 }
 
-static const struct grpc_stream_handler WATCH = {
+const struct grpc_stream_handler health_watch_handler = {
     .open = health_watch_open,
     .message = health_watch_message,
     .half_close = health_watch_half_close,
     .gone = health_watch_gone,
-};
-
-const struct grpc_route health_routes[] = {
-    {"/grpc.health.v1.Health/Check", health_check},
-    {"/grpc.health.v1.Health/List", health_list},
-    {NULL, NULL},
-};
-
-const struct grpc_stream_route health_stream_routes[] = {
-    {"/grpc.health.v1.Health/Watch", &WATCH},
-    {NULL, NULL},
 };

@@ -143,17 +143,6 @@ struct sample {
     X(decree_client_answer_bytes, gauge, sample->http2.answer_bytes,                               \
       "Current size of answers that clients have not read yet, in bytes.")
 
-static const char *const WRITES[] = {"/etcdserverpb.KV/Put",
-                                     "/etcdserverpb.KV/DeleteRange",
-                                     "/etcdserverpb.KV/Txn",
-                                     "/etcdserverpb.KV/Compact",
-                                     "/etcdserverpb.Lease/LeaseGrant",
-                                     "/etcdserverpb.Lease/LeaseRevoke",
-                                     "/etcdserverpb.Maintenance/Alarm",
-                                     NULL};
-static const char *const READS[] = {"/etcdserverpb.KV/Range", NULL};
-static const char *const RENEWALS[] = {"/etcdserverpb.Lease/LeaseKeepAlive", NULL};
-
 static uint64_t failures_of(const struct grpc_method_counters *counters)
 {
     return counters->handled[GRPC_CANCELLED] + counters->handled[GRPC_DEADLINE_EXCEEDED] +
@@ -171,9 +160,9 @@ static void take_sample(struct web *web, struct sample *sample)
     watch_hub_stats(web->watch_hub, &sample->watches);
     grpc_counters(web->grpc, &sample->http2);
     grpc_message_bytes(web->grpc, &sample->bytes_received, &sample->bytes_sent);
-    metrics_grpc_sum(web->grpc, WRITES, &sample->writes);
-    metrics_grpc_sum(web->grpc, READS, &sample->reads);
-    metrics_grpc_sum(web->grpc, RENEWALS, &sample->renewals);
+    metrics_grpc_sum(web->grpc, METHOD_WRITES, &sample->writes);
+    metrics_grpc_sum(web->grpc, METHOD_READS, &sample->reads);
+    metrics_grpc_sum(web->grpc, METHOD_RENEWALS, &sample->renewals);
     sample->http1_connections = http1_connections(web->http1);
     sample->revision = kv_revision(kv);
     sample->compacted = kv_compacted(kv) < 0 ? 0 : kv_compacted(kv); /* -1: none so far */

@@ -154,22 +154,14 @@ void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_serv
 
 /* ---- what follows from how the calls of some methods went ---- */
 
-static bool is_one_of(const char *path, const char *const *paths)
-{
-    for (; *paths != NULL; paths++)
-        if (strcmp(path, *paths) == 0)
-            return true;
-    return false;
-}
-
-void metrics_grpc_sum(const struct grpc_server *grpc, const char *const *paths,
+void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum)
 {
     const struct grpc_method_counters *counters;
 
-    *ret_sum = (struct grpc_method_counters){.path = paths[0]};
+    *ret_sum = (struct grpc_method_counters){0};
     for (size_t i = 0; (counters = grpc_method_counters(grpc, i)) != NULL; i++) {
-        if (!is_one_of(counters->path, paths))
+        if (method_table[i].metric != metric)
             continue;
         ret_sum->started += counters->started;
         ret_sum->received += counters->received;

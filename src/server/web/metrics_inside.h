@@ -16,6 +16,7 @@
 
 #include "backend.h"
 #include "grpc_counters.h"
+#include "method_table.h"
 #include "metrics.h"
 #include "metrics_text.h"
 
@@ -27,8 +28,8 @@ void metrics_auth_put(const struct auth_state *auth, struct byte_buffer *out);
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,
                       bool is_brief, struct byte_buffer *out);
 
-/* The counters of these methods in one; the times are those of the last. paths ends with NULL. */
-void metrics_grpc_sum(const struct grpc_server *grpc, const char *const *paths,
+/* The counters of the methods with this metric in one; the times are those of the last. */
+void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
 void metrics_node_put(struct backend *backend, struct byte_buffer *out);

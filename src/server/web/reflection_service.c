@@ -17,7 +17,6 @@
 
 #include "proto_files.h"
 #include "reflection.pb-c.h"
-#include "service_routes.h"
 #include "services.h"
 
 #define SERVICES_MAX 32u
@@ -214,16 +213,10 @@ static void reflection_gone(struct grpc_call *call)
     assert(call->method != NULL);
 }
 
-static const struct grpc_stream_handler DIALOGUE = {
+const struct grpc_stream_handler reflection_handler = {
     .open = reflection_open,
     .message = reflection_message,
     .half_close = reflection_half_close,
     .writable = reflection_writable,
     .gone = reflection_gone,
-};
-
-const struct grpc_stream_route reflection_routes[] = {
-    {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", &DIALOGUE},
-    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", &DIALOGUE},
-    {NULL, NULL},
 };

@@ -393,11 +393,6 @@ static void grpc_on_stream_closed(struct http2_stream *stream)
 
 /* ---- for handlers ---- */
 
-const char *grpc_call_path(const struct grpc_call *call)
-{
-    return call->method->path;
-}
-
 void *grpc_context(const struct grpc_call *call)
 {
     return call->server->options.context;

@@ -159,9 +159,6 @@ void grpc_free(struct grpc_server *server);
 
 void grpc_counters(const struct grpc_server *server, struct http2_counters *ret_counters);
 
-/* "/package.Service/Method", of a call that has reached admit(). */
-const char *grpc_call_path(const struct grpc_call *call);
-
 /* The place of the call's method among all methods of the port, from 0. */
 size_t grpc_method_index(const struct grpc_call *call);
 

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: MIT */
+/* method_table.h -- all methods of the client port, with one row for each.
+ *
+ * A row has the method's path, its handler, and the fields of struct method that differ from zero. It also
+ * declares the handler. The rows are in the order of the .proto files, so a call finds its row by the
+ * number of its method. CONTRIBUTING.md shows how to add one.
+ *
+ *     UNARY      a function gets the one request
+ *     STREAM     a struct grpc_stream_handler gets the events of the call
+ *     UNSERVED   the method answers Unimplemented
+ */
+#ifndef DECREE_SERVER_METHOD_TABLE_H
+#define DECREE_SERVER_METHOD_TABLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define METHOD_JSON_PATHS_MAX 2u
+
+struct grpc_call;
+struct grpc_stream_handler;
+struct ProtobufCServiceDescriptor;
+
+/* The right that a method needs while authentication is on. */
+enum rights_need {
+    RIGHTS_NOBODY = 1,
+    RIGHTS_USER,
+    RIGHTS_LISTING, /* a user, unless the list of members is public */
+    RIGHTS_KEYS,    /* a user whose JWT is not outdated; the handler judges the keys */
+    RIGHTS_ROOT,
+    RIGHTS_BY_HANDLER, /* the handler judges the proof too, because it refuses in its own way */
+};
+
+/* What ends a wait for the cluster's users and roles, apart from a read: see rights_barrier.h. */
+enum rights_wait {
+    RIGHTS_WAIT_NEVER = 0,
+    RIGHTS_WAIT_BRIEFLY,  /* goes on after a second, and at once if no leader is known */
+    RIGHTS_WAIT_READ,     /* fails when the request times out */
+    RIGHTS_WAIT_HEALTHY,  /* fails after a second if this member hears no quorum */
+    RIGHTS_WAIT_QUORUM,   /* goes on if this member has applied all that a quorum has reported */
+    RIGHTS_WAIT_VOTE,     /* likewise, or if it has never had users and shows no sign of lagging */
+    RIGHTS_WAIT_OR_ALONE, /* goes on after a second, unless there are signs that this member lags */
+};
+
+/* Of a refusal. etcd's services differ in it. */
+enum rights_wording {
+    RIGHTS_CODED = 0,
+    RIGHTS_BARE, /* see etcd_fail_bare() */
+    RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
+    RIGHTS_OWN,  /* coded, but a missing quorum is told in decree's words, with a remedy */
+};
+
+/* Each method has its own grpc_server_* metrics. Some also count in etcd's sums. */
+enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
+
+struct method {
+    const char *path; /* "/package.Service/Method" */
+    int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
+    const struct grpc_stream_handler *stream;
+    enum rights_need need;
+    enum rights_wait wait; /* before the handler runs, also while authentication seems off */
+    enum rights_wording wording;
+    bool on_learner;  /* a learner serves it; as in etcd, such a method needs no other member */
+    bool reads_first; /* the handler checks the proof after a linearizable read of its own */
+    bool is_probe;    /* it needs no user, and --max-user-requests does not refuse it */
+    const char *json[METHOD_JSON_PATHS_MAX]; /* its paths in the JSON gateway, below /v3/ */
+    enum method_metric metric;
+    const char *audit; /* its event in the audit log; NULL: it has none */
+};
+
+/* clang-format off */
+#define METHOD_TABLE(UNARY, STREAM, UNSERVED)                                                      \
+    UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
+        .json = {"kv/range"}, .metric = METHOD_READS)                                              \
+    UNSERVED("/etcdserverpb.KV/RangeStream", .need = RIGHTS_KEYS, .on_learner = true)              \
+    UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
+        .metric = METHOD_WRITES)                                                                   \
+    UNARY("/etcdserverpb.KV/DeleteRange", kv_delete_range_call, .need = RIGHTS_KEYS,               \
+        .json = {"kv/deleterange"}, .metric = METHOD_WRITES)                                       \
+    UNARY("/etcdserverpb.KV/Txn", kv_txn_call, .need = RIGHTS_KEYS, .json = {"kv/txn"},            \
+        .metric = METHOD_WRITES)                                                                   \
+    UNARY("/etcdserverpb.KV/Compact", kv_compact_call, .need = RIGHTS_ROOT,                        \
+        .json = {"kv/compaction"}, .metric = METHOD_WRITES)                                        \
+                                                                                                   \
+    STREAM("/etcdserverpb.Watch/Watch", watch_handler, .need = RIGHTS_BY_HANDLER,                  \
+        .json = {"watch"})                                                                         \
+                                                                                                   \
+    UNARY("/etcdserverpb.Lease/LeaseGrant", lease_grant_call, .need = RIGHTS_USER,                 \
+        .json = {"lease/grant"}, .metric = METHOD_WRITES)                                          \
+    UNARY("/etcdserverpb.Lease/LeaseRevoke", lease_revoke_call, .need = RIGHTS_KEYS,               \
+        .json = {"lease/revoke", "kv/lease/revoke"}, .metric = METHOD_WRITES)                      \
+    STREAM("/etcdserverpb.Lease/LeaseKeepAlive", lease_keep_alive_handler, .need = RIGHTS_USER,    \
+        .json = {"lease/keepalive"}, .metric = METHOD_RENEWALS)                                    \
+    UNARY("/etcdserverpb.Lease/LeaseTimeToLive", lease_time_to_live_call, .need = RIGHTS_USER,     \
+        .json = {"lease/timetolive", "kv/lease/timetolive"})                                       \
+    UNARY("/etcdserverpb.Lease/LeaseLeases", lease_leases_call, .need = RIGHTS_KEYS,               \
+        .json = {"lease/leases", "kv/lease/leases"})                                               \
+                                                                                                   \
+    UNARY("/etcdserverpb.Cluster/MemberAdd", cluster_member_add_call, .need = RIGHTS_ROOT,         \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/add"})                               \
+    UNARY("/etcdserverpb.Cluster/MemberRemove", cluster_member_remove_call, .need = RIGHTS_ROOT,   \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/remove"})                            \
+    UNARY("/etcdserverpb.Cluster/MemberUpdate", cluster_member_update_call, .need = RIGHTS_ROOT,   \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/update"})                            \
+    UNARY("/etcdserverpb.Cluster/MemberList", cluster_member_list_call, .need = RIGHTS_LISTING,    \
+        .on_learner = true, .json = {"cluster/member/list"})                                       \
+    UNARY("/etcdserverpb.Cluster/MemberPromote", cluster_member_promote_call,                      \
+        .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/promote"})      \
+                                                                                                   \
+    /* Raising and disarming an alarm need root. */                                                \
+    UNARY("/etcdserverpb.Maintenance/Alarm", maintenance_alarm_call, .need = RIGHTS_USER,          \
+        .json = {"maintenance/alarm"}, .metric = METHOD_WRITES)                                    \
+    UNARY("/etcdserverpb.Maintenance/Status", maintenance_status_call, .need = RIGHTS_USER,        \
+        .on_learner = true, .json = {"maintenance/status"})                                        \
+    UNARY("/etcdserverpb.Maintenance/Defragment", maintenance_defragment_call,                     \
+        .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"})               \
+    UNARY("/etcdserverpb.Maintenance/Hash", maintenance_hash_call, .need = RIGHTS_ROOT,            \
+        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hash"})                                \
+    UNARY("/etcdserverpb.Maintenance/HashKV", maintenance_hash_kv_call, .need = RIGHTS_ROOT,       \
+        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hashkv"})                              \
+    STREAM("/etcdserverpb.Maintenance/Snapshot", maintenance_snapshot_handler,                     \
+        .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_OR_ALONE, .wording = RIGHTS_RAW,                  \
+        .on_learner = true, .json = {"maintenance/snapshot"})                                      \
+    UNARY("/etcdserverpb.Maintenance/MoveLeader", maintenance_move_leader_call,                    \
+        .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_OR_ALONE,                                         \
+        .json = {"maintenance/transfer-leadership"})                                               \
+    UNARY("/etcdserverpb.Maintenance/Downgrade", maintenance_downgrade_call, .need = RIGHTS_ROOT,  \
+        .json = {"maintenance/downgrade"})                                                         \
+                                                                                                   \
+    /* Root, or a user that gets itself or its own role. The handlers audit refusals. */           \
+    UNARY("/etcdserverpb.Auth/AuthEnable", auth_enable_call, .need = RIGHTS_BY_HANDLER,            \
+        .reads_first = true, .json = {"auth/enable"}, .audit = "auth_enable")                      \
+    UNARY("/etcdserverpb.Auth/AuthDisable", auth_disable_call, .need = RIGHTS_BY_HANDLER,          \
+        .reads_first = true, .json = {"auth/disable"}, .audit = "auth_disable")                    \
+    UNARY("/etcdserverpb.Auth/AuthStatus", auth_status_call, .need = RIGHTS_NOBODY,                \
+        .reads_first = true, .json = {"auth/status"})                                              \
+    UNARY("/etcdserverpb.Auth/Authenticate", auth_authenticate_call, .need = RIGHTS_NOBODY,        \
+        .on_learner = true, .reads_first = true, .json = {"auth/authenticate"}, .audit = "login")  \
+    UNARY("/etcdserverpb.Auth/UserAdd", auth_user_add_call, .need = RIGHTS_BY_HANDLER,             \
+        .reads_first = true, .json = {"auth/user/add"}, .audit = "user_add")                       \
+    UNARY("/etcdserverpb.Auth/UserGet", auth_user_get_call, .need = RIGHTS_BY_HANDLER,             \
+        .reads_first = true, .json = {"auth/user/get"})                                            \
+    UNARY("/etcdserverpb.Auth/UserList", auth_user_list_call, .need = RIGHTS_BY_HANDLER,           \
+        .reads_first = true, .json = {"auth/user/list"})                                           \
+    UNARY("/etcdserverpb.Auth/UserDelete", auth_user_delete_call, .need = RIGHTS_BY_HANDLER,       \
+        .reads_first = true, .json = {"auth/user/delete"}, .audit = "user_delete")                 \
+    UNARY("/etcdserverpb.Auth/UserChangePassword", auth_user_change_password_call,                 \
+        .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/changepw"},            \
+        .audit = "user_change_password")                                                           \
+    UNARY("/etcdserverpb.Auth/UserGrantRole", auth_user_grant_role_call,                           \
+        .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/grant"},               \
+        .audit = "user_grant_role")                                                                \
+    UNARY("/etcdserverpb.Auth/UserRevokeRole", auth_user_revoke_role_call,                         \
+        .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/revoke"},              \
+        .audit = "user_revoke_role")                                                               \
+    UNARY("/etcdserverpb.Auth/RoleAdd", auth_role_add_call, .need = RIGHTS_BY_HANDLER,             \
+        .reads_first = true, .json = {"auth/role/add"}, .audit = "role_add")                       \
+    UNARY("/etcdserverpb.Auth/RoleGet", auth_role_get_call, .need = RIGHTS_BY_HANDLER,             \
+        .reads_first = true, .json = {"auth/role/get"})                                            \
+    UNARY("/etcdserverpb.Auth/RoleList", auth_role_list_call, .need = RIGHTS_BY_HANDLER,           \
+        .reads_first = true, .json = {"auth/role/list"})                                           \
+    UNARY("/etcdserverpb.Auth/RoleDelete", auth_role_delete_call, .need = RIGHTS_BY_HANDLER,       \
+        .reads_first = true, .json = {"auth/role/delete"}, .audit = "role_delete")                 \
+    UNARY("/etcdserverpb.Auth/RoleGrantPermission", auth_role_grant_permission_call,               \
+        .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/grant"},               \
+        .audit = "role_grant_permission")                                                          \
+    UNARY("/etcdserverpb.Auth/RoleRevokePermission", auth_role_revoke_permission_call,             \
+        .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/revoke"},              \
+        .audit = "role_revoke_permission")                                                         \
+                                                                                                   \
+    STREAM("/v3lockpb.Lock/Lock", lock_handler, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,       \
+        .json = {"lock/lock"})                                                                     \
+    UNARY("/v3lockpb.Lock/Unlock", lock_unlock_call, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,  \
+        .json = {"lock/unlock"})                                                                   \
+                                                                                                   \
+    STREAM("/v3electionpb.Election/Campaign", election_campaign_handler, .need = RIGHTS_KEYS,      \
+        .wording = RIGHTS_BARE, .json = {"election/campaign"})                                     \
+    UNARY("/v3electionpb.Election/Proclaim", election_proclaim_call, .need = RIGHTS_KEYS,          \
+        .wording = RIGHTS_BARE, .json = {"election/proclaim"})                                     \
+    UNARY("/v3electionpb.Election/Leader", election_leader_call, .need = RIGHTS_KEYS,              \
+        .wording = RIGHTS_BARE, .json = {"election/leader"})                                       \
+    STREAM("/v3electionpb.Election/Observe", election_observe_handler, .need = RIGHTS_KEYS,        \
+        .wording = RIGHTS_BARE, .json = {"election/observe"})                                      \
+    UNARY("/v3electionpb.Election/Resign", election_resign_call, .need = RIGHTS_KEYS,              \
+        .wording = RIGHTS_BARE, .json = {"election/resign"})                                       \
+                                                                                                   \
+    UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
+        .on_learner = true, .json = {"members/status"})                                            \
+    STREAM("/decree.v1.Members/Observe", members_observe_handler, .need = RIGHTS_USER,             \
+        .on_learner = true, .json = {"members/observe"})                                           \
+    UNARY("/decree.v1.Members/Add", members_add_call, .need = RIGHTS_ROOT,                         \
+        .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
+        .json = {"members/add"})                                                                   \
+    UNARY("/decree.v1.Members/Replace", members_replace_call, .need = RIGHTS_ROOT,                 \
+        .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
+        .json = {"members/replace"})                                                               \
+    UNARY("/decree.v1.Members/Set", members_set_call, .need = RIGHTS_ROOT,                         \
+        .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
+        .json = {"members/set"})                                                                   \
+    UNARY("/decree.v1.Members/Settle", members_settle_call, .need = RIGHTS_ROOT,                   \
+        .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
+        .json = {"members/settle"})                                                                \
+                                                                                                   \
+    UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
+        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+    UNARY("/decree.v1.Register/Get", register_get_call, .need = RIGHTS_KEYS,                       \
+        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+    UNARY("/decree.v1.Register/CompareAndSet", register_compare_and_set_call,                      \
+        .need = RIGHTS_KEYS, .wait = RIGHTS_WAIT_QUORUM)                                           \
+    UNARY("/decree.v1.Register/History", register_history_call, .need = RIGHTS_KEYS,               \
+        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+    UNARY("/decree.v1.Register/Compact", register_compact_call, .need = RIGHTS_KEYS,               \
+        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+    UNARY("/decree.v1.Register/Delete", register_delete_call, .need = RIGHTS_KEYS,                 \
+        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+                                                                                                   \
+    /* A false vote can break the agreement on a register, so no permission on keys is enough. */  \
+    UNARY("/paxoskv.PaxosKV/Prepare", paxoskv_prepare_call, .need = RIGHTS_ROOT,                   \
+        .wait = RIGHTS_WAIT_VOTE)                                                                  \
+    UNARY("/paxoskv.PaxosKV/Accept", paxoskv_accept_call, .need = RIGHTS_ROOT,                     \
+        .wait = RIGHTS_WAIT_VOTE)                                                                  \
+                                                                                                   \
+    UNARY("/grpc.health.v1.Health/Check", health_check_call, .need = RIGHTS_NOBODY,                \
+        .on_learner = true, .is_probe = true)                                                      \
+    UNARY("/grpc.health.v1.Health/List", health_list_call, .need = RIGHTS_NOBODY,                  \
+        .on_learner = true, .is_probe = true)                                                      \
+    STREAM("/grpc.health.v1.Health/Watch", health_watch_handler, .need = RIGHTS_NOBODY,            \
+        .on_learner = true, .is_probe = true)                                                      \
+                                                                                                   \
+    /* Reflection shows only the public .proto files, which tools need to log in. */               \
+    STREAM("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", reflection_handler,        \
+        .need = RIGHTS_NOBODY, .on_learner = true)                                                 \
+    STREAM("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", reflection_handler,   \
+        .need = RIGHTS_NOBODY, .on_learner = true)
+/* clang-format on */
+
+#define METHOD_DECLARE_UNARY(path, name, ...) \
+    int name(struct grpc_call *call, const uint8_t *message, size_t size);
+#define METHOD_DECLARE_STREAM(path, name, ...) extern const struct grpc_stream_handler name;
+#define METHOD_SKIP(...)
+METHOD_TABLE(METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM, METHOD_SKIP)
+
+extern const struct method method_table[];                               /* ends with a NULL path */
+extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */
+
+#endif
