@@ -48,8 +48,6 @@
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
-#define ELECTION_MS_DEFAULT 1000u
-#define LEARNERS_MAX_DEFAULT 1u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
 
@@ -316,7 +314,7 @@ static int init_loop(struct member *member, char *error_text)
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     spinner_start(&member->spinner, &member->loop);
-    spinner_set_limit(&member->spinner, member->options->spin_us * UINT64_C(1000));
+    spinner_set_limit(&member->spinner, member->options->settings.spin_us * UINT64_C(1000));
     for (size_t i = 0; i < 2; i++) {
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
@@ -340,17 +338,16 @@ static void start_signals(struct member *member)
 /* A command may be a little larger than the request that it is made from. 0: the default. */
 static uint32_t value_bytes_max(const struct serve_options *options)
 {
-    size_t bytes = options->request_bytes_max + VALUE_OVERHEAD_BYTES;
+    size_t bytes = options->settings.request_bytes_max + VALUE_OVERHEAD_BYTES;
 
     return bytes > VALUE_BYTES_DEFAULT ? (uint32_t)bytes : 0;
 }
 
 static struct kv_backend_rules member_rules(const struct serve_options *options)
 {
-    return (struct kv_backend_rules){
-        .strict = !options->lenient_changes,
-        .learners_max = options->learners_max == 0 ? LEARNERS_MAX_DEFAULT : options->learners_max,
-        .election_ms = options->election_ms == 0 ? ELECTION_MS_DEFAULT : options->election_ms};
+    return (struct kv_backend_rules){.strict = options->settings.strict_changes,
+                                     .learners_max = options->settings.learners_max,
+                                     .election_ms = options->settings.election_ms};
 }
 
 /* Clients must be able to learn the addresses of new members before the old ones close their ports. */
@@ -368,7 +365,7 @@ static struct host_member_options member_roster_options(struct member *member)
     struct host_member_options members = {.can_change = true,
                                           .join = options->join,
                                           .join_exactly = options->join_exactly,
-                                          .force_new_cluster = options->force_new_cluster,
+                                          .force_new_cluster = options->settings.force_new_cluster,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .public_id = backend_cluster_id(member->token),
@@ -396,7 +393,7 @@ static int member_open_node(struct member *member, char *error_text)
     const struct serve_options *options = member->options;
     struct host_options host = {
         .cluster = options->cluster,
-        .network = options->network,
+        .network = peer_network_find(options->settings.transport),
         .tls = member->tls.peers,
         .self = options->self,
         .members = member_roster_options(member),
@@ -407,14 +404,14 @@ static int member_open_node(struct member *member, char *error_text)
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
         .checks = store_checks_init(&member->checks, &member->backend, &member->log_backend,
-                                    &options->checks),
-        .prepare_quorum = options->prepare_quorum,
-        .vote_quorum = options->vote_quorum,
-        .heartbeat_ms = options->heartbeat_ms,
-        .election_ms = options->election_ms,
-        .register_versions = options->register_versions,
-        .journal_bytes = options->journal_bytes,
-        .cached_writes = options->cached_writes,
+                                    &options->settings),
+        .prepare_quorum = options->settings.prepare_quorum,
+        .vote_quorum = options->settings.vote_quorum,
+        .heartbeat_ms = options->settings.heartbeat_ms,
+        .election_ms = options->settings.election_ms,
+        .register_versions = options->settings.register_versions,
+        .journal_bytes = (uint64_t)options->settings.journal_bytes,
+        .cached_writes = options->settings.cached_writes,
         .journal_failed = failed_journal_exit,
         .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
@@ -464,15 +461,16 @@ static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     const struct memory_budget *budget = &member->memory.budget;
-    uint32_t election_ms = member_rules(options).election_ms;
-    struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
-                                  .streams_max = budget->streams,
-                                  .header_bytes_max = options->header_bytes_max,
-                                  .header_count_max = options->header_count_max,
-                                  .request_bytes_max = (size_t)budget->requests,
-                                  .answer_bytes_max = (size_t)budget->answers,
-                                  .connection_answer_bytes_max = (size_t)budget->connection_answers,
-                                  .request_ms = options->request_ms};
+    uint32_t election_ms = options->settings.election_ms;
+    struct http2_limits limits = {
+        .connection_streams_max = options->settings.connection_streams_max,
+        .streams_max = budget->streams,
+        .header_bytes_max = options->settings.header_bytes_max,
+        .header_count_max = options->settings.header_count_max,
+        .request_bytes_max = (size_t)budget->requests,
+        .answer_bytes_max = (size_t)budget->answers,
+        .connection_answer_bytes_max = (size_t)budget->connection_answers,
+        .request_ms = options->settings.request_read_ms};
     struct etcd_front_options front = {
         .backend = &member->backend.base,
         .logger = options->logger,
@@ -481,21 +479,22 @@ static int open_front(struct member *member, char *error_text)
         .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
         .election_ms = election_ms,
         .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
-        .watch_progress_ms = options->watch_progress_ms,
-        .request_bytes_max = options->request_bytes_max,
-        .txn_ops_max = options->txn_ops_max,
+        .watch_progress_ms = (uint32_t)options->settings.watch_progress_ms,
+        .request_bytes_max = options->settings.request_bytes_max,
+        .txn_ops_max = options->settings.txn_ops_max,
         .shared_flags = options->shared_flags,
         .client_tls = member->tls.clients.context,
         .peer_tls = member->tls.peers.context,
-        .cors = options->cors,
-        .host_whitelist = options->host_whitelist,
+        .cors = options->settings.cors,
+        .host_whitelist = options->settings.host_whitelist,
         .console = options->console,
         .data_dir = options->data_dir,
         .auth = options->auth,
     };
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
-    return error != 0 || options->checks.at_start ? error : member_listen(member, error_text);
+    return error != 0 || options->settings.check_at_start ? error
+                                                          : member_listen(member, error_text);
 }
 
 static int open_log(struct member *member, char *error_text)
@@ -597,7 +596,7 @@ static int open_all(struct member *member, char *error_text)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
     if (error == 0)
         error = open_compactor(member, error_text);
-    if (error == 0 && member->options->checks.at_start)
+    if (error == 0 && member->options->settings.check_at_start)
         error = member_listen_when_checked(member, error_text);
     return error;
 }
@@ -671,7 +670,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
         error = member_load_base(member, error_text);
     if (error != 0)
         return error;
-    kv_backend_set_quota(&member->backend, options->quota_bytes);
+    kv_backend_set_quota(&member->backend, options->settings.quota_bytes);
     store = kv_backend_machine(&member->backend);
     machines_init(&member->machines);
     machines_add(&member->machines, COMMAND_MACHINE_KV, &store);
@@ -689,8 +688,9 @@ static int open_store(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
-    if (member_memory_init(&member->memory, &options->memory_limit, options->request_bytes_max,
-                           options->data_dir, options->logger) != 0)
+    if (member_memory_init(&member->memory, &options->memory_limit,
+                           options->settings.request_bytes_max, options->data_dir,
+                           options->logger) != 0)
         return sentence_explain(error_text, DECREE_NOMEM);
     member_memory_log(&member->memory);
     error = snapshot_base_find(options->data_dir, options->cluster_token, member->token, &restored,
@@ -752,7 +752,8 @@ int serve_run(const struct serve_options *options, char *error_text)
             return error;
         if (!repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
-        present.force_new_cluster = false; /* the new cluster may have other members by now */
+        present.settings.force_new_cluster =
+            false; /* the new cluster may have other members by now */
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

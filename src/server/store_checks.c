@@ -34,16 +34,15 @@ static struct scrub_slice checks_scrub(void *context, uint64_t work)
 }
 
 struct engine_checks store_checks_init(struct store_checks *checks, struct kv_backend *store,
-                                       struct log_backend *log,
-                                       const struct serve_check_options *options)
+                                       struct log_backend *log, const struct settings *settings)
 {
     *checks = (struct store_checks){
-        .store = store, .log = log, .options = *options, .compacted = -1};
+        .store = store, .log = log, .settings = settings, .compacted = -1};
     return (struct engine_checks){.context = checks,
                                   .kind = KV_DIGEST_KIND << 16 | ORDERED_LOG_DIGEST_KIND,
                                   .digest = checks_digest,
                                   .scrub = checks_scrub,
-                                  .pass_ns = options->pass_ms * MS_NS};
+                                  .pass_ns = settings->check_pass_ms * MS_NS};
 }
 
 /* ---- the alarm ---- */
@@ -98,7 +97,7 @@ static void checks_follow_compaction(struct store_checks *checks)
     if (compacted == checks->compacted || (engine = host_engine(checks->store->host)) == NULL)
         return;
     checks->compacted = compacted;
-    engine_scrub_within(engine, checks->options.after_compaction_ms * MS_NS);
+    engine_scrub_within(engine, checks->settings->check_after_compaction_ms * MS_NS);
 }
 
 bool store_checks_turn(struct store_checks *checks)
@@ -107,7 +106,7 @@ bool store_checks_turn(struct store_checks *checks)
         return false;
     if (host_is_disputed(checks->store->host))
         checks_raise_alarm(checks);
-    if (checks->options.after_compaction_ms != 0)
+    if (checks->settings->check_after_compaction)
         checks_follow_compaction(checks);
     return kv_digest_prepare(checks->store->stores.kv);
 }

@@ -6,21 +6,20 @@
 
 #include "kv_backend.h"
 #include "log_backend.h"
-#include "serve_options.h"
+#include "setting_table.h"
 
 struct store_checks {
     struct kv_backend *store;
     struct log_backend *log;
-    struct serve_check_options options;
+    const struct settings *settings;
     bool scrubs_log; /* the pass has left the store behind */
     int64_t compacted;
     bool is_raising;
 };
 
-/* Both backends are borrowed. Returns the checks for the host's options. */
+/* Backends and settings are borrowed. Returns the checks for the host's options. */
 struct engine_checks store_checks_init(struct store_checks *checks, struct kv_backend *store,
-                                       struct log_backend *log,
-                                       const struct serve_check_options *options);
+                                       struct log_backend *log, const struct settings *settings);
 
 /* After a turn of the node. Returns true if there is more to do at once. */
 bool store_checks_turn(struct store_checks *checks);

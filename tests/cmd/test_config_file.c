@@ -14,14 +14,22 @@
 #define CLIENT "client-transport-security:"
 #define PEER "peer-transport-security:"
 
-static struct etcd_flags flags, command_line;
+static struct serve_flags flags, command_line;
 static char sentence[SENTENCE_BYTES];
+
+static unsigned named(const char *name)
+{
+    unsigned flag = flag_find(name, strlen(name));
+
+    assert_true(flag < FLAG_COUNT);
+    return flag;
+}
 
 static int parse_file(const char *text)
 {
-    etcd_flags_release(&flags);
+    serve_flags_release(&flags);
     flags = command_line;
-    command_line = (struct etcd_flags){0};
+    command_line = (struct serve_flags){0};
     sentence[0] = '\0';
     return etcd_config_file_parse(&flags, "etcd.yml", text, sentence);
 }
@@ -35,7 +43,7 @@ static void assert_file_refused(const char *text, const char *words)
 static void a_file_has_the_flags(void **state)
 {
     (void)state;
-    command_line.values[ETCD_FLAG_MAX_TXN_OPS] = "5";
+    command_line.values[named("max-txn-ops")] = "5";
     if (parse_file("# This is the configuration file.\r\n"
                    "---\n"
                    "name: 'n1' # quoted\n"
@@ -56,20 +64,19 @@ static void a_file_has_the_flags(void **state)
                    "  client-cert-auth: false\n"
                    "log-level: debug") != 0)
         fail_msg("%s", sentence);
-    assert_string_equal(flags.values[ETCD_FLAG_NAME], "n1");
-    assert_string_equal(flags.values[ETCD_FLAG_DATA_DIR], "/var/lib/a b");
-    assert_string_equal(flags.values[ETCD_FLAG_INITIAL_CLUSTER], "n1=http://h:1,n2=http://h:2#3");
-    assert_string_equal(flags.values[ETCD_FLAG_INITIAL_CLUSTER_TOKEN], "it''s");
-    assert_string_equal(flags.values[ETCD_FLAG_CORS], "*");
-    assert_string_equal(flags.values[ETCD_FLAG_LOG_OUTPUTS], "stderr");
-    assert_string_equal(flags.values[ETCD_FLAG_LOG_LEVEL], "debug");
-    assert_int_equal(etcd_flags_time_ns(&flags, ETCD_FLAG_WATCH_PROGRESS_NOTIFY_INTERVAL),
-                     INT64_C(5000000000));
-    assert_null(flags.values[ETCD_FLAG_MAX_TXN_OPS]);
-    assert_true(flags.is_ignored[ETCD_FLAG_MAX_TXN_OPS]);
-    assert_null(flags.values[ETCD_FLAG_DISCOVERY]);
+    assert_string_equal(flags.values[named("name")], "n1");
+    assert_string_equal(flags.values[named("data-dir")], "/var/lib/a b");
+    assert_string_equal(flags.values[named("initial-cluster")], "n1=http://h:1,n2=http://h:2#3");
+    assert_string_equal(flags.values[named("initial-cluster-token")], "it''s");
+    assert_string_equal(flags.values[named("cors")], "*");
+    assert_string_equal(flags.values[named("log-outputs")], "stderr");
+    assert_string_equal(flags.values[named("log-level")], "debug");
+    assert_int_equal(setting_number(&flags, SETTING(watch_progress_ms), 0), 5000);
+    assert_null(flags.values[named("max-txn-ops")]);
+    assert_true(flags.is_ignored[named("max-txn-ops")]);
+    assert_null(flags.values[named("discovery")]);
     assert_int_equal(parse_file("name: 'it''s'"), 0);
-    assert_string_equal(flags.values[ETCD_FLAG_NAME], "it's");
+    assert_string_equal(flags.values[named("name")], "it's");
     assert_int_equal(parse_file(""), 0);
 }
 
@@ -77,32 +84,32 @@ static void every_form_gives_the_value(void **state)
 {
     static const struct {
         const char *text;
-        enum etcd_flag flag;
+        const char *flag;
         const char *value;
     } good[] = {
-        {"\357\273\277name: a", ETCD_FLAG_NAME, "a"},
-        {"# old Mac\rname: a\rdata-dir: d\r", ETCD_FLAG_NAME, "a"},
-        {"Name: no\n---\n", ETCD_FLAG_NAME, "no"},
-        {"name: 'null'", ETCD_FLAG_NAME, "null"},
-        {"data-dir: /bl\303\245", ETCD_FLAG_DATA_DIR, "/bl\303\245"},
-        {"initial-cluster: >\n  a=x,\n  b=y\n", ETCD_FLAG_INITIAL_CLUSTER, "a=x, b=y"},
-        {"cipher-suites: [\n  A,\n  B\n]", ETCD_FLAG_CIPHER_SUITES, "A,B"},
-        {"{\n\t\"peer-transport-security\": {\"auto-tls\":true}}", ETCD_FLAG_PEER_AUTO_TLS, "true"},
-        {CLIENT "\n  auto-tls: False", ETCD_FLAG_AUTO_TLS, "false"},
-        {CLIENT "\n  client-cert-auth: yes", ETCD_FLAG_CLIENT_CERT_AUTH, "true"},
-        {PEER "\n  allowed-cn:\n  - a\n  - b", ETCD_FLAG_PEER_CERT_ALLOWED_CN, "a,b"},
-        {CLIENT " &t {key-file: k}\n" PEER " *t", ETCD_FLAG_PEER_KEY_FILE, "k"},
-        {"x: &t {key-file: k}\n" PEER " {key-file: own, <<: *t}", ETCD_FLAG_PEER_KEY_FILE, "own"},
-        {"x-cert: &c a.pem\n" PEER " {cert-file: *c}", ETCD_FLAG_PEER_CERT_FILE, "a.pem"},
-        {"<<: [{name: a}, {name: b}]", ETCD_FLAG_NAME, "a"},
-        {"trusted-ca-file: ca\n" CLIENT "\n  trusted-ca-file:", ETCD_FLAG_TRUSTED_CA_FILE, "ca"},
+        {"\357\273\277name: a", "name", "a"},
+        {"# old Mac\rname: a\rdata-dir: d\r", "name", "a"},
+        {"Name: no\n---\n", "name", "no"},
+        {"name: 'null'", "name", "null"},
+        {"data-dir: /bl\303\245", "data-dir", "/bl\303\245"},
+        {"initial-cluster: >\n  a=x,\n  b=y\n", "initial-cluster", "a=x, b=y"},
+        {"cipher-suites: [\n  A,\n  B\n]", "cipher-suites", "A,B"},
+        {"{\n\t\"peer-transport-security\": {\"auto-tls\":true}}", "peer-auto-tls", "true"},
+        {CLIENT "\n  auto-tls: False", "auto-tls", "false"},
+        {CLIENT "\n  client-cert-auth: yes", "client-cert-auth", "true"},
+        {PEER "\n  allowed-cn:\n  - a\n  - b", "peer-cert-allowed-cn", "a,b"},
+        {CLIENT " &t {key-file: k}\n" PEER " *t", "peer-key-file", "k"},
+        {"x: &t {key-file: k}\n" PEER " {key-file: own, <<: *t}", "peer-key-file", "own"},
+        {"x-cert: &c a.pem\n" PEER " {cert-file: *c}", "peer-cert-file", "a.pem"},
+        {"<<: [{name: a}, {name: b}]", "name", "a"},
+        {"trusted-ca-file: ca\n" CLIENT "\n  trusted-ca-file:", "trusted-ca-file", "ca"},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
-        if (parse_file(good[i].text) != 0 || flags.values[good[i].flag] == NULL)
+        if (parse_file(good[i].text) != 0 || flags.values[named(good[i].flag)] == NULL)
             fail_msg("'%s' gives no value: %s", good[i].text, sentence);
-        assert_string_equal(flags.values[good[i].flag], good[i].value);
+        assert_string_equal(flags.values[named(good[i].flag)], good[i].value);
     }
 }
 
@@ -132,13 +139,13 @@ static void unknown_keys_are_warnings_unless_they_concern_tls(void **state)
 static void a_file_drops_no_protection_of_the_command_line(void **state)
 {
     (void)state;
-    command_line.values[ETCD_FLAG_CLIENT_CRL_FILE] = "crl";
+    command_line.values[named("client-crl-file")] = "crl";
     assert_file_refused("name: a", "--client-crl-file has no effect beside etcd.yml");
-    command_line.values[ETCD_FLAG_CLIENT_CERT_AUTH] = "true";
+    command_line.values[named("client-cert-auth")] = "true";
     assert_file_refused(CLIENT " {client-cert-auth: false}", "--client-cert-auth has no effect");
-    command_line.values[ETCD_FLAG_CERT_FILE] = "a";
-    command_line.values[ETCD_FLAG_AUTO_TLS] = "false";
-    command_line.values[ETCD_FLAG_AUTH_TOKEN] = "simple";
+    command_line.values[named("cert-file")] = "a";
+    command_line.values[named("auto-tls")] = "false";
+    command_line.values[named("auth-token")] = "simple";
     assert_int_equal(parse_file(CLIENT " {cert-file: b}"), 0);
 }
 

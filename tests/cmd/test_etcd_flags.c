@@ -20,7 +20,7 @@ extern char **environ;
 
 static char *no_variables[] = {NULL};
 
-static struct serve_arguments arguments;
+static struct serve_flags flags;
 static struct serve_settings settings;
 static char sentence[SENTENCE_BYTES];
 
@@ -28,19 +28,24 @@ static int begin(void **state)
 {
     (void)state;
     environ = no_variables;
-    arguments = (struct serve_arguments){0};
+    flags = (struct serve_flags){0};
     return 0;
 }
 
-static void give(enum etcd_flag flag, const char *value)
+static int set(const char *name, const char *value)
 {
-    if (etcd_flags_set(&arguments.etcd, flag, value, sentence) != 0)
+    return serve_flags_set(&flags, flag_find(name, strlen(name)), value, sentence);
+}
+
+static void give(const char *name, const char *value)
+{
+    if (set(name, value) != 0)
         fail_msg("%s", sentence);
 }
 
 static void read_all(void)
 {
-    if (serve_settings_read(&settings, &arguments, sentence) != 0)
+    if (serve_settings_read(&settings, &flags, sentence) != 0)
         fail_msg("%s", sentence);
 }
 
@@ -52,7 +57,7 @@ static void assert_says(const char *words)
 
 static void assert_refused(const char *words)
 {
-    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), DECREE_INVALID);
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), DECREE_INVALID);
     assert_says(words);
     begin(NULL);
 }
@@ -125,14 +130,12 @@ static void kinds_are_checked_and_the_flag_or_variable_is_named(void **state)
     char *variables[] = {variable, NULL};
 
     (void)state;
-    assert_int_equal(etcd_flags_set(&arguments.etcd, ETCD_FLAG_SNAPSHOT_COUNT, "many", sentence),
-                     DECREE_INVALID);
+    assert_int_equal(set("snapshot-count", "many"), DECREE_INVALID);
     assert_string_equal(sentence, "--snapshot-count must be a number, not 'many'");
-    assert_int_equal(etcd_flags_set(&arguments.etcd, ETCD_FLAG_PRE_VOTE, "perhaps", sentence),
-                     DECREE_INVALID);
+    assert_int_equal(set("pre-vote", "perhaps"), DECREE_INVALID);
     assert_says("--pre-vote must be true or false");
     environ = variables;
-    assert_int_equal(etcd_flags_set_from_environment(&arguments.etcd, sentence), DECREE_INVALID);
+    assert_int_equal(serve_flags_set_from_environment(&flags, true, sentence), DECREE_INVALID);
     assert_says("ETCD_GRPC_KEEPALIVE_INTERVAL must be a time");
     environ = no_variables;
 }
@@ -140,13 +143,12 @@ static void kinds_are_checked_and_the_flag_or_variable_is_named(void **state)
 static void what_can_not_be_had_is_an_error_unless_it_asks_for_nothing(void **state)
 {
     (void)state;
-    give(ETCD_FLAG_CERT_FILE, "");
-    give(ETCD_FLAG_CLIENT_CERT_AUTH, "false");
-    give(ETCD_FLAG_PROXY, "off");
-    give(ETCD_FLAG_HOST_WHITELIST, "*");
+    give("cert-file", "");
+    give("client-cert-auth", "false");
+    give("proxy", "off");
+    give("host-whitelist", "*");
     read_all();
-    assert_int_equal(etcd_flags_set(&arguments.etcd, ETCD_FLAG_PROXY, "on", sentence),
-                     DECREE_INVALID);
+    assert_int_equal(set("proxy", "on"), DECREE_INVALID);
 }
 
 static void a_flag_wins_over_its_variable_and_an_empty_variable_is_none(void **state)
@@ -156,9 +158,9 @@ static void a_flag_wins_over_its_variable_and_an_empty_variable_is_none(void **s
     char *variables[] = {name, data, token, NULL};
 
     (void)state;
-    give(ETCD_FLAG_NAME, "a");
+    give("name", "a");
     environ = variables;
-    assert_int_equal(etcd_flags_set_from_environment(&arguments.etcd, sentence), 0);
+    assert_int_equal(serve_flags_set_from_environment(&flags, true, sentence), 0);
     environ = no_variables;
     read_all();
     assert_string_equal(settings.options.cluster.members[0].name, "a");
@@ -172,15 +174,15 @@ static void an_option_of_decree_wins_over_a_variable_but_not_over_a_flag(void **
     char *variables[] = {data, NULL};
 
     (void)state;
-    arguments.data = "/own";
+    flags.values[FLAG(SETTING(data), FLAG_OWN)] = "/own";
     environ = variables;
-    assert_int_equal(etcd_flags_set_from_environment(&arguments.etcd, sentence), 0);
+    assert_int_equal(serve_flags_set_from_environment(&flags, true, sentence), 0);
     environ = no_variables;
     read_all();
     assert_string_equal(settings.options.data_dir, "/own");
     begin(NULL);
-    arguments.data = "/own";
-    give(ETCD_FLAG_DATA_DIR, "/data");
+    flags.values[FLAG(SETTING(data), FLAG_OWN)] = "/own";
+    give("data-dir", "/data");
     assert_refused("--data and --data-dir have the same meaning");
 }
 
@@ -194,7 +196,7 @@ static void decree_and_etcd_have_defaults_of_their_own(void **state)
     assert_string_equal(settings.options.cluster_token, "decree");
     assert_string_equal(settings.options.clients.list[0].host, "127.0.0.1");
     assert_string_equal(settings.options.cluster.members[0].name, "n1");
-    arguments.as_etcd = true;
+    flags.as_etcd = true;
     read_all();
     assert_string_equal(settings.options.data_dir, "default.etcd");
     assert_string_equal(settings.options.cluster_token, "etcd-cluster");
@@ -211,11 +213,10 @@ static void decree_and_etcd_have_defaults_of_their_own(void **state)
 static void urls_are_a_list(void **state)
 {
     (void)state;
-    give(ETCD_FLAG_LISTEN_CLIENT_URLS,
-         "http://10.0.0.1:2379, http://[::1]:2379/,http://localhost:4001,"
-         "http://10.0.0.1:2379");
-    give(ETCD_FLAG_ADVERTISE_CLIENT_URLS, "http://a.example:2379,http://[fe80::1]:1");
-    give(ETCD_FLAG_LISTEN_PEER_URLS, "http://0.0.0.0:2380");
+    give("listen-client-urls", "http://10.0.0.1:2379, http://[::1]:2379/,http://localhost:4001,"
+                               "http://10.0.0.1:2379");
+    give("advertise-client-urls", "http://a.example:2379,http://[fe80::1]:1");
+    give("listen-peer-urls", "http://0.0.0.0:2380");
     read_all();
     assert_int_equal(settings.options.clients.count, 3);
     assert_string_equal(settings.options.clients.list[1].host, "::1");
@@ -254,11 +255,10 @@ static void a_url_that_decree_can_not_serve_is_an_error(void **state)
         assert_says("--flag: ");
         assert_says(bad[i].words);
     }
-    give(ETCD_FLAG_LISTEN_PEER_URLS, "http://a:1,http://b:1");
+    give("listen-peer-urls", "http://a:1,http://b:1");
     assert_refused("supports one for the other members");
-    give(ETCD_FLAG_LISTEN_CLIENT_URLS,
-         "http://a:1,http://a:2,http://a:3,http://a:4,http://a:5,http://a:6,"
-         "http://a:7,http://a:8,http://a:9");
+    give("listen-client-urls", "http://a:1,http://a:2,http://a:3,http://a:4,http://a:5,http://a:6,"
+                               "http://a:7,http://a:8,http://a:9");
     assert_refused("more than 8 addresses");
 }
 
@@ -298,12 +298,12 @@ static void a_cluster_that_makes_no_sense_is_an_error(void **state)
         assert_says("--initial-cluster: ");
         assert_says(bad[i].words);
     }
-    give(ETCD_FLAG_INITIAL_CLUSTER, "a=http://h:1,b=http://h:2");
-    give(ETCD_FLAG_NAME, "c");
+    give("initial-cluster", "a=http://h:1,b=http://h:2");
+    give("name", "c");
     assert_refused("'c', the --name of this member, is not in --initial-cluster");
-    give(ETCD_FLAG_INITIAL_CLUSTER, "a=http://h:1,b=http://h:2");
+    give("initial-cluster", "a=http://h:1,b=http://h:2");
     assert_refused("--name is missing");
-    give(ETCD_FLAG_INITIAL_CLUSTER, "a=http://h:1,a=http://h:2");
+    give("initial-cluster", "a=http://h:1,a=http://h:2");
     assert_refused("a has 2 URLs");
 }
 
@@ -314,55 +314,55 @@ static void a_bad_name_is_told_as_it_was_given(void **state)
     char *bad[] = {variable, NULL}, *unknown[] = {other, list, NULL};
 
     (void)state;
-    give(ETCD_FLAG_NAME, LONG_HOST LONG_HOST LONG_HOST LONG_HOST);
+    give("name", LONG_HOST LONG_HOST LONG_HOST LONG_HOST);
     assert_refused("--name: 'abcdefghijklm");
     environ = bad;
-    assert_int_equal(etcd_flags_set_from_environment(&arguments.etcd, sentence), 0);
+    assert_int_equal(serve_flags_set_from_environment(&flags, true, sentence), 0);
     assert_refused("ETCD_NAME: 'n 1' is not a valid name of a member; write up to 253 bytes");
     environ = unknown;
-    assert_int_equal(etcd_flags_set_from_environment(&arguments.etcd, sentence), 0);
+    assert_int_equal(serve_flags_set_from_environment(&flags, true, sentence), 0);
     assert_refused("'c', the ETCD_NAME of this member, is not in ETCD_INITIAL_CLUSTER");
 }
 
 static void what_is_advertised_otherwise_is_noticed(void **state)
 {
     (void)state;
-    give(ETCD_FLAG_NAME, "b");
-    give(ETCD_FLAG_INITIAL_CLUSTER, "a=http://h:1,b=http://h:2");
-    give(ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, "http://h:2");
+    give("name", "b");
+    give("initial-cluster", "a=http://h:1,b=http://h:2");
+    give("initial-advertise-peer-urls", "http://h:2");
     read_all();
     assert_false(settings.advertised_otherwise);
     assert_int_equal(settings.options.self, 2);
-    give(ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, "http://h:3");
+    give("initial-advertise-peer-urls", "http://h:3");
     read_all();
     assert_true(settings.advertised_otherwise);
-    give(ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, "http://h:2,http://h:3");
-    give(ETCD_FLAG_INITIAL_CLUSTER, "a=http://h:1,b=http://h:2,b=http://h:3");
-    give(ETCD_FLAG_LISTEN_PEER_URLS, "http://0.0.0.0:3,HTTP://0.0.0.0:2");
+    give("initial-advertise-peer-urls", "http://h:2,http://h:3");
+    give("initial-cluster", "a=http://h:1,b=http://h:2,b=http://h:3");
+    give("listen-peer-urls", "http://0.0.0.0:3,HTTP://0.0.0.0:2");
     read_all();
     assert_int_equal(settings.options.cluster.count, 2);
     assert_int_equal(settings.options.cluster.members[1].port, 2);
     assert_int_equal(settings.options.peers.list[0].port, 2);
-    assert_non_null(settings.adjustments[ETCD_FLAG_INITIAL_CLUSTER]);
+    assert_non_null(settings.adjustments[SETTING(cluster)]);
 }
 
 static void a_new_member_takes_the_list_that_etcdctl_prints(void **state)
 {
     (void)state;
-    give(ETCD_FLAG_DATA_DIR, "/nonexistent");
-    give(ETCD_FLAG_INITIAL_CLUSTER_STATE, "existing");
-    give(ETCD_FLAG_NAME, "b");
-    give(ETCD_FLAG_INITIAL_CLUSTER, "=http://h:4,b=http://h:3,b=http://h:2,a=http://h:1");
-    give(ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, "http://h:3,http://h:2");
-    give(ETCD_FLAG_EXPERIMENTAL_MAX_LEARNERS, "3");
-    give(ETCD_FLAG_STRICT_RECONFIG_CHECK, "false");
-    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), 0);
+    give("data-dir", "/nonexistent");
+    give("initial-cluster-state", "existing");
+    give("name", "b");
+    give("initial-cluster", "=http://h:4,b=http://h:3,b=http://h:2,a=http://h:1");
+    give("initial-advertise-peer-urls", "http://h:3,http://h:2");
+    give("experimental-max-learners", "3");
+    give("strict-reconfig-check", "false");
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
     assert_true(settings.options.join && settings.options.join_exactly);
-    assert_true(settings.options.lenient_changes);
-    assert_int_equal(settings.options.learners_max, 3);
+    assert_false(settings.options.settings.strict_changes);
+    assert_int_equal(settings.options.settings.learners_max, 3);
     assert_int_equal(settings.options.cluster.count, 3);
     assert_int_equal(settings.options.cluster.members[settings.options.self - 1].port, 3);
-    give(ETCD_FLAG_INITIAL_CLUSTER_STATE, "old");
+    give("initial-cluster-state", "old");
     assert_refused("must be new or existing");
 }
 
@@ -371,61 +371,61 @@ static void a_new_member_takes_the_list_that_etcdctl_prints(void **state)
 static void limits_and_times_are_taken_in(void **state)
 {
     (void)state;
-    give(ETCD_FLAG_HEARTBEAT_INTERVAL, "50");
-    give(ETCD_FLAG_ELECTION_TIMEOUT, "500");
-    give(ETCD_FLAG_QUOTA_BACKEND_BYTES, "-1");
-    give(ETCD_FLAG_MAX_REQUEST_BYTES, "10485760");
-    give(ETCD_FLAG_MAX_TXN_OPS, "256");
-    give(ETCD_FLAG_MAX_CONCURRENT_STREAMS, "4294967295");
-    give(ETCD_FLAG_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL, "5s");
-    give(ETCD_FLAG_LOG_LEVEL, "panic");
-    give(ETCD_FLAG_LOG_FORMAT, "console");
+    give("heartbeat-interval", "50");
+    give("election-timeout", "500");
+    give("quota-backend-bytes", "-1");
+    give("max-request-bytes", "10485760");
+    give("max-txn-ops", "256");
+    give("max-concurrent-streams", "4294967295");
+    give("experimental-watch-progress-notify-interval", "5s");
+    give("log-level", "panic");
+    give("log-format", "console");
     read_all();
-    assert_int_equal(settings.options.heartbeat_ms, 50);
-    assert_int_equal(settings.options.election_ms, 500);
-    assert_int_equal(settings.options.quota_bytes, -1);
-    assert_int_equal(settings.options.request_bytes_max, 10485760);
-    assert_int_equal(settings.options.txn_ops_max, 256);
-    assert_int_equal(settings.options.connection_streams_max, 262144);
-    assert_int_equal(settings.options.watch_progress_ms, 5000);
+    assert_int_equal(settings.options.settings.heartbeat_ms, 50);
+    assert_int_equal(settings.options.settings.election_ms, 500);
+    assert_int_equal(settings.options.settings.quota_bytes, -1);
+    assert_int_equal(settings.options.settings.request_bytes_max, 10485760);
+    assert_int_equal(settings.options.settings.txn_ops_max, 256);
+    assert_int_equal(settings.options.settings.connection_streams_max, 262144);
+    assert_int_equal(settings.options.settings.watch_progress_ms, 5000);
     assert_int_equal(settings.level, DECREE_LOG_ERROR);
     assert_int_equal(settings.format, LOG_FORMAT_TEXT);
-    give(ETCD_FLAG_WATCH_PROGRESS_NOTIFY_INTERVAL, "1ns");
-    give(ETCD_FLAG_DEBUG, NULL);
+    give("watch-progress-notify-interval", "1ns");
+    give("debug", NULL);
     read_all();
-    assert_int_equal(settings.options.watch_progress_ms, 100);
+    assert_int_equal(settings.options.settings.watch_progress_ms, 100);
     assert_int_equal(settings.level, DECREE_LOG_DEBUG);
-    give(ETCD_FLAG_WATCH_PROGRESS_NOTIFY_INTERVAL, "0");
-    give(ETCD_FLAG_QUOTA_BACKEND_BYTES, "8.589934592e+09");
-    give(ETCD_FLAG_MAX_REQUEST_BYTES, "33554433");
-    give(ETCD_FLAG_MAX_TXN_OPS, "10_001");
-    give(ETCD_FLAG_LOG_LEVEL, "INFO");
+    give("watch-progress-notify-interval", "0");
+    give("quota-backend-bytes", "8.589934592e+09");
+    give("max-request-bytes", "33554433");
+    give("max-txn-ops", "10_001");
+    give("log-level", "INFO");
     read_all();
-    assert_int_equal(settings.options.watch_progress_ms, 0);
-    assert_int_equal(settings.options.quota_bytes, INT64_C(8589934592));
-    assert_int_equal(settings.options.request_bytes_max, 33554432);
-    assert_int_equal(settings.options.txn_ops_max, 10000);
+    assert_int_equal(settings.options.settings.watch_progress_ms, 600000);
+    assert_int_equal(settings.options.settings.quota_bytes, INT64_C(8589934592));
+    assert_int_equal(settings.options.settings.request_bytes_max, 33554432);
+    assert_int_equal(settings.options.settings.txn_ops_max, 10000);
 }
 
 static void limits_out_of_bounds_are_errors(void **state)
 {
     static const struct {
-        enum etcd_flag flag;
+        const char *flag;
         const char *value;
-    } bad[] = {{ETCD_FLAG_HEARTBEAT_INTERVAL, "0"},
-               {ETCD_FLAG_ELECTION_TIMEOUT, "-5"},
-               {ETCD_FLAG_MAX_REQUEST_BYTES, "-1"},
-               {ETCD_FLAG_MAX_TXN_OPS, "-1"},
-               {ETCD_FLAG_MAX_CONCURRENT_STREAMS, "4294967296"}};
+    } bad[] = {{"heartbeat-interval", "0"},
+               {"election-timeout", "-5"},
+               {"max-request-bytes", "-1"},
+               {"max-txn-ops", "-1"},
+               {"max-concurrent-streams", "4294967296"}};
 
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         give(bad[i].flag, bad[i].value);
         assert_refused("must be a number from");
     }
-    give(ETCD_FLAG_LOG_LEVEL, "loud");
+    give("log-level", "loud");
     assert_refused("must be debug");
-    give(ETCD_FLAG_LOG_FORMAT, "xml");
+    give("log-format", "xml");
     assert_refused("must be text or json");
 }
 
@@ -450,8 +450,8 @@ static void compaction_is_by_hours_by_times_or_by_revisions(void **state)
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
         begin(NULL);
         if (good[i].mode != NULL)
-            give(ETCD_FLAG_AUTO_COMPACTION_MODE, good[i].mode);
-        give(ETCD_FLAG_AUTO_COMPACTION_RETENTION, good[i].retention);
+            give("auto-compaction-mode", good[i].mode);
+        give("auto-compaction-retention", good[i].retention);
         read_all();
         assert_int_equal(settings.options.compaction.mode, good[i].is);
         if (good[i].is == AUTO_COMPACTION_PERIODIC)
@@ -460,17 +460,92 @@ static void compaction_is_by_hours_by_times_or_by_revisions(void **state)
             assert_int_equal(settings.options.compaction.revisions, good[i].revisions);
     }
     begin(NULL);
-    give(ETCD_FLAG_AUTO_COMPACTION_MODE, "sometimes");
+    give("auto-compaction-mode", "sometimes");
     assert_refused("must be periodic or revision");
-    give(ETCD_FLAG_AUTO_COMPACTION_RETENTION, "often");
+    give("auto-compaction-retention", "often");
     assert_refused("must be a number of hours or a time");
-    give(ETCD_FLAG_AUTO_COMPACTION_RETENTION, "-1h");
+    give("auto-compaction-retention", "-1h");
     assert_refused("out of range");
-    give(ETCD_FLAG_AUTO_COMPACTION_RETENTION, "9000000000");
+    give("auto-compaction-retention", "9000000000");
     assert_refused("out of range");
-    give(ETCD_FLAG_AUTO_COMPACTION_MODE, "revision");
-    give(ETCD_FLAG_AUTO_COMPACTION_RETENTION, "many");
+    give("auto-compaction-mode", "revision");
+    give("auto-compaction-retention", "many");
     assert_refused("must be a number of revisions");
+}
+
+static void a_negative_time_is_the_default_with_a_warning(void **state)
+{
+    size_t count = 0;
+
+    (void)state;
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++) {
+        const struct flag_row *row = &flag_rows[setting];
+
+        if (row->kind != KIND_TIME)
+            continue;
+        flags.values[setting_flag(&flags, setting)] = "-1ns";
+        read_all();
+        assert_int_equal(flag_field_number(row, &settings.options.settings),
+                         flag_field_number(row, &flag_defaults));
+        assert_non_null(settings.adjustments[setting]);
+        count++;
+    }
+    assert_true(count >= 3);
+}
+
+static void checks_of_the_store_follow_flags_and_gates(void **state)
+{
+    const struct settings *values = &settings.options.settings;
+
+    (void)state;
+    give("experimental-initial-corrupt-check", "true");
+    give("experimental-corrupt-check-time", "1h");
+    give("compact-hash-check-time", "0");
+    read_all();
+    assert_true(values->check_at_start && !values->check_after_compaction);
+    assert_int_equal(values->check_pass_ms, 3600000);
+    assert_int_equal(values->check_after_compaction_ms, 60000);
+    give("feature-gates", "InitialCorruptCheck=false,CompactHashCheck=true");
+    give("corrupt-check-time", "1ns");
+    read_all();
+    assert_true(!values->check_at_start && values->check_after_compaction);
+    assert_int_equal(values->check_pass_ms, 1);
+}
+
+/* ---- the table ---- */
+
+static void each_row_is_complete(void **state)
+{
+    (void)state;
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++) {
+        const struct flag_row *row = &flag_rows[setting];
+        const char *name = row->own != NULL ? row->own : row->etcd;
+        bool is_number = row->kind == KIND_NUMBER || row->kind == KIND_LONG;
+
+        assert_non_null(name);
+        if (row->own != NULL && (row->help == NULL || row->group == 0))
+            fail_msg("--%s needs a .help and a .group", name);
+        if (row->help != NULL && (row->word == NULL) != (row->kind == KIND_SWITCH))
+            fail_msg("--%s needs a .word, unless it is a switch", name);
+        if (is_number && row->most <= row->least)
+            fail_msg("--%s needs a .most above its .least", name);
+        if (row->kind == KIND_NUMBER &&
+            (row->least < 0 || (row->cap != 0 ? row->cap : row->most) > UINT32_MAX))
+            fail_msg("the values of --%s need the kind LONG", name);
+    }
+}
+
+static void no_two_flags_have_one_name(void **state)
+{
+    (void)state;
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
+        const char *name = flag_name(flag);
+
+        for (unsigned other = 0; name != NULL && other < flag; other++)
+            if (flag_name(other) != NULL && strcmp(flag_name(other), name) == 0)
+                fail_msg("two rows have the name --%s", name);
+        assert_true(name == NULL || strlen("ETCD_") + strlen(name) < FLAG_LABEL_BYTES);
+    }
 }
 
 int main(void)
@@ -493,6 +568,10 @@ int main(void)
         cmocka_unit_test_setup(limits_and_times_are_taken_in, begin),
         cmocka_unit_test_setup(limits_out_of_bounds_are_errors, begin),
         cmocka_unit_test_setup(compaction_is_by_hours_by_times_or_by_revisions, begin),
+        cmocka_unit_test_setup(a_negative_time_is_the_default_with_a_warning, begin),
+        cmocka_unit_test_setup(checks_of_the_store_follow_flags_and_gates, begin),
+        cmocka_unit_test_setup(each_row_is_complete, begin),
+        cmocka_unit_test_setup(no_two_flags_have_one_name, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,13 +10,14 @@
 
 #include <cmocka.h>
 
+#include "serve_arguments.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
 
 #define PAIR "--cert-file=c --key-file=k "
 #define PEER_PAIR "--peer-cert-file=c --peer-key-file=k "
 
-static struct serve_arguments arguments;
+static struct serve_flags flags;
 static struct serve_settings settings;
 static char sentence[SENTENCE_BYTES];
 
@@ -30,9 +31,9 @@ static int read_line(const char *line)
     (void)snprintf(text, sizeof(text), "serve --data=/nonexistent %s", line);
     for (char *word = strtok_r(text, " ", &rest); word != NULL; word = strtok_r(NULL, " ", &rest))
         words[count++] = word;
-    arguments = (struct serve_arguments){0};
-    serve_arguments_parse(&arguments, "decree serve", count, words);
-    return serve_settings_read(&settings, &arguments, sentence);
+    flags = (struct serve_flags){0};
+    serve_arguments_parse(&flags, "decree serve", count, words);
+    return serve_settings_read(&settings, &flags, sentence);
 }
 
 static const struct serve_options *options_of(const char *line)
@@ -102,16 +103,16 @@ static void defaults_of_etcd_do_not_weaken_certs(void **state)
 {
     (void)state;
     options_of("--certs=/");
-    arguments.as_etcd = true;
-    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), 0);
+    flags.as_etcd = true;
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
     assert_false(settings.options.clients.list[0].has_plain);
 
     assert_null(options_of("--certs=/ --client-cert-auth=false")->tls.clients.ca_file);
-    arguments.etcd.from_file = true;
-    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), DECREE_INVALID);
-    arguments.etcd.from_file = false;
-    arguments.etcd.from_variable[ETCD_FLAG_CLIENT_CERT_AUTH] = true;
-    assert_int_equal(serve_settings_read(&settings, &arguments, sentence), DECREE_INVALID);
+    flags.file = "etcd.yml";
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), DECREE_INVALID);
+    flags.file = NULL;
+    flags.from_variable[FLAG(SETTING(cert_auth), FLAG_ETCD)] = true;
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), DECREE_INVALID);
     assert_non_null(strstr(sentence, "ETCD_CLIENT_CERT_AUTH"));
 }
 
@@ -146,7 +147,7 @@ static void flags_for_users_reach_the_options(void **state)
     assert_false(auth->common_names);
     options_of(PAIR "--client-cert-auth --bcrypt-cost=32");
     assert_true(auth->common_names);
-    assert_int_equal(auth->bcrypt_cost, 0);
+    assert_int_equal(auth->bcrypt_cost, 10);
 }
 
 static void a_new_member_gets_the_same_rules(void **state)
@@ -156,17 +157,23 @@ static void a_new_member_gets_the_same_rules(void **state)
     (void)state;
     options_of(PEER_PAIR "--peer-client-cert-auth --peer-cert-allowed-hostname=*.a "
                          "--peer-allow-plaintext --reset-root-password=secret");
-    arguments.security.certs = "my certs/n1/";
-    shared_flags_write(&settings.options, &arguments, text);
+    settings.options.settings.certs = "my certs/n1/";
+    shared_flags_write(&settings.options, &flags, text);
     assert_string_equal(text, " " PEER_PAIR "--peer-client-cert-auth=true "
                               "--peer-cert-allowed-hostname=\\*.a --peer-allow-plaintext "
                               "--certs my\\ certs/");
     options_of("--cors=http://a --host-whitelist=b,c --auto-compaction-retention=1h "
                "--strict-reconfig-check=false --experimental-watch-progress-notify-interval=5s");
-    shared_flags_write(&settings.options, &arguments, text);
+    shared_flags_write(&settings.options, &flags, text);
     assert_string_equal(text,
                         " --watch-progress-notify-interval 5000ms --auto-compaction-retention=1h "
                         "--strict-reconfig-check=false --cors=http://a --host-whitelist=b,c");
+    options_of(
+        "--console=false --public-member-list --max-txn-ops=0 --max-request-bytes=1e9 --spin-us=1 --election-timeout=500 --transport=http");
+    shared_flags_write(&settings.options, &flags, text);
+    assert_string_equal(
+        text,
+        " --transport http --election-ms 500 --max-request-bytes 33554432 --public-member-list --console=false");
 }
 
 int main(void)

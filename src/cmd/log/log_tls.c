@@ -86,21 +86,25 @@ static const char *log_tls_value(const struct log_tls *tls, size_t index)
 
 int log_tls_read(struct log_tls *tls, struct serve_tls_options *options, char *error_text)
 {
-    struct etcd_flags etcd = {0};
-    const struct tls_flags flags = {
-        .etcd = &etcd, .certs = log_tls_value(tls, CERTS), .data_dir = ""};
+    struct serve_flags given = {0};
+    struct settings settings;
+    const struct tls_flags flags = {.given = &given, .settings = &settings, .data_dir = ""};
+    const char *notes[SETTING_COUNT];
     int error;
 
+    given.values[FLAG(SETTING(certs), FLAG_OWN)] = log_tls_value(tls, CERTS);
     for (size_t i = FIRST_OF_ETCD; i < LOG_TLS_SETTINGS; i++) {
-        enum etcd_flag flag = etcd_flags_find(SETTINGS[i].name, strlen(SETTINGS[i].name));
+        unsigned flag = flag_find(SETTINGS[i].name, strlen(SETTINGS[i].name));
 
-        assert(flag < ETCD_FLAG_COUNT);
-        etcd.values[flag] = log_tls_value(tls, i);
+        assert(flag < FLAG_COUNT);
+        given.values[flag] = log_tls_value(tls, i);
     }
     options->clients_allow_plain = strcmp(tls->values[CLIENTS_PLAIN], "true") == 0;
     options->peers_allow_plain = strcmp(tls->values[PEERS_PLAIN], "true") == 0;
-    error = tls_flags_read(&flags, TLS_SIDE_CLIENTS, &tls->client_paths, &options->clients,
-                           error_text);
+    error = serve_flags_read(&given, &settings, notes, error_text);
+    if (error == 0)
+        error = tls_flags_read(&flags, TLS_SIDE_CLIENTS, &tls->client_paths, &options->clients,
+                               error_text);
     if (error != 0)
         return error;
     return tls_flags_read(&flags, TLS_SIDE_PEERS, &tls->peer_paths, &options->peers, error_text);

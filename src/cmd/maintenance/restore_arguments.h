@@ -8,7 +8,7 @@
 #include "serve_arguments.h"
 
 struct restore_arguments {
-    struct serve_arguments serve; /* has the file too */
+    struct serve_flags serve; /* has the file too */
     struct client_settings client;
     int64_t bump;
     bool marks_compacted;

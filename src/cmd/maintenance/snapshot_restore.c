@@ -204,8 +204,9 @@ static int make_journal(struct restoring *restoring)
     if (error != 0)
         return error;
     (void)cluster_spec_identity(
-        &options->cluster, token, options->prepare_quorum > 0 ? options->prepare_quorum : majority,
-        options->vote_quorum > 0 ? options->vote_quorum : majority, identity);
+        &options->cluster, token,
+        options->settings.prepare_quorum > 0 ? options->settings.prepare_quorum : majority,
+        options->settings.vote_quorum > 0 ? options->settings.vote_quorum : majority, identity);
     error = disk_journal_open(&journal, &disk, &store_error);
     if (error != 0)
         return sentence_fail(restoring->sentence, error, "%s", store_error.text);
@@ -306,13 +307,13 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
 static int restore_read_settings(struct restoring *restoring,
                                  const struct restore_arguments *arguments)
 {
-    const struct serve_arguments *serve = &arguments->serve;
+    const struct serve_flags *serve = &arguments->serve;
 
     restoring->file = serve->snapshot;
     restoring->bump = arguments->bump;
     restoring->fs = fs_system();
-    restoring->names_cluster = serve->cluster != NULL || serve->token != NULL ||
-                               etcd_flags_given(&serve->etcd, ETCD_FLAG_INITIAL_CLUSTER);
+    restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
+                               setting_has_own(serve, SETTING(token));
     return serve_settings_read(&restoring->settings, serve, restoring->sentence);
 }
 

@@ -14,7 +14,7 @@
 #include "exit_status.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
-#include "peer_listener.h"
+#include "serve_arguments.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
 #include "version.h"
@@ -26,43 +26,41 @@ static int serve_complain(const char *command, int error, const char *sentence)
     return exit_status(error);
 }
 
-static void log_settings(const struct serve_settings *settings,
-                         const struct serve_arguments *arguments, const struct logger *logger)
+static void log_settings(const struct serve_settings *settings, const struct serve_flags *flags,
+                         const struct logger *logger)
 {
     const struct serve_options *options = &settings->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    char label[ETCD_FLAG_LABEL_BYTES];
 
-    if (arguments->config_file != NULL)
+    if (flags->file != NULL)
         log_info(
             logger, "config_file",
             "path=\"%s\" reason=\"with a configuration file, other flags and variables of etcd have no "
             "effect\"",
-            arguments->config_file);
-    etcd_flags_tell(&arguments->etcd, logger);
-    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
-        if (settings->adjustments[flag] != NULL)
+            flags->file);
+    serve_flags_tell(flags, logger);
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (settings->adjustments[setting] != NULL)
             log_warn(logger, "flag_adjusted", "flag=%s reason=\"%s\"",
-                     etcd_flags_label(&arguments->etcd, flag, label), settings->adjustments[flag]);
+                     setting_label(flags, setting).text, settings->adjustments[setting]);
     if (settings->advertised_otherwise)
         log_warn(logger, "advertised_otherwise", "advertised=%s used=%s://%s:%u",
-                 arguments->etcd.values[ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS],
+                 options->settings.advertise_peer_urls,
                  serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
     if (settings->skips_peer_urls)
         log_info(logger, "peer_url_unused",
                  "used=%s:%u reason=\"decree listens for members on one address\"",
                  options->peers.list[0].host, (unsigned)options->peers.list[0].port);
-    serve_security_warn(options, &arguments->etcd);
+    serve_security_warn(options, flags);
     data_folder_log_other(options);
 }
 
 /* One address is enough: the next start meets the next one. */
-static void explain_busy_port(const struct serve_arguments *arguments,
-                              const struct serve_options *options)
+static void explain_busy_port(const struct serve_flags *flags, const struct serve_options *options)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    bool is_etcd = arguments->as_etcd;
+    bool is_etcd = flags->as_etcd;
 
     for (size_t i = 0; i < options->clients.count; i++)
         if (busy_port_explain(options->clients.list[i].host, options->clients.list[i].port,
@@ -86,12 +84,12 @@ static void explain_busy_port(const struct serve_arguments *arguments,
                                 is_etcd ? "--initial-cluster" : "--cluster");
 }
 
-static int serve_with(const struct serve_arguments *arguments, const char *command)
+static int serve_with(const struct serve_flags *flags, const char *command)
 {
     struct serve_settings settings;
     struct logger_stderr logger;
     char sentence[SENTENCE_BYTES], shared_flags[SHARED_FLAGS_BYTES];
-    int error = serve_settings_read(&settings, arguments, sentence), status;
+    int error = serve_settings_read(&settings, flags, sentence), status;
 
     if (error == 0 && settings.options.failpoints_host != NULL &&
         !failpoint_host_is_safe(settings.options.failpoints_host, sentence))
@@ -102,39 +100,39 @@ static int serve_with(const struct serve_arguments *arguments, const char *comma
         error = auth_options_check(&settings.options.auth, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
-    if (arguments->cluster == NULL)
-        peer_listener_fall_back(&settings);
+    if (!setting_has_own(flags, SETTING(cluster)))
+        serve_settings_fall_back(&settings);
     logger_stderr_init(&logger, settings.level, settings.format);
     settings.options.logger = &logger.logger;
-    shared_flags_write(&settings.options, arguments, shared_flags);
+    shared_flags_write(&settings.options, flags, shared_flags);
     settings.options.shared_flags = shared_flags;
-    log_settings(&settings, arguments, &logger.logger);
+    log_settings(&settings, flags, &logger.logger);
     member_memory_prepare_process(&settings.options.memory_limit);
     error = serve_run(&settings.options, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);
     if (error == DECREE_IO && strstr(sentence, "cannot listen") != NULL)
-        explain_busy_port(arguments, &settings.options);
+        explain_busy_port(flags, &settings.options);
     return status;
 }
 
-static int serve(struct serve_arguments *arguments, const char *command, int argc, char **argv)
+static int serve(struct serve_flags *flags, const char *command, int argc, char **argv)
 {
     int status;
 
     signal(SIGHUP, SIG_IGN); /* until the member handles it */
-    serve_arguments_parse(arguments, command, argc, argv);
-    status = serve_with(arguments, command);
-    etcd_flags_release(&arguments->etcd);
+    serve_arguments_parse(flags, command, argc, argv);
+    status = serve_with(flags, command);
+    serve_flags_release(flags);
     return status;
 }
 
 int cmd_serve(int argc, char **argv)
 {
-    struct serve_arguments arguments = {0};
+    struct serve_flags flags = {0};
 
-    return serve(&arguments, "decree serve", argc, argv);
+    return serve(&flags, "decree serve", argc, argv);
 }
 
 /* ---- as etcd ---- */
@@ -149,10 +147,9 @@ static bool is_named_etcd(const char *path)
 static bool is_etcd_flag(const char *word)
 {
     const char *name = word + (word[0] == '-') + (word[0] == '-' && word[1] == '-');
-    enum etcd_flag flag = etcd_flags_find(name, strcspn(name, "="));
+    unsigned flag = flag_find(name, strcspn(name, "="));
 
-    return word[0] == '-' && flag != ETCD_FLAG_COUNT &&
-           etcd_flag_rows[flag].kind != ETCD_FLAG_OBSOLETE;
+    return word[0] == '-' && flag != FLAG_COUNT && flag_row(flag)->kind != KIND_OBSOLETE;
 }
 
 bool serve_is_etcd(int argc, char **argv)
@@ -162,7 +159,7 @@ bool serve_is_etcd(int argc, char **argv)
 
 int serve_as_etcd(int argc, char **argv)
 {
-    struct serve_arguments arguments = {.as_etcd = true};
+    struct serve_flags flags = {.as_etcd = true};
     const char *command = is_named_etcd(argv[0]) ? "etcd" : "decree";
 
     for (int i = 1; i < argc; i++) {
@@ -177,5 +174,5 @@ int serve_as_etcd(int argc, char **argv)
                 command, argv[1]);
         return EXIT_USAGE;
     }
-    return serve(&arguments, command, argc, argv);
+    return serve(&flags, command, argc, argv);
 }

@@ -120,8 +120,9 @@ static bool data_folder_is_own(const char *folder, const struct serve_options *o
         snapshot_base_find(folder, options->cluster_token, token, &is_restored, error_text) != 0)
         return false;
     (void)cluster_spec_identity(
-        &options->cluster, token, options->prepare_quorum > 0 ? options->prepare_quorum : majority,
-        options->vote_quorum > 0 ? options->vote_quorum : majority, cluster);
+        &options->cluster, token,
+        options->settings.prepare_quorum > 0 ? options->settings.prepare_quorum : majority,
+        options->settings.vote_quorum > 0 ? options->settings.vote_quorum : majority, cluster);
     return strcmp(identity.cluster_token, cluster) == 0 &&
            strcmp(identity.member_name, cluster_spec_name(&options->cluster, options->self)) == 0;
 }

@@ -15,28 +15,9 @@
 
 #define VALUES_BYTES_MAX (1u << 18)
 #define MAPPINGS_MAX 64u /* that are read; each use of an anchor counts */
+#define CONFIG_FILE_FLAG FLAG(SETTING(config_file), FLAG_ETCD)
 
 enum config_section { SECTION_TOP = 1, SECTION_CLIENT, SECTION_PEER };
-
-static const struct {
-    const char *key;
-    enum etcd_flag client, peer;
-} SECTION_KEYS[] = {
-    {"cert-file", ETCD_FLAG_CERT_FILE, ETCD_FLAG_PEER_CERT_FILE},
-    {"key-file", ETCD_FLAG_KEY_FILE, ETCD_FLAG_PEER_KEY_FILE},
-    {"client-cert-file", ETCD_FLAG_CLIENT_CERT_FILE, ETCD_FLAG_PEER_CLIENT_CERT_FILE},
-    {"client-key-file", ETCD_FLAG_CLIENT_KEY_FILE, ETCD_FLAG_PEER_CLIENT_KEY_FILE},
-    {"client-cert-auth", ETCD_FLAG_CLIENT_CERT_AUTH, ETCD_FLAG_PEER_CLIENT_CERT_AUTH},
-    {"peer-client-cert-auth", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_CLIENT_CERT_AUTH},
-    {"trusted-ca-file", ETCD_FLAG_TRUSTED_CA_FILE, ETCD_FLAG_PEER_TRUSTED_CA_FILE},
-    {"ca-file", ETCD_FLAG_CA_FILE, ETCD_FLAG_PEER_CA_FILE},
-    {"crl-file", ETCD_FLAG_CLIENT_CRL_FILE, ETCD_FLAG_PEER_CRL_FILE},
-    {"auto-tls", ETCD_FLAG_AUTO_TLS, ETCD_FLAG_PEER_AUTO_TLS},
-    {"allowed-cn", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_CERT_ALLOWED_CN},
-    {"allowed-hostname", ETCD_FLAG_CLIENT_CERT_ALLOWED_HOSTNAME,
-     ETCD_FLAG_PEER_CERT_ALLOWED_HOSTNAME},
-    {"skip-client-san-verification", ETCD_FLAG_COUNT, ETCD_FLAG_PEER_SKIP_CLIENT_SAN_VERIFICATION},
-};
 
 static const char *const NULL_WORDS[] = {"", "~", "null", NULL};
 static const char *const TRUE_WORDS[] = {"true", "yes", "y", "on", NULL};
@@ -45,15 +26,15 @@ static const char *const FALSE_WORDS[] = {"false", "no", "n", "off", NULL};
 struct config {
     struct yaml_text text;
     yaml_document_t document;
-    struct etcd_flags *flags;
-    enum config_section origins[ETCD_FLAG_COUNT];
-    const yaml_node_t *parents[ETCD_FLAG_COUNT]; /* the mapping that has set the flag last */
-    size_t values_size;                          /* of flags->file_text */
+    struct serve_flags *flags;
+    enum config_section origins[FLAG_COUNT];
+    const yaml_node_t *parents[FLAG_COUNT]; /* the mapping that has set the flag last */
+    size_t values_size;                     /* of flags->file_text */
     unsigned mappings;
 };
 
 struct config_entry {
-    char key[ETCD_FLAG_LABEL_BYTES]; /* in lower case, and safe to print */
+    char key[FLAG_LABEL_BYTES]; /* in lower case, and safe to print */
     bool has_lookalike;
     yaml_mark_t mark;
     const yaml_node_t *parent, *value;
@@ -145,11 +126,11 @@ static int config_append(struct config *config, const struct config_entry *entry
 }
 
 /* The value as the command line would have it. */
-static int config_value(struct config *config, const struct config_entry *entry,
-                        enum etcd_flag flag, const char **ret_value)
+static int config_value(struct config *config, const struct config_entry *entry, unsigned flag,
+                        const char **ret_value)
 {
     const char *value = config->flags->file_text + config->values_size;
-    bool is_switch = etcd_flag_rows[flag].kind == ETCD_FLAG_SWITCH;
+    bool is_switch = flag_row(flag)->kind == KIND_SWITCH;
     size_t count = node_item_count(entry->value);
     int error = 0;
 
@@ -169,7 +150,7 @@ static int config_value(struct config *config, const struct config_entry *entry,
 }
 
 static int config_set(struct config *config, enum config_section section,
-                      const struct config_entry *entry, enum etcd_flag flag)
+                      const struct config_entry *entry, unsigned flag)
 {
     const char *elsewhere = config->origins[flag] != section ? config->flags->values[flag] : NULL;
     const char *value = "";
@@ -192,21 +173,27 @@ static int config_set(struct config *config, enum config_section section,
             "'%s' has different values inside and outside of its section; check the indentation",
             entry->key);
     config->origins[flag] = section;
-    if (etcd_flags_set(config->flags, flag, value, why) != 0)
+    if (serve_flags_set(config->flags, flag, value, why) != 0)
         return yaml_text_fail(&config->text, entry->mark, "%s", why);
     return 0;
 }
 
 /* ---- keys ---- */
 
-static enum etcd_flag config_find_flag(enum config_section section, const char *key)
+static unsigned config_find_flag(enum config_section section, const char *key)
 {
     if (section == SECTION_TOP)
-        return etcd_flags_find(key, strlen(key));
-    for (size_t i = 0; i < sizeof(SECTION_KEYS) / sizeof(SECTION_KEYS[0]); i++)
-        if (strcmp(SECTION_KEYS[i].key, key) == 0)
-            return section == SECTION_PEER ? SECTION_KEYS[i].peer : SECTION_KEYS[i].client;
-    return ETCD_FLAG_COUNT;
+        return flag_find(key, strlen(key));
+    for (unsigned i = 0; i < FLAG_ROWS; i++) {
+        const struct flag_row *row = &flag_rows[i];
+        const char *known = section == SECTION_PEER ? row->peer_key : row->client_key;
+
+        if (known != NULL && strcmp(known, key) == 0)
+            return FLAG(i, FLAG_ETCD);
+        if (known != NULL && row->older_key != NULL && strcmp(row->older_key, key) == 0)
+            return FLAG(i, row->older != NULL ? FLAG_OLDER : FLAG_ETCD);
+    }
+    return FLAG_COUNT;
 }
 
 static bool entry_asks(const struct config_entry *entry)
@@ -264,13 +251,13 @@ static bool config_is_misspelt_section(struct config *config, const struct confi
 static int config_take_unknown(struct config *config, enum config_section section,
                                const struct config_entry *entry)
 {
-    struct etcd_flags *flags = config->flags;
+    struct serve_flags *flags = config->flags;
 
     if (entry->has_lookalike)
         return yaml_text_fail(&config->text, entry->mark, "'%s' is unknown", entry->key);
     if (strcmp(entry->key, "discovery-config") == 0 && entry_asks(entry))
         return yaml_text_fail(&config->text, entry->mark, "'%s' is not supported: %s", entry->key,
-                              etcd_flag_rows[ETCD_FLAG_DISCOVERY].help);
+                              flag_row(flag_find("discovery", strlen("discovery")))->why_not);
     if (section != SECTION_TOP && entry_asks(entry))
         return yaml_text_fail(
             &config->text, entry->mark,
@@ -282,7 +269,7 @@ static int config_take_unknown(struct config *config, enum config_section sectio
             &config->text, entry->mark,
             "'%s' is unknown here; settings of TLS belong in client-transport-security or peer-transport-security",
             entry->key);
-    if (flags->unknown_count < ETCD_UNKNOWN_KEYS_MAX) {
+    if (flags->unknown_count < FLAG_UNKNOWN_KEYS_MAX) {
         memcpy(flags->unknown[flags->unknown_count].key, entry->key, sizeof(entry->key));
         flags->unknown[flags->unknown_count].line = entry->mark.line + 1;
     }
@@ -311,9 +298,9 @@ static int config_merge(struct config *config, enum config_section section, cons
 static int config_take_entry(struct config *config, enum config_section section,
                              const struct config_entry *entry)
 {
-    enum etcd_flag flag = config_find_flag(section, entry->key);
+    unsigned flag = config_find_flag(section, entry->key);
 
-    if (flag != ETCD_FLAG_COUNT && flag != ETCD_FLAG_CONFIG_FILE)
+    if (flag != FLAG_COUNT && flag != CONFIG_FILE_FLAG)
         return config_set(config, section, entry, flag);
     if (section == SECTION_TOP && strcmp(entry->key, "client-transport-security") == 0)
         return config_take_mapping(config, SECTION_CLIENT, entry->value);
@@ -354,24 +341,23 @@ static int config_take_mapping(struct config *config, enum config_section sectio
 
 /* ---- the file ---- */
 
-static bool flag_asks_for_tls(const struct etcd_flags *flags, enum etcd_flag flag)
+static bool flag_asks_for_tls(const struct serve_flags *flags, unsigned flag)
 {
-    const struct etcd_flag_row *row = &etcd_flag_rows[flag];
+    const struct flag_row *row = flag_row(flag);
 
-    if (row->use != ETCD_FLAG_GUARDS || !name_concerns_tls(row->name))
-        return false;
-    return row->kind == ETCD_FLAG_SWITCH ? etcd_flags_is_on(flags, flag, false)
-                                         : etcd_flags_given(flags, flag);
+    return flag_is_given(flags, flag) && row->group == GROUP_SECURITY &&
+           name_concerns_tls(flag_name(flag)) &&
+           (row->kind != KIND_SWITCH || setting_number(flags, flag / FLAG_NAMES, false) != 0);
 }
 
-static int config_check_replaced(const struct config *config, const struct etcd_flags *replaced)
+static int config_check_replaced(const struct config *config, const struct serve_flags *replaced)
 {
-    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++)
         if (flag_asks_for_tls(replaced, flag) && !flag_asks_for_tls(config->flags, flag))
             return sentence_fail(
                 config->text.error_text, DECREE_INVALID,
                 "--%s has no effect beside %.200s, and a port would lack its protection; set it in that file",
-                etcd_flag_rows[flag].name, config->text.path);
+                flag_name(flag), config->text.path);
     return 0;
 }
 
@@ -386,21 +372,31 @@ static int config_check_unread(const struct config *config)
         "a second document has no effect, and a port would lack its protection; remove the '---' before it");
 }
 
-int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const char *text,
+static void config_drop_flags(struct serve_flags *flags)
+{
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
+        if (flag_is_own(flag))
+            continue;
+        flags->is_ignored[flag] = flags->values[flag] != NULL && flag != CONFIG_FILE_FLAG &&
+                                  !flag_row(flag)->wins_over_file;
+        flags->values[flag] = NULL;
+    }
+}
+
+int etcd_config_file_parse(struct serve_flags *flags, const char *path, const char *text,
                            char *sentence)
 {
     struct config config = {.text = {path, text, sentence}, .flags = flags};
-    struct etcd_flags fresh = {.from_file = true, .file_text = malloc(VALUES_BYTES_MAX)};
-    const struct etcd_flags replaced = *flags;
+    const struct serve_flags replaced = *flags;
     const yaml_node_t *root;
     int error;
 
     assert(flags->file_text == NULL);
-    if (fresh.file_text == NULL)
+    flags->file = path;
+    flags->file_text = malloc(VALUES_BYTES_MAX);
+    if (flags->file_text == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
-    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++)
-        fresh.is_ignored[flag] = flag != ETCD_FLAG_CONFIG_FILE && flags->values[flag] != NULL;
-    *flags = fresh;
+    config_drop_flags(flags);
     error = yaml_text_load(&config.text, &config.document, &flags->unread_line);
     if (error != 0)
         return error;
@@ -409,10 +405,13 @@ int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const cha
     if (error == 0 && root != NULL)
         error = config_take_mapping(&config, SECTION_TOP, root);
     yaml_document_delete(&config.document);
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++)
+        if (flag_row(flag)->wins_over_file && replaced.values[flag] != NULL)
+            flags->values[flag] = replaced.values[flag];
     return error == 0 ? config_check_replaced(&config, &replaced) : error;
 }
 
-int etcd_config_file_read(struct etcd_flags *flags, const char *path, char *sentence)
+int etcd_config_file_read(struct serve_flags *flags, const char *path, char *sentence)
 {
     char *text = NULL;
     int error = text_file_read(path, sentence, &text);

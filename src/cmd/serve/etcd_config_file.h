@@ -12,14 +12,14 @@
 #ifndef DECREE_CMD_ETCD_CONFIG_FILE_H
 #define DECREE_CMD_ETCD_CONFIG_FILE_H
 
-#include "etcd_flags.h"
+#include "serve_flags.h"
 
-/* Replaces all flags by those of the file, as etcd does. etcd_flags_release() frees them, also after an
+/* Replaces etcd's flags by those of the file, as etcd does. serve_flags_release() frees them, also after an
  * error. Errors: IO, INVALID, NOMEM; sentence holds SENTENCE_BYTES. */
-int etcd_config_file_read(struct etcd_flags *flags, const char *path, char *sentence);
+int etcd_config_file_read(struct serve_flags *flags, const char *path, char *sentence);
 
-/* The same for the decoded text of a file. */
-int etcd_config_file_parse(struct etcd_flags *flags, const char *path, const char *text,
+/* The same for the decoded text of a file. Both borrow path. */
+int etcd_config_file_parse(struct serve_flags *flags, const char *path, const char *text,
                            char *sentence);
 
 #endif

@@ -3,7 +3,6 @@
 #ifndef DECREE_CMD_SERVE_SECURITY_H
 #define DECREE_CMD_SERVE_SECURITY_H
 
-#include "security_arguments.h"
 #include "serve_options.h"
 #include "tls_flags.h"
 
@@ -14,12 +13,11 @@ struct serve_security { /* the texts that the options borrow */
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };
 
-/* options has its addresses, members and data folder already. Errors: INVALID. */
+/* options has its settings, addresses, members and data folder already. Errors: INVALID. */
 int serve_security_read(struct serve_security *security, struct serve_options *options,
-                        const struct security_arguments *own, const struct etcd_flags *etcd,
-                        char *error_text);
+                        const struct serve_flags *flags, char *error_text);
 
 /* Warns of flags without effect, and of client addresses that stay without TLS. */
-void serve_security_warn(const struct serve_options *options, const struct etcd_flags *etcd);
+void serve_security_warn(const struct serve_options *options, const struct serve_flags *flags);
 
 #endif

@@ -1,181 +1,104 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.c -- see serve_settings.h.
- *
- * Where an option of decree and a flag of etcd say the same, one of them is enough, and both are an error;
- * but a variable of etcd gives way to either.
- */
+/* serve_settings.c -- see serve_settings.h. */
 #include "serve_settings.h"
 
-#include <assert.h>
 #include <ctype.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "cpu_quota.h"
 #include "data_folder.h"
 #include "embedded_pages.h"
 #include "etcd_urls.h"
 #include "founders_file.h"
-#include "peer_listener.h"
-#include "serve_checks.h"
-#include "serve_limits.h"
+#include "go_values.h"
+#include "memory_budget.h"
+#include "text_number.h"
 
-#define SPIN_US_DEFAULT 250u
-#define LISTEN_DEFAULT "127.0.0.1:2379"
 #define PEERS_DEFAULT "127.0.0.1:2380"
 #define NAME_DEFAULT "n1"
-#define DATA_DEFAULT "decree.data"
-#define TOKEN_DEFAULT "decree"
 #define ETCD_LISTEN_DEFAULT "localhost:2379"
 #define ETCD_PEERS_DEFAULT "http://localhost:2380"
 #define ETCD_NAME_DEFAULT "default"
-#define ETCD_TOKEN_DEFAULT "etcd-cluster"
-#define MS_MAX 3600000
+#define GATE_BYTES 128u
+#define MEMORY_BYTES_MAX 1e18
+#define MS_NS INT64_C(1000000)
+#define HOUR_MS INT64_C(3600000)
 
 struct reading {
-    const struct serve_arguments *arguments;
-    const struct etcd_flags *etcd;
+    const struct serve_flags *flags;
     struct serve_settings *settings;
     struct serve_options *options;
+    struct settings *values;
     char *sentence;
     bool prefers_advertised; /* the list may have an earlier address of this member */
-    char label[ETCD_FLAG_LABEL_BYTES];
 };
 
-static const char *label_of(struct reading *reading, enum etcd_flag flag)
-{
-    return etcd_flags_label(reading->etcd, flag, reading->label);
-}
-
-/* The flag's value is to be used: it was given, and the option of decree for the same was not. */
-static bool uses(const struct reading *reading, enum etcd_flag flag, bool own_given)
-{
-    return etcd_flags_given(reading->etcd, flag) &&
-           !(own_given && reading->etcd->from_variable[flag]);
-}
-
-static int not_both(struct reading *reading, const char *own, bool own_given, enum etcd_flag flag)
-{
-    if (own_given && uses(reading, flag, own_given))
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "%s and --%s have the same meaning; give only one of them", own,
-                             etcd_flag_rows[flag].name);
-    return 0;
-}
-
-static int check_conflicts(struct reading *reading)
-{
-    const struct serve_arguments *arguments = reading->arguments;
-    const struct {
-        const char *own;
-        bool given;
-        enum etcd_flag flag;
-    } pairs[] = {{"--cluster", arguments->cluster != NULL, ETCD_FLAG_INITIAL_CLUSTER},
-                 {"--listen", arguments->listen != NULL, ETCD_FLAG_LISTEN_CLIENT_URLS},
-                 {"--data", arguments->data != NULL, ETCD_FLAG_DATA_DIR},
-                 {"--cluster-token", arguments->token != NULL, ETCD_FLAG_INITIAL_CLUSTER_TOKEN},
-                 {"--heartbeat-ms", arguments->heartbeat_ms != 0, ETCD_FLAG_HEARTBEAT_INTERVAL},
-                 {"--election-ms", arguments->election_ms != 0, ETCD_FLAG_ELECTION_TIMEOUT}};
-    int error = 0;
-
-    for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]) && error == 0; i++)
-        error = not_both(reading, pairs[i].own, pairs[i].given, pairs[i].flag);
-    return error;
-}
-
-/* The option of decree, else the flag, else the default. */
-static const char *serve_settings_choose(const struct reading *reading, const char *own,
-                                         enum etcd_flag flag, const char *otherwise)
-{
-    if (own != NULL)
-        return own;
-    return etcd_flags_given(reading->etcd, flag) ? reading->etcd->values[flag] : otherwise;
-}
-
-/* A number between least and most; *ret_number stays if it was not given. */
-static int serve_settings_read_number(struct reading *reading, enum etcd_flag flag, int64_t least,
-                                      int64_t most, int64_t *ret_number)
-{
-    return etcd_flags_number_within(reading->etcd, flag, least, most, ret_number,
-                                    reading->sentence);
-}
+#define LABEL(reading, field) setting_label((reading)->flags, SETTING(field)).text
+#define HAS_OWN(reading, field) setting_has_own((reading)->flags, SETTING(field))
 
 /* ---- who ---- */
 
-static const char *given_name(const struct reading *reading)
-{
-    return serve_settings_choose(reading, NULL, ETCD_FLAG_NAME,
-                                 reading->arguments->as_etcd ? ETCD_NAME_DEFAULT : NULL);
-}
-
-static const char *list_label(struct reading *reading)
-{
-    return reading->arguments->cluster != NULL ||
-                   !etcd_flags_given(reading->etcd, ETCD_FLAG_INITIAL_CLUSTER)
-               ? "--cluster"
-               : label_of(reading, ETCD_FLAG_INITIAL_CLUSTER);
-}
-
 static int check_name(struct reading *reading)
 {
-    const char *name = given_name(reading);
+    const char *name = reading->values->name;
 
     if (name == NULL || cluster_name_is_valid(name))
         return 0;
     return sentence_fail(reading->sentence, DECREE_INVALID,
                          "%s: '%.100s' is not a valid name of a member; write " CLUSTER_NAME_RULE,
-                         label_of(reading, ETCD_FLAG_NAME), name);
+                         LABEL(reading, name), name);
 }
 
 /* A cluster of this member alone, where nothing else was said. */
 static int read_alone(struct reading *reading)
 {
-    const char *name = given_name(reading) == NULL ? NAME_DEFAULT : given_name(reading);
-    const char *url = serve_settings_choose(reading, NULL, ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS,
-                                            reading->arguments->as_etcd ? ETCD_PEERS_DEFAULT
-                                                                        : "http://" PEERS_DEFAULT);
+    const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
+    const char *url = reading->values->advertise_peer_urls;
     char alone[2 * CLUSTER_ENTRY_BYTES];
 
+    if (url == NULL)
+        url = reading->flags->as_etcd ? ETCD_PEERS_DEFAULT : "http://" PEERS_DEFAULT;
     url += strspn(url, ", ");
     snprintf(alone, sizeof(alone), "%s=%.*s", name, (int)strcspn(url, ","), url);
-    return etcd_cluster_parse(label_of(reading, ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS), alone,
+    return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone,
                               &reading->options->cluster, reading->sentence);
 }
 
 /* Sample files spell out etcd's default list. etcd then treats it as not given, whatever the member's name. */
-static bool has_initial_cluster(const struct reading *reading)
+static bool has_list(const struct reading *reading)
 {
-    const char *list = etcd_flags_text(reading->etcd, ETCD_FLAG_INITIAL_CLUSTER),
-               *name = given_name(reading);
+    const char *list = reading->values->cluster, *name = reading->values->name;
 
-    return list != NULL && (name == NULL || strcmp(name, ETCD_NAME_DEFAULT) == 0 ||
-                            strcmp(list, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0);
+    return list != NULL &&
+           (HAS_OWN(reading, cluster) || name == NULL || strcmp(name, ETCD_NAME_DEFAULT) == 0 ||
+            strcmp(list, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0);
 }
 
 static int serve_settings_read_cluster(struct reading *reading)
 {
-    const char *own = reading->arguments->cluster;
+    struct serve_options *options = reading->options;
+    const char *list = reading->values->cluster;
 
-    if (own != NULL)
-        return cluster_spec_parse(&reading->options->cluster, own, false, reading->sentence);
-    if (!has_initial_cluster(reading))
+    if (HAS_OWN(reading, cluster))
+        return cluster_spec_parse(&options->cluster, list, false, reading->sentence);
+    if (!has_list(reading))
         return read_alone(reading);
-    if (reading->options->join && !reading->arguments->join)
-        return etcd_cluster_parse_printed(label_of(reading, ETCD_FLAG_INITIAL_CLUSTER),
-                                          reading->etcd->values[ETCD_FLAG_INITIAL_CLUSTER],
-                                          &reading->options->cluster,
-                                          &reading->options->join_exactly, reading->sentence);
-    return etcd_cluster_parse(label_of(reading, ETCD_FLAG_INITIAL_CLUSTER),
-                              reading->etcd->values[ETCD_FLAG_INITIAL_CLUSTER],
-                              &reading->options->cluster, reading->sentence);
+    if (options->join && !reading->values->join)
+        return etcd_cluster_parse_printed(LABEL(reading, cluster), list, &options->cluster,
+                                          &options->join_exactly, reading->sentence);
+    return etcd_cluster_parse(LABEL(reading, cluster), list, &options->cluster, reading->sentence);
 }
 
 static int find_self(struct reading *reading)
 {
     struct serve_options *options = reading->options;
-    const char *name = given_name(reading);
-    char label[ETCD_FLAG_LABEL_BYTES];
+    const char *name = reading->values->name;
 
     if (name == NULL && options->cluster.count == 1)
         name = options->cluster.members[0].name;
@@ -185,9 +108,9 @@ static int find_self(struct reading *reading)
     if (name == NULL)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "--name is missing: the name of this member in the cluster");
-    return sentence_fail(
-        reading->sentence, DECREE_INVALID, "'%s', the %s of this member, is not in %s", name,
-        etcd_flags_label(reading->etcd, ETCD_FLAG_NAME, label), list_label(reading));
+    return sentence_fail(reading->sentence, DECREE_INVALID,
+                         "'%s', the %s of this member, is not in %s", name, LABEL(reading, name),
+                         LABEL(reading, cluster));
 }
 
 static int read_listed_members(struct reading *reading)
@@ -197,15 +120,10 @@ static int read_listed_members(struct reading *reading)
     return error == 0 ? find_self(reading) : error;
 }
 
-static bool has_list(const struct reading *reading)
-{
-    return reading->arguments->cluster != NULL || has_initial_cluster(reading);
-}
-
 /* The host compares the name with that of the folder. */
 static void use_folder_members(struct reading *reading, const struct folder_members *known)
 {
-    const char *name = serve_settings_choose(reading, NULL, ETCD_FLAG_NAME, NULL);
+    const char *name = setting_text(reading->flags, SETTING(name));
     struct cluster_member *self = &reading->options->cluster.members[known->self - 1];
 
     reading->options->cluster = known->cluster;
@@ -218,11 +136,12 @@ static void use_folder_members(struct reading *reading, const struct folder_memb
 
 /* etcd's flags count only at the first start. decree's own options must fit the folder until the members
  * change, which exposes a start with the wrong folder. */
-static bool folder_is_trusted(const struct serve_arguments *own, const struct folder_members *known)
+static bool folder_is_trusted(const struct serve_flags *flags, const struct folder_members *known)
 {
-    return known->have_changed ||
-           (known->have_identity && own->cluster == NULL && own->token == NULL &&
-            own->prepare_quorum == 0 && own->vote_quorum == 0);
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
+            return known->have_changed;
+    return known->have_changed || known->have_identity;
 }
 
 /* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
@@ -233,7 +152,7 @@ static int read_restored_members(struct reading *reading, int list_error)
     if (reading->options->cluster.count == 1 &&
         data_folder_awaits_members(reading->options->data_dir))
         reading->options->join = false; /* it has nobody to join */
-    if (reading->arguments->cluster != NULL || reading->arguments->token != NULL ||
+    if (HAS_OWN(reading, cluster) || HAS_OWN(reading, token) ||
         !founders_file_read(reading->options->data_dir, &founders,
                             reading->settings->restored_token))
         return list_error;
@@ -252,7 +171,7 @@ static int read_members(struct reading *reading)
     int error = read_listed_members(reading);
 
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
-        !folder_is_trusted(reading->arguments, &known))
+        !folder_is_trusted(reading->flags, &known))
         return read_restored_members(reading, error);
     reading->options->join = true;
     if (error != 0 || !has_list(reading))
@@ -262,25 +181,25 @@ static int read_members(struct reading *reading)
 }
 
 /* Adds the URLs that a flag of etcd has, if it is given. */
-static int read_urls(struct reading *reading, enum etcd_flag flag,
+static int read_urls(struct reading *reading, enum setting setting,
                      struct serve_addresses *addresses)
 {
-    if (!etcd_flags_given(reading->etcd, flag))
+    const char *text = setting_text(reading->flags, setting);
+    struct flag_label label = setting_label(reading->flags, setting);
+
+    if (text == NULL)
         return 0;
-    if (flag != ETCD_FLAG_LISTEN_PEER_URLS && flag != ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS)
-        return etcd_urls_parse_clients(label_of(reading, flag), reading->etcd->values[flag],
-                                       addresses, reading->sentence);
-    return etcd_urls_parse(label_of(reading, flag), reading->etcd->values[flag], addresses,
-                           reading->sentence);
+    if (setting == SETTING(listen_peer_urls) || setting == SETTING(advertise_peer_urls))
+        return etcd_urls_parse(label.text, text, addresses, reading->sentence);
+    return etcd_urls_parse_clients(label.text, text, addresses, reading->sentence);
 }
 
 /* The members find each other by --initial-cluster; what is advertised should be the same. */
 static int read_advertised_peers(struct reading *reading)
 {
-    const enum etcd_flag flag = ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS;
     struct cluster_member *self;
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, flag, &advertised);
+    int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
     if (error != 0 || advertised.count == 0)
         return error;
@@ -299,13 +218,12 @@ static int read_advertised_peers(struct reading *reading)
 /* A name that was copied by mistake looks like a second URL. As in etcd, the member must advertise its URLs. */
 static int check_repeated_names(struct reading *reading)
 {
-    const enum etcd_flag flag = ETCD_FLAG_INITIAL_CLUSTER;
     const struct serve_options *options = reading->options;
-    const char *list = etcd_flags_text(reading->etcd, flag);
+    const char *list = reading->values->cluster;
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, ETCD_FLAG_INITIAL_ADVERTISE_PEER_URLS, &advertised);
+    int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
-    if (error != 0 || list == NULL || reading->arguments->cluster != NULL)
+    if (error != 0 || list == NULL || HAS_OWN(reading, cluster))
         return error;
     for (uint32_t i = 0; i < options->cluster.count; i++) {
         const char *name = options->cluster.members[i].name;
@@ -317,64 +235,123 @@ static int check_repeated_names(struct reading *reading)
             return sentence_fail(
                 reading->sentence, DECREE_INVALID,
                 "%s: %s has %zu URLs; give each member its own name, or list them all in --initial-advertise-peer-urls",
-                label_of(reading, flag), name, count);
-        reading->settings->adjustments[flag] =
+                LABEL(reading, cluster), name, count);
+        reading->settings->adjustments[SETTING(cluster)] =
             "a name has several URLs, and only its first is used";
     }
     return 0;
 }
 
+/* ---- the one address on which the member listens for the others ---- */
+
+static int listener_rank(const struct serve_address *address, const struct cluster_member *self)
+{
+    const char *host = address->host;
+    bool is_loopback = strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0 ||
+                       strcmp(host, "localhost") == 0;
+
+    if (address->port == self->port && strcmp(host, self->host) == 0)
+        return 4;
+    return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
+}
+
+/* Removes the addresses that connections to self do not reach. Several remain if the choice is unclear. */
+static void listener_choose(struct serve_addresses *addresses, const struct cluster_member *self)
+{
+    size_t count = 0;
+    int best = 0;
+
+    for (size_t i = 0; i < addresses->count; i++) {
+        int rank = listener_rank(&addresses->list[i], self);
+
+        if (rank > best) {
+            best = rank;
+            count = 0;
+        }
+        if (rank == best)
+            addresses->list[count++] = addresses->list[i];
+    }
+    addresses->count = count;
+}
+
+static bool listener_can_bind(const char *host)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *list;
+    bool can_bind = false;
+
+    if (getaddrinfo(host, NULL, &hints, &list) != 0)
+        return false;
+    for (const struct addrinfo *at = list; at != NULL && !can_bind; at = at->ai_next) {
+        int probe = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+        if (probe < 0)
+            continue;
+        can_bind = bind(probe, at->ai_addr, at->ai_addrlen) == 0;
+        (void)close(probe);
+    }
+    freeaddrinfo(list);
+    return can_bind;
+}
+
+void serve_settings_fall_back(struct serve_settings *settings)
+{
+    struct serve_options *options = &settings->options;
+    const struct cluster_member *self = &options->cluster.members[options->self - 1];
+    struct folder_members known;
+
+    if (options->peers.count > 0 || options->cluster.count > 1 || listener_can_bind(self->host) ||
+        (data_folder_read_members(options->data_dir, &known) && known.cluster.count > 1))
+        return;
+    options->peers.list[options->peers.count++] = (struct serve_address){.host = "127.0.0.1",
+                                                                         .port = self->port};
+    settings->adjustments[SETTING(listen_peer_urls)] =
+        "this machine lacks the advertised address, so the member listens on 127.0.0.1; set the flag before adding members";
+}
+
 static int read_peers(struct reading *reading)
 {
-    const enum etcd_flag flag = ETCD_FLAG_LISTEN_PEER_URLS;
     struct serve_addresses *peers = &reading->options->peers;
-    int error = read_urls(reading, flag, peers);
+    int error = read_urls(reading, SETTING(listen_peer_urls), peers);
 
     reading->settings->skips_peer_urls = peers->count > 1;
-    peer_listener_choose(peers, &reading->options->cluster.members[reading->options->self - 1]);
+    listener_choose(peers, &reading->options->cluster.members[reading->options->self - 1]);
     if (error == 0 && peers->count > 1)
         error = sentence_fail(
             reading->sentence, DECREE_INVALID,
             "%s has %zu URLs; decree supports one for the other members, such as http://0.0.0.0:2380",
-            label_of(reading, flag), peers->count);
+            LABEL(reading, listen_peer_urls), peers->count);
     return error;
 }
 
 /* ---- where ---- */
 
 /* As in etcd, --cert-file leaves etcd's default address without TLS; --certs does not. */
-static const char *default_clients(const struct serve_arguments *arguments)
-{
-    if (!arguments->as_etcd)
-        return LISTEN_DEFAULT;
-    return arguments->security.certs != NULL ? ETCD_LISTEN_DEFAULT : "http://" ETCD_LISTEN_DEFAULT;
-}
-
 static int read_clients(struct reading *reading)
 {
     struct serve_addresses *clients = &reading->options->clients;
-    const enum etcd_flag flag = ETCD_FLAG_LISTEN_CLIENT_URLS,
-                         more = ETCD_FLAG_LISTEN_CLIENT_HTTP_URLS;
-    const char *own = reading->arguments->listen;
+    const char *text = reading->values->listen;
+    bool is_given = setting_text(reading->flags, SETTING(listen)) != NULL;
     int error;
 
-    if (own == NULL && etcd_flags_given(reading->etcd, flag))
-        error = read_urls(reading, flag, clients);
+    if (!is_given && reading->flags->as_etcd)
+        text = reading->values->certs != NULL ? ETCD_LISTEN_DEFAULT : "http://" ETCD_LISTEN_DEFAULT;
+    if (is_given && !HAS_OWN(reading, listen))
+        error = read_urls(reading, SETTING(listen), clients);
     else
-        error = addresses_parse(own == NULL ? default_clients(reading->arguments) : own, clients,
-                                reading->sentence);
-    return error == 0 ? read_urls(reading, more, clients) : error;
+        error = addresses_parse(text, clients, reading->sentence);
+    return error == 0 ? read_urls(reading, SETTING(listen_http_urls), clients) : error;
 }
 
 static int read_metrics(struct reading *reading)
 {
-    return read_urls(reading, ETCD_FLAG_LISTEN_METRICS_URLS, &reading->options->metrics);
+    return read_urls(reading, SETTING(listen_metrics_urls), &reading->options->metrics);
 }
 
 static int read_advertised_clients(struct reading *reading)
 {
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, ETCD_FLAG_ADVERTISE_CLIENT_URLS, &advertised);
+    int error = read_urls(reading, SETTING(advertise_client_urls), &advertised);
 
     if (error != 0 || advertised.count == 0)
         return error;
@@ -387,11 +364,8 @@ static int read_advertised_clients(struct reading *reading)
 /* Earlier releases have made data under the variable with its quotes and blanks, and these data stay in use. */
 static int read_token(struct reading *reading)
 {
-    const enum etcd_flag flag = ETCD_FLAG_INITIAL_CLUSTER_TOKEN;
-    const struct serve_arguments *own = reading->arguments;
-    const char *raw = own->token == NULL && reading->etcd->from_variable[flag]
-                          ? getenv(label_of(reading, flag))
-                          : NULL;
+    bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
+    const char *raw = is_variable ? getenv(LABEL(reading, token)) : NULL;
     struct serve_options *options = reading->options;
 
     if (reading->settings->restored_token[0] != '\0')
@@ -399,106 +373,176 @@ static int read_token(struct reading *reading)
     else if (raw != NULL && data_folder_has_token(options->data_dir, raw))
         options->cluster_token = raw;
     else
-        options->cluster_token = serve_settings_choose(
-            reading, own->token, flag, own->as_etcd ? ETCD_TOKEN_DEFAULT : TOKEN_DEFAULT);
+        options->cluster_token = reading->values->token;
     return 0;
 }
 
 static int read_data(struct reading *reading)
 {
-    const char *data = serve_settings_choose(reading, reading->arguments->data, ETCD_FLAG_DATA_DIR,
-                                             NULL);
-    char *by_name = reading->settings->data_dir;
+    struct serve_settings *settings = reading->settings;
 
-    if (data == NULL && reading->arguments->as_etcd) {
-        snprintf(by_name, sizeof(reading->settings->data_dir), "%s.etcd", given_name(reading));
-        data = by_name;
+    reading->options->data_dir = reading->values->data;
+    if (reading->flags->as_etcd && setting_text(reading->flags, SETTING(data)) == NULL) {
+        snprintf(settings->data_dir, sizeof(settings->data_dir), "%s.etcd", reading->values->name);
+        reading->options->data_dir = settings->data_dir;
     }
-    reading->options->data_dir = data == NULL ? DATA_DEFAULT : data;
     return 0;
 }
 
 /* A member that has data starts whatever this says, as in etcd. */
 static int read_state(struct reading *reading)
 {
-    const enum etcd_flag flag = ETCD_FLAG_INITIAL_CLUSTER_STATE;
-    const char *state = serve_settings_choose(reading, NULL, flag, "new");
-    bool is_existing = strcmp(state, "existing") == 0;
+    const char *state = reading->values->cluster_state;
 
-    if (!is_existing && strcmp(state, "new") != 0)
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "%s must be new or existing, not '%.100s'", label_of(reading, flag),
-                             state);
-    reading->options->join = is_existing || reading->arguments->join;
-    reading->options->force_new_cluster = etcd_flags_is_on(reading->etcd,
-                                                           ETCD_FLAG_FORCE_NEW_CLUSTER, false);
+    reading->options->join = reading->values->join ||
+                             (state != NULL && strcmp(state, "existing") == 0);
     return 0;
 }
 
 static int read_hosts(struct reading *reading)
 {
-    const struct serve_arguments *arguments = reading->arguments;
     int error = 0;
 
-    if (arguments->failpoints != NULL) {
+    if (reading->values->failpoints != NULL) {
         reading->options->failpoints_host = reading->settings->failpoints_host;
         error = cluster_address_parse(reading->settings->failpoints_host,
-                                      &reading->options->failpoints_port, arguments->failpoints,
-                                      true, reading->sentence);
+                                      &reading->options->failpoints_port,
+                                      reading->values->failpoints, true, reading->sentence);
     }
-    if (error == 0 && arguments->log != NULL) {
+    if (error == 0 && reading->values->log_listen != NULL) {
         reading->options->log_host = reading->settings->log_host;
         error = cluster_address_parse(reading->settings->log_host, &reading->options->log_port,
-                                      arguments->log, true, reading->sentence);
+                                      reading->values->log_listen, true, reading->sentence);
     }
     return error;
 }
 
 /* ---- how ---- */
 
-static int serve_settings_read_times(struct reading *reading)
+/* gate: NAME=BOOL, with blanks around both; it is cut up. Returns false if one of the two gates has no such value. */
+static bool read_gate(struct reading *reading, char *gate)
 {
-    int64_t heartbeat_ms = reading->arguments->heartbeat_ms;
-    int64_t election_ms = reading->arguments->election_ms;
-    int error = 0;
+    char *rest;
+    const char *name = strtok_r(gate, "= ", &rest);
+    const char *value = name == NULL ? NULL : strtok_r(NULL, "= ", &rest);
 
-    if (heartbeat_ms == 0)
-        error = serve_settings_read_number(reading, ETCD_FLAG_HEARTBEAT_INTERVAL, 1, MS_MAX,
-                                           &heartbeat_ms);
-    if (error == 0 && election_ms == 0)
-        error = serve_settings_read_number(reading, ETCD_FLAG_ELECTION_TIMEOUT, 1, MS_MAX,
-                                           &election_ms);
-    reading->options->heartbeat_ms = (uint32_t)heartbeat_ms;
-    reading->options->election_ms = (uint32_t)election_ms;
-    return error;
+    if (name == NULL)
+        return true;
+    if (value == NULL)
+        value = "";
+    if (strcmp(name, "InitialCorruptCheck") == 0)
+        return go_bool_parse(value, &reading->values->check_at_start);
+    if (strcmp(name, "CompactHashCheck") == 0)
+        return go_bool_parse(value, &reading->values->check_after_compaction);
+    reading->settings->adjustments[SETTING(feature_gates)] =
+        "only the gates InitialCorruptCheck and CompactHashCheck have an effect";
+    return true;
 }
 
-static int read_limits(struct reading *reading)
+static int read_gates(struct reading *reading)
 {
-    if (serve_checks_read(reading->settings, reading->etcd, reading->sentence) != 0)
-        return DECREE_INVALID;
-    return serve_limits_read(reading->settings, reading->etcd, reading->sentence);
+    const char *rest = reading->values->feature_gates;
+    char gate[GATE_BYTES];
+
+    while (rest != NULL && *rest != '\0') {
+        size_t size = strcspn(rest, ",");
+
+        (void)snprintf(gate, sizeof(gate), "%.*s", (int)(size < GATE_BYTES ? size : GATE_BYTES - 1),
+                       rest);
+        if (!read_gate(reading, gate))
+            return sentence_fail(reading->sentence, DECREE_INVALID,
+                                 "%s has '%.*s'; write NAME=true or NAME=false",
+                                 LABEL(reading, feature_gates), (int)size, rest);
+        rest += size + (rest[size] == ',');
+    }
+    return 0;
 }
 
-static int read_change_rules(struct reading *reading)
+/* A bare number means hours, or revisions; it is decimal even with a leading zero. Anything else is a time. */
+static int read_retention(struct reading *reading)
 {
-    enum etcd_flag flag = etcd_flags_given(reading->etcd, ETCD_FLAG_MAX_LEARNERS)
-                              ? ETCD_FLAG_MAX_LEARNERS
-                              : ETCD_FLAG_EXPERIMENTAL_MAX_LEARNERS;
-    int64_t learners = 0;
-    int error = serve_settings_read_number(reading, flag, 0, INT32_MAX, &learners);
+    const char *text = reading->values->retention;
+    bool by_revision = strcmp(reading->values->compaction_mode, "revision") == 0;
+    struct auto_compaction_options *options = &reading->options->compaction;
+    int64_t amount;
+    bool is_number = text_number_parse(text, &amount) || go_number_parse(text, &amount);
 
-    reading->options->learners_max = (uint32_t)learners;
-    reading->options->lenient_changes = !etcd_flags_is_on(reading->etcd,
-                                                          ETCD_FLAG_STRICT_RECONFIG_CHECK, true);
-    return error;
+    if (!is_number && !go_duration_parse(text, &amount))
+        return sentence_fail(reading->sentence, DECREE_INVALID,
+                             "%s must be a number of %s, not '%.100s'", LABEL(reading, retention),
+                             by_revision ? "revisions" : "hours or a time such as 30m", text);
+    if (amount < 0 ||
+        (is_number && !by_revision && amount > (int64_t)AUTO_COMPACTION_PERIOD_MS_MAX / HOUR_MS))
+        return sentence_fail(reading->sentence, DECREE_INVALID, "%s is out of range: '%.100s'",
+                             LABEL(reading, retention), text);
+    if (amount == 0)
+        return 0;
+    if (by_revision && !is_number)
+        reading->settings->adjustments[SETTING(retention)] =
+            "as in etcd, the mode revision keeps one revision for each nanosecond of a time; give a number, or the mode periodic";
+    options->mode = by_revision ? AUTO_COMPACTION_REVISION : AUTO_COMPACTION_PERIODIC;
+    options->revisions = amount;
+    if (!by_revision)
+        options->period_ms = (uint64_t)(is_number ? amount * HOUR_MS : (amount - 1) / MS_NS + 1);
+    return 0;
+}
+
+/* K, M, G and T count in 1024s as in Docker and systemd, also with "i" or "iB"; with "B" they count in
+ * 1000s. Returns 0 for an unknown unit. */
+static double memory_unit_bytes(const char *unit)
+{
+    static const char PREFIXES[] = "kKmMgGtT";
+    const char *prefix = unit[0] != '\0' ? strchr(PREFIXES, unit[0]) : NULL;
+    double factor = 1024, bytes = 1;
+
+    if (prefix == NULL)
+        return unit[0] == '\0' || strcasecmp(unit, "B") == 0 ? 1 : 0;
+    if (strcasecmp(unit + 1, "B") == 0)
+        factor = 1000;
+    else if (unit[1] != '\0' && strcasecmp(unit + 1, "i") != 0 && strcasecmp(unit + 1, "iB") != 0)
+        return 0;
+    for (ptrdiff_t i = 0; i <= (prefix - PREFIXES) / 2; i++)
+        bytes *= factor;
+    return bytes;
+}
+
+static int read_memory_limit(struct reading *reading)
+{
+    const char *text = reading->values->memory_limit;
+    double bytes = 0;
+    char *unit;
+
+    if (text != NULL && text[0] != '\0' && strcmp(text, "0") != 0) {
+        bytes = strtod(text, &unit);
+        bytes *= memory_unit_bytes(unit + (unit[0] == ' '));
+        if (!(bytes > 0 && bytes < MEMORY_BYTES_MAX))
+            return sentence_fail(reading->sentence, DECREE_INVALID,
+                                 "%s must be a size such as 200MiB or 2GB, not '%.100s'",
+                                 LABEL(reading, memory_limit), text);
+        if (bytes < (double)MEMORY_LIMIT_BYTES_MIN)
+            return sentence_fail(
+                reading->sentence, DECREE_INVALID,
+                "%s must be at least 64MiB, not '%.100s'; a bare number counts bytes",
+                LABEL(reading, memory_limit), text);
+    }
+    reading->options->memory_limit = memory_limit_find("", (uint64_t)bytes);
+    return 0;
+}
+
+/* Polling would use up a small quota, and the kernel would then stop the member until the next period. */
+static int read_spin(struct reading *reading)
+{
+    if (!HAS_OWN(reading, spin_us) &&
+        (uv_available_parallelism() < 2 || cpu_quota_percent("") < 200))
+        reading->values->spin_us = 0;
+    return 0;
 }
 
 /* ---- what it tells ---- */
 
 static int read_level(struct reading *reading)
 {
-    const char *given = serve_settings_choose(reading, NULL, ETCD_FLAG_LOG_LEVEL, "info");
+    const char *given = reading->values->log_level;
     char lower[16] = "";
     const char *level = lower;
 
@@ -510,36 +554,27 @@ static int read_level(struct reading *reading)
     if (reading->settings->level == 0)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s must be debug, info, warn or error, not '%.100s'",
-                             label_of(reading, ETCD_FLAG_LOG_LEVEL), given);
-    if (etcd_flags_is_on(reading->etcd, ETCD_FLAG_DEBUG, false))
+                             LABEL(reading, log_level), given);
+    if (reading->values->debug)
         reading->settings->level = DECREE_LOG_DEBUG;
     return 0;
 }
 
 static int read_format(struct reading *reading)
 {
-    const char *format = serve_settings_choose(reading, NULL, ETCD_FLAG_LOG_FORMAT, "text");
+    const char *format = reading->values->log_format;
 
     if (strcmp(format, "json") != 0 && strcmp(format, "text") != 0 &&
         strcmp(format, "console") != 0)
         return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "%s must be text or json, not '%.100s'",
-                             label_of(reading, ETCD_FLAG_LOG_FORMAT), format);
+                             "%s must be text or json, not '%.100s'", LABEL(reading, log_format),
+                             format);
     reading->settings->format = format[0] == 'j' ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT;
     return 0;
 }
 
-/* Polling would use up a small quota, and the kernel would then stop the member until the next period. */
-static uint32_t serve_settings_spin_us(const struct serve_arguments *arguments)
-{
-    if (arguments->has_spin)
-        return arguments->spin_us;
-    return uv_available_parallelism() >= 2 && cpu_quota_percent("") >= 200 ? SPIN_US_DEFAULT : 0;
-}
-
-/* Those that need the ones before. */
-static int (*const STEPS[])(struct reading *) = {check_conflicts,
-                                                 read_level,
+/* A step may need those before it. */
+static int (*const STEPS[])(struct reading *) = {read_level,
                                                  read_format,
                                                  check_name,
                                                  read_data,
@@ -552,43 +587,30 @@ static int (*const STEPS[])(struct reading *) = {check_conflicts,
                                                  read_peers,
                                                  read_advertised_clients,
                                                  read_hosts,
-                                                 serve_settings_read_times,
-                                                 read_limits,
-                                                 read_change_rules,
-                                                 read_token};
+                                                 read_gates,
+                                                 read_retention,
+                                                 read_token,
+                                                 read_memory_limit,
+                                                 read_spin};
 
-int serve_settings_read(struct serve_settings *ret_settings,
-                        const struct serve_arguments *arguments, char *sentence)
+int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                        char *sentence)
 {
-    struct reading reading = {.arguments = arguments,
-                              .etcd = &arguments->etcd,
-                              .settings = ret_settings,
-                              .options = &ret_settings->options,
-                              .sentence = sentence};
     struct serve_options *options = &ret_settings->options;
+    struct reading reading = {.flags = flags,
+                              .settings = ret_settings,
+                              .options = options,
+                              .values = &options->settings,
+                              .sentence = sentence};
+    int error;
 
     *ret_settings = (struct serve_settings){0};
-    for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
-        int error = STEPS[i](&reading);
-
-        if (error != 0)
-            return error;
-    }
-    options->cors = serve_settings_choose(&reading, NULL, ETCD_FLAG_CORS, NULL);
-    options->host_whitelist = serve_settings_choose(&reading, NULL, ETCD_FLAG_HOST_WHITELIST, NULL);
-    if (etcd_flags_is_on(&arguments->etcd, ETCD_FLAG_CONSOLE, true))
+    error = serve_flags_read(flags, &options->settings, ret_settings->adjustments, sentence);
+    for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]) && error == 0; i++)
+        error = STEPS[i](&reading);
+    if (options->settings.console)
         options->console = &embedded_console;
-    options->network = arguments->network;
-    options->prepare_quorum = arguments->prepare_quorum;
-    options->vote_quorum = arguments->vote_quorum;
-    options->register_versions = arguments->register_versions;
-    options->journal_bytes = arguments->journal_bytes;
-    options->cached_writes = arguments->cached_writes;
-    options->spin_us = serve_settings_spin_us(arguments);
-    if (serve_limits_read_memory(options, arguments->memory_limit, sentence) != 0)
-        return DECREE_INVALID;
-    if (arguments->is_offline)
-        return 0;
-    return serve_security_read(&ret_settings->security, options, &arguments->security,
-                               &arguments->etcd, sentence);
+    if (error != 0 || flags->is_offline)
+        return error;
+    return serve_security_read(&ret_settings->security, options, flags, sentence);
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.h -- from the words of the command line to what serve.h wants to know. */
+/* serve_settings.h -- from the flags to what serve.h wants to know: the settings, and what follows from several of
+ * them and from the data folder. */
 #ifndef DECREE_CMD_SERVE_SETTINGS_H
 #define DECREE_CMD_SERVE_SETTINGS_H
 
 #include "logger_stderr.h"
 #include "serve.h"
-#include "serve_arguments.h"
+#include "serve_flags.h"
 #include "serve_listen.h"
 #include "serve_security.h"
 #include "snapshot_file.h"
@@ -18,15 +19,19 @@ struct serve_settings {
     bool advertised_otherwise; /* --initial-advertise-peer-urls is not what --initial-cluster has */
     bool skips_peer_urls;      /* of --listen-peer-urls */
     const char
-        *adjustments[ETCD_FLAG_COUNT]; /* why a flag has another effect than it says, or NULL */
+        *adjustments[SETTING_COUNT]; /* why a flag has another effect than it says, or NULL */
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];
     char restored_token[SNAPSHOT_TOKEN_BYTES]; /* empty: the flags decide */
     char data_dir[CLUSTER_NAME_BYTES + 8];     /* if it follows from the name */
     char client_urls[SERVE_URLS_BYTES];
 };
 
-/* Borrows from arguments. A decree_error: sentence, of SENTENCE_BYTES, says what is wrong. */
-int serve_settings_read(struct serve_settings *ret_settings,
-                        const struct serve_arguments *arguments, char *sentence);
+/* Borrows from flags. A decree_error: sentence, of SENTENCE_BYTES, says what is wrong. */
+int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                        char *sentence);
+
+/* etcd listens on localhost by default, so a single member may advertise an address that its machine lacks, as
+ * in a container. This gives such a member the same default. It may resolve a name. */
+void serve_settings_fall_back(struct serve_settings *settings);
 
 #endif

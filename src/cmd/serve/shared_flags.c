@@ -29,33 +29,41 @@ static void shared_append_word(char *text, const char *word, size_t size)
                       word[i]);
 }
 
-/* The limits, and the settings that must be the same on all members and are not in the roster. */
-static void shared_append_protocol(char *text, const struct serve_options *options)
+/* A flag that has only led to the default is left out. */
+static void shared_append_used(char *text, const struct serve_flags *flags,
+                               const struct settings *settings, enum setting setting)
 {
-    const struct {
-        const char *name;
-        int64_t value;
-    } flags[] = {{"heartbeat-ms", options->heartbeat_ms},
-                 {"election-ms", options->election_ms},
-                 {"register-versions", (int64_t)options->register_versions},
-                 {"quota-backend-bytes", options->quota_bytes},
-                 {"max-request-bytes", (int64_t)options->request_bytes_max},
-                 {"max-txn-ops", (int64_t)options->txn_ops_max},
-                 {"max-concurrent-streams", options->connection_streams_max},
-                 {"max-user-requests", options->auth.user_requests_max},
-                 {"max-header-bytes", options->header_bytes_max},
-                 {"max-headers", options->header_count_max},
-                 {"request-read-ms", options->request_ms},
-                 {"max-learners", options->learners_max}};
+    const struct flag_row *row = &flag_rows[setting];
+    const char *name = row->own != NULL ? row->own : row->etcd;
+    int64_t given;
 
-    if (options->network == PEER_NETWORK_HTTP || options->network == PEER_NETWORK_GRPC)
-        shared_append(text, " --transport %s",
-                      options->network == PEER_NETWORK_HTTP ? "http" : "grpc");
-    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
-        if (flags[i].value != 0)
-            shared_append(text, " --%s %" PRId64, flags[i].name, flags[i].value);
-    if (options->watch_progress_ms != 0)
-        shared_append(text, " --watch-progress-notify-interval %ums", options->watch_progress_ms);
+    if (row->kind == KIND_TEXT || row->kind == KIND_PATH) {
+        const char *value = flag_field_text(row, settings),
+                   *usual = flag_field_text(row, &flag_defaults);
+
+        if (usual != NULL && strcmp(value, usual) == 0)
+            return;
+        shared_append(text, " --%s ", name);
+        shared_append_word(text, value, strlen(value));
+        return;
+    }
+    given = setting_number(flags, setting, 0);
+    if (row->kind == KIND_SWITCH) {
+        if (given != flag_field_number(row, &flag_defaults))
+            shared_append(text, " --%s%s", name, given != 0 ? "" : "=false");
+    } else if (!(given == 0 && row->zero_is_default) && !(given < 0 && row->kind == KIND_TIME)) {
+        shared_append(text, " --%s %" PRId64 "%s", name, flag_field_number(row, settings),
+                      row->kind == KIND_TIME ? "ms" : "");
+    }
+}
+
+static void shared_append_all_used(char *text, const struct serve_flags *flags,
+                                   const struct settings *settings, bool switches)
+{
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (flag_rows[setting].sharing == SHARED_AS_USED && setting_text(flags, setting) != NULL &&
+            (flag_rows[setting].kind == KIND_SWITCH) == switches)
+            shared_append_used(text, flags, settings, setting);
 }
 
 /* The folder of a new member lies beside this member's. */
@@ -71,42 +79,24 @@ static void shared_append_certs(char *text, const char *folder)
     shared_append_word(text, folder, size);
 }
 
-/* Without these, clients or the store would fare differently at the new member, or while it leads. */
-static bool shared_is_rule(enum etcd_flag flag)
-{
-    static const enum etcd_flag rules[] = {
-        ETCD_FLAG_CORS, ETCD_FLAG_HOST_WHITELIST, ETCD_FLAG_AUTO_COMPACTION_MODE,
-        ETCD_FLAG_AUTO_COMPACTION_RETENTION, ETCD_FLAG_STRICT_RECONFIG_CHECK};
-
-    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-        if (flag == rules[i])
-            return true;
-    return etcd_flag_rows[flag].use == ETCD_FLAG_GUARDS;
-}
-
-void shared_flags_write(const struct serve_options *options,
-                        const struct serve_arguments *arguments, char *text)
+void shared_flags_write(const struct serve_options *options, const struct serve_flags *flags,
+                        char *text)
 {
     text[0] = '\0';
-    shared_append_protocol(text, options);
-    for (enum etcd_flag flag = 0; flag < ETCD_FLAG_COUNT; flag++) {
-        const char *value = etcd_flags_text(&arguments->etcd, flag);
-
-        if (value == NULL || !shared_is_rule(flag))
+    shared_append_all_used(text, flags, &options->settings, false);
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
+        if (flag_row(flag)->sharing != SHARED_AS_GIVEN || !flag_is_given(flags, flag))
             continue;
-        shared_append(text, " --%s=", etcd_flag_rows[flag].name);
-        shared_append_word(text, value, strlen(value));
+        shared_append(text, " --%s=", flag_name(flag));
+        shared_append_word(text, flags->values[flag], strlen(flags->values[flag]));
     }
     if (options->tls.clients_allow_plain)
         shared_append(text, " --client-allow-plaintext");
     if (options->tls.peers_allow_plain)
         shared_append(text, " --peer-allow-plaintext");
-    if (options->auth.public_member_list)
-        shared_append(text, " --public-member-list");
-    if (options->console == NULL)
-        shared_append(text, " --console=false");
-    if (arguments->security.certs != NULL)
-        shared_append_certs(text, arguments->security.certs);
+    shared_append_all_used(text, flags, &options->settings, true);
+    if (options->settings.certs != NULL)
+        shared_append_certs(text, options->settings.certs);
     /* A command that has lost a rule must not start. */
     if (strlen(text) == SHARED_FLAGS_BYTES - 1)
         memcpy(text + SHARED_FLAGS_BYTES - sizeof(CUT_MARK), CUT_MARK, sizeof(CUT_MARK));

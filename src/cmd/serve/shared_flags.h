@@ -3,13 +3,13 @@
 #ifndef DECREE_CMD_SHARED_FLAGS_H
 #define DECREE_CMD_SHARED_FLAGS_H
 
-#include "serve_arguments.h"
+#include "serve_flags.h"
 #include "serve_options.h"
 
 #define SHARED_FLAGS_BYTES 2560u
 
 /* Writes them for a shell, each after a space. text holds SHARED_FLAGS_BYTES. */
-void shared_flags_write(const struct serve_options *options,
-                        const struct serve_arguments *arguments, char *text);
+void shared_flags_write(const struct serve_options *options, const struct serve_flags *flags,
+                        char *text);
 
 #endif

@@ -8,22 +8,18 @@
 #include "serve_tls.h"
 #include "tls_rules.h"
 
-#define YEARS_MAX 100
-
 struct side_names {
     const char *label;
-    enum etcd_flag cert, key, ca, older_ca, cert_auth, crl, hostnames, automatic;
+    enum setting cert, key, ca, cert_auth, crl, hostnames, automatic;
 };
 
 static const struct side_names SIDES[] = {
-    [TLS_SIDE_CLIENTS] = {"client", ETCD_FLAG_CERT_FILE, ETCD_FLAG_KEY_FILE,
-                          ETCD_FLAG_TRUSTED_CA_FILE, ETCD_FLAG_CA_FILE, ETCD_FLAG_CLIENT_CERT_AUTH,
-                          ETCD_FLAG_CLIENT_CRL_FILE, ETCD_FLAG_CLIENT_CERT_ALLOWED_HOSTNAME,
-                          ETCD_FLAG_AUTO_TLS},
-    [TLS_SIDE_PEERS] = {"peer", ETCD_FLAG_PEER_CERT_FILE, ETCD_FLAG_PEER_KEY_FILE,
-                        ETCD_FLAG_PEER_TRUSTED_CA_FILE, ETCD_FLAG_PEER_CA_FILE,
-                        ETCD_FLAG_PEER_CLIENT_CERT_AUTH, ETCD_FLAG_PEER_CRL_FILE,
-                        ETCD_FLAG_PEER_CERT_ALLOWED_HOSTNAME, ETCD_FLAG_PEER_AUTO_TLS},
+    [TLS_SIDE_CLIENTS] = {"client", SETTING(cert_file), SETTING(key_file), SETTING(ca_file),
+                          SETTING(cert_auth), SETTING(crl_file), SETTING(hostnames),
+                          SETTING(auto_tls)},
+    [TLS_SIDE_PEERS] = {"peer", SETTING(peer_cert_file), SETTING(peer_key_file),
+                        SETTING(peer_ca_file), SETTING(peer_cert_auth), SETTING(peer_crl_file),
+                        SETTING(peer_hostnames), SETTING(peer_auto_tls)},
 };
 
 int tls_flags_fail_without_certificate(enum tls_side side, const char *what, char *error_text)
@@ -31,31 +27,33 @@ int tls_flags_fail_without_certificate(enum tls_side side, const char *what, cha
     return sentence_fail(
         error_text, DECREE_INVALID,
         "%s needs a certificate for TLS: give --%s and --%s, or --certs; `decree cert` makes the files",
-        what, etcd_flag_rows[SIDES[side].cert].name, etcd_flag_rows[SIDES[side].key].name);
+        what, flag_rows[SIDES[side].cert].etcd, flag_rows[SIDES[side].key].etcd);
 }
 
 /* ---- reading ---- */
 
-static enum etcd_flag ca_flag(const struct etcd_flags *etcd, enum tls_side side)
+static enum tls_version tls_version_of(const char *text)
 {
-    return etcd_flags_given(etcd, SIDES[side].ca) ? SIDES[side].ca : SIDES[side].older_ca;
+    return strcmp(text, "TLS1.2") == 0 ? TLS_VERSION_1_2 : TLS_VERSION_1_3;
 }
 
 static void read_side_flags(const struct tls_flags *flags, enum tls_side side,
                             struct tls_settings *settings)
 {
     const struct side_names *names = &SIDES[side];
-    const struct etcd_flags *etcd = flags->etcd;
 
     *settings = (struct tls_settings){
         .label = names->label,
-        .cert_file = etcd_flags_text(etcd, names->cert),
-        .key_file = etcd_flags_text(etcd, names->key),
-        .ca_file = etcd_flags_text(etcd, ca_flag(etcd, side)),
-        .crl_file = etcd_flags_text(etcd, names->crl),
-        .client_cert_auth = etcd_flags_is_on(etcd, names->cert_auth, flags->certs != NULL),
-        .allowed_hostnames = etcd_flags_text(etcd, names->hostnames),
-        .cipher_suites = etcd_flags_text(etcd, ETCD_FLAG_CIPHER_SUITES),
+        .cert_file = setting_text(flags->given, names->cert),
+        .key_file = setting_text(flags->given, names->key),
+        .ca_file = setting_text(flags->given, names->ca),
+        .crl_file = setting_text(flags->given, names->crl),
+        .client_cert_auth = setting_number(flags->given, names->cert_auth,
+                                           flags->settings->certs != NULL) != 0,
+        .allowed_hostnames = setting_text(flags->given, names->hostnames),
+        .cipher_suites = flags->settings->cipher_suites,
+        .version_min = tls_version_of(flags->settings->tls_version_min),
+        .version_max = tls_version_of(flags->settings->tls_version_max),
     };
 }
 
@@ -81,133 +79,102 @@ static int read_self_signed(const struct tls_flags *flags, char *folder,
                             struct tls_settings *settings, char *error_text)
 {
     int size = snprintf(folder, PATH_MAX, "%s/fixtures/%s", flags->data_dir, settings->label);
-    int64_t years = 0;
-    int error;
 
     if (flags->data_dir[0] == '\0' || size >= PATH_MAX)
         return sentence_fail(error_text, DECREE_INVALID,
                              "the data directory's name is missing or too long");
-    error = etcd_flags_number_within(flags->etcd, ETCD_FLAG_SELF_SIGNED_CERT_VALIDITY, 1, YEARS_MAX,
-                                     &years, error_text);
     settings->auto_folder = folder;
-    settings->auto_years = (uint32_t)years;
-    return error;
+    settings->auto_years = flags->settings->auto_tls_years;
+    return setting_check(flags->given, SETTING(auto_tls_years), error_text);
 }
 
-static void read_peer_flags(const struct etcd_flags *etcd, struct tls_settings *settings)
+static void read_peer_flags(const struct settings *given, struct tls_settings *settings)
 {
-    settings->client_cert_file = etcd_flags_text(etcd, ETCD_FLAG_PEER_CLIENT_CERT_FILE);
-    settings->client_key_file = etcd_flags_text(etcd, ETCD_FLAG_PEER_CLIENT_KEY_FILE);
-    settings->allowed_common_names = etcd_flags_text(etcd, ETCD_FLAG_PEER_CERT_ALLOWED_CN);
+    settings->client_cert_file = given->peer_client_cert_file;
+    settings->client_key_file = given->peer_client_key_file;
+    settings->allowed_common_names = given->peer_common_names;
     settings->skip_verify = settings->auto_folder != NULL;
 }
 
-static int read_tls_version(const struct etcd_flags *etcd, enum etcd_flag flag,
-                            enum tls_version *ret_version, char *error_text)
+/* ---- checking ---- */
+
+static int check_tls_versions(const struct tls_settings *settings, char *error_text)
 {
-    const char *text = etcd_flags_text(etcd, flag);
-    char label[ETCD_FLAG_LABEL_BYTES];
-
-    if (text == NULL)
-        return 0;
-    if (strcmp(text, "TLS1.2") != 0 && strcmp(text, "TLS1.3") != 0)
-        return sentence_fail(error_text, DECREE_INVALID,
-                             "%s must be TLS1.2 or TLS1.3, not '%.100s'",
-                             etcd_flags_label(etcd, flag, label), text);
-    *ret_version = strcmp(text, "TLS1.2") == 0 ? TLS_VERSION_1_2 : TLS_VERSION_1_3;
-    return 0;
-}
-
-static int read_tls_versions(const struct etcd_flags *etcd, struct tls_settings *settings,
-                             char *error_text)
-{
-    int error = read_tls_version(etcd, ETCD_FLAG_TLS_MIN_VERSION, &settings->version_min,
-                                 error_text);
-
-    if (error == 0)
-        error = read_tls_version(etcd, ETCD_FLAG_TLS_MAX_VERSION, &settings->version_max,
-                                 error_text);
-    if (error != 0 || settings->version_min != TLS_VERSION_1_3)
-        return error;
-    if (settings->version_max == TLS_VERSION_1_2)
+    if (settings->version_min > settings->version_max)
         return sentence_fail(error_text, DECREE_INVALID,
                              "--tls-min-version is above --tls-max-version");
-    if (settings->cipher_suites != NULL)
+    if (settings->version_min == TLS_VERSION_1_3 && settings->cipher_suites != NULL)
         return sentence_fail(
             error_text, DECREE_INVALID,
             "--cipher-suites applies only to TLS 1.2, which --tls-min-version excludes; remove one of them");
     return 0;
 }
 
-/* ---- checking ---- */
-
-static int check_flag_pair(const struct etcd_flags *etcd, enum etcd_flag cert, enum etcd_flag key,
+static int check_flag_pair(const struct serve_flags *flags, enum setting cert, enum setting key,
                            char *error_text)
 {
-    bool has_cert = etcd_flags_given(etcd, cert);
-    char label[ETCD_FLAG_LABEL_BYTES];
+    bool has_cert = setting_text(flags, cert) != NULL;
 
-    if (has_cert == etcd_flags_given(etcd, key))
+    if (has_cert == (setting_text(flags, key) != NULL))
         return 0;
-    return sentence_fail(error_text, DECREE_INVALID,
-                         "%s needs --%s: TLS takes a certificate and its key",
-                         etcd_flags_label(etcd, has_cert ? cert : key, label),
-                         etcd_flag_rows[has_cert ? key : cert].name);
+    return sentence_fail(
+        error_text, DECREE_INVALID, "%s needs --%s: TLS takes a certificate and its key",
+        setting_label(flags, has_cert ? cert : key).text, flag_rows[has_cert ? key : cert].etcd);
 }
 
-/* Returns a flag that concerns the other side's certificate, or ETCD_FLAG_COUNT. */
-static enum etcd_flag find_rule_flag(const struct etcd_flags *etcd, enum tls_side side,
-                                     const struct tls_settings *settings)
+/* Returns a flag that concerns the other side's certificate, or SETTING_COUNT. */
+static enum setting find_rule_flag(enum tls_side side, const struct tls_settings *settings)
 {
     if (settings->ca_file != NULL)
-        return ca_flag(etcd, side);
+        return SIDES[side].ca;
     if (settings->client_cert_auth)
         return SIDES[side].cert_auth;
     if (settings->crl_file != NULL)
         return SIDES[side].crl;
     if (settings->allowed_hostnames != NULL)
         return SIDES[side].hostnames;
-    return settings->allowed_common_names != NULL ? ETCD_FLAG_PEER_CERT_ALLOWED_CN
-                                                  : ETCD_FLAG_COUNT;
+    return settings->allowed_common_names != NULL ? SETTING(peer_common_names) : SETTING_COUNT;
 }
 
-static int check_rules_apply(const struct etcd_flags *etcd, enum tls_side side,
+static int check_rules_apply(const struct serve_flags *flags, enum tls_side side,
                              const struct tls_settings *settings, char *error_text)
 {
-    enum etcd_flag flag = find_rule_flag(etcd, side, settings);
-    char label[ETCD_FLAG_LABEL_BYTES];
+    enum setting flag = find_rule_flag(side, settings);
+    struct flag_label label;
 
-    if (flag == ETCD_FLAG_COUNT)
+    if (flag == SETTING_COUNT)
         return 0;
-    etcd_flags_label(etcd, flag, label);
+    label = setting_label(flags, flag);
     if (!serve_tls_is_on(settings))
-        return tls_flags_fail_without_certificate(side, label, error_text);
+        return tls_flags_fail_without_certificate(side, label.text, error_text);
     if (settings->skip_verify)
         return sentence_fail(
             error_text, DECREE_INVALID,
             "%s cannot check the self-signed certificates of --peer-auto-tls; remove it, or make certificates with `decree cert`",
-            label);
+            label.text);
     if (settings->ca_file == NULL && !settings->client_cert_auth)
         return sentence_fail(error_text, DECREE_INVALID,
-                             "%s needs --%s: without it the port asks for no certificate", label,
-                             etcd_flag_rows[SIDES[side].ca].name);
+                             "%s needs --%s: without it the port asks for no certificate",
+                             label.text, flag_rows[SIDES[side].ca].etcd);
     return 0;
 }
 
 /* Sample files spell out etcd's default, false. So only the command line can lift the demand of --certs. */
-static int check_certs_demand(const struct etcd_flags *etcd, char *error_text)
+static int check_certs_demand(const struct serve_flags *flags, char *error_text)
 {
-    const enum etcd_flag flag = ETCD_FLAG_CLIENT_CERT_AUTH;
+    bool is_variable = flags->from_variable[setting_flag(flags, SETTING(cert_auth))];
 
-    if (etcd_flags_is_on(etcd, flag, true) || !(etcd->from_file || etcd->from_variable[flag]))
+    if (setting_number(flags, SETTING(cert_auth), true) != 0 ||
+        (flags->file == NULL && !is_variable))
         return 0;
     return sentence_fail(
         error_text, DECREE_INVALID,
         "--certs demands certificates of clients, but %s is false; remove that setting, or name single files instead of --certs",
-        etcd->from_file ? "client-cert-auth in the configuration file" : "ETCD_CLIENT_CERT_AUTH");
+        flags->file != NULL ? "client-cert-auth in the configuration file"
+                            : "ETCD_CLIENT_CERT_AUTH");
 }
 
-static int check_peer_flags(const struct etcd_flags *etcd, const struct tls_settings *settings,
+static int check_peer_flags(const struct serve_flags *flags, const struct tls_settings *settings,
                             char *error_text)
 {
     if (settings->allowed_common_names != NULL && settings->allowed_hostnames != NULL)
@@ -217,33 +184,33 @@ static int check_peer_flags(const struct etcd_flags *etcd, const struct tls_sett
     if (settings->client_cert_file != NULL && settings->cert_file == NULL)
         return tls_flags_fail_without_certificate(
             TLS_SIDE_PEERS, "a member with --peer-client-cert-file also", error_text);
-    return check_flag_pair(etcd, ETCD_FLAG_PEER_CLIENT_CERT_FILE, ETCD_FLAG_PEER_CLIENT_KEY_FILE,
+    return check_flag_pair(flags, SETTING(peer_client_cert_file), SETTING(peer_client_key_file),
                            error_text);
 }
 
 int tls_flags_read(const struct tls_flags *flags, enum tls_side side, struct tls_paths *paths,
                    struct tls_settings *settings, char *error_text)
 {
-    const struct etcd_flags *etcd = flags->etcd;
+    const char *certs = flags->settings->certs;
     int error;
 
     read_side_flags(flags, side, settings);
-    if (flags->certs != NULL)
-        error = read_certs_folder(flags->certs, side, &paths->folder, settings, error_text);
+    if (certs != NULL)
+        error = read_certs_folder(certs, side, &paths->folder, settings, error_text);
     else
-        error = check_flag_pair(etcd, SIDES[side].cert, SIDES[side].key, error_text);
+        error = check_flag_pair(flags->given, SIDES[side].cert, SIDES[side].key, error_text);
     if (error == 0 && settings->cert_file == NULL &&
-        etcd_flags_is_on(etcd, SIDES[side].automatic, false))
+        setting_number(flags->given, SIDES[side].automatic, false) != 0)
         error = read_self_signed(flags, paths->auto_folder, settings, error_text);
     if (error == 0 && side == TLS_SIDE_PEERS) {
-        read_peer_flags(etcd, settings);
-        error = check_peer_flags(etcd, settings, error_text);
+        read_peer_flags(flags->settings, settings);
+        error = check_peer_flags(flags->given, settings, error_text);
     }
     if (error == 0)
-        error = read_tls_versions(etcd, settings, error_text);
+        error = check_tls_versions(settings, error_text);
     if (error == 0 && settings->cipher_suites != NULL)
         error = tls_rules_check_ciphers(settings->cipher_suites, error_text);
-    if (error == 0 && side == TLS_SIDE_CLIENTS && flags->certs != NULL)
-        error = check_certs_demand(etcd, error_text);
-    return error == 0 ? check_rules_apply(etcd, side, settings, error_text) : error;
+    if (error == 0 && side == TLS_SIDE_CLIENTS && certs != NULL)
+        error = check_certs_demand(flags->given, error_text);
+    return error == 0 ? check_rules_apply(flags->given, side, settings, error_text) : error;
 }

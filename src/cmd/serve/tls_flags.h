@@ -6,7 +6,7 @@
 
 #include <limits.h>
 
-#include "etcd_flags.h"
+#include "serve_flags.h"
 #include "tls_folder.h"
 
 enum tls_side { TLS_SIDE_CLIENTS = 1, TLS_SIDE_PEERS };
@@ -17,8 +17,8 @@ struct tls_paths {
 };
 
 struct tls_flags {
-    const struct etcd_flags *etcd;
-    const char *certs; /* the folder of --certs, or NULL */
+    const struct serve_flags *given;
+    const struct settings *settings; /* read from these */
     const char *data_dir;
 };
 

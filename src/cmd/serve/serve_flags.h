@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_flags.h -- the texts that `decree serve` was given for its flags, and the settings that follow from them.
+ *
+ *     command line, then variables or the configuration file  -->  serve_flags_set()  -->  serve_flags_read()
+ *
+ * A flag wins over its variable, and an empty variable is as good as none. Each error_text holds SENTENCE_BYTES.
+ */
+#ifndef DECREE_CMD_SERVE_FLAGS_H
+#define DECREE_CMD_SERVE_FLAGS_H
+
+#include "flag_rows.h"
+#include "logger.h"
+#include "sentence.h"
+
+#define FLAG_LABEL_BYTES 96u
+#define FLAG_UNKNOWN_KEYS_MAX 32u
+
+struct serve_flags {
+    bool as_etcd;    /* started as etcd is, so that its defaults hold */
+    bool is_offline; /* a restore: no port is opened, so the flags for TLS and users are not read */
+    const char *snapshot;           /* the argument of a restore */
+    const char *values[FLAG_COUNT]; /* borrowed; NULL: not given */
+    bool from_variable[FLAG_COUNT];
+    /* Not NULL: all flags with etcd's names are from this file, where a time may be a bare number of nanoseconds. */
+    const char *file;
+    char *file_text;                   /* has their values; serve_flags_release() frees it */
+    bool is_ignored[FLAG_COUNT];       /* it was on the command line, beside the file */
+    size_t repeated_lines[FLAG_COUNT]; /* where the file sets it again; 0: nowhere */
+    size_t unread_line;                /* where a later document begins; 0: nowhere */
+    size_t unknown_count;              /* keys of the file; the first ones are kept */
+    struct {
+        char key[FLAG_LABEL_BYTES];
+        size_t line;
+    } unknown[FLAG_UNKNOWN_KEYS_MAX];
+};
+
+/* What the user has called a flag: "--data-dir" or "ETCD_DATA_DIR". */
+struct flag_label {
+    char text[FLAG_LABEL_BYTES];
+};
+
+/* Takes a flag's value; NULL is that of a switch without one. Errors: INVALID. */
+int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value, char *error_text);
+
+/* Takes the variables of flags that were not given; with_etcds: also those of etcd's names. Errors: INVALID. */
+int serve_flags_set_from_environment(struct serve_flags *flags, bool with_etcds, char *error_text);
+
+/* Fills all fields. notes gets a warning for each setting that has another value than its flag says. Errors:
+ * INVALID. */
+int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
+                     const char *notes[SETTING_COUNT], char *error_text);
+
+/* Logs each flag that has no effect, each variable that a flag overrides, and each variable that is unknown. */
+void serve_flags_tell(const struct serve_flags *flags, const struct logger *logger);
+
+void serve_flags_release(struct serve_flags *flags);
+
+/* ---- one flag ---- */
+
+bool flag_is_given(const struct serve_flags *flags, unsigned flag);
+struct flag_label flag_label(const struct serve_flags *flags, unsigned flag);
+
+/* ---- one setting: the first of its flags that is given ---- */
+
+/* NULL: none is given. */
+const char *setting_text(const struct serve_flags *flags, enum setting setting);
+bool setting_has_own(const struct serve_flags *flags, enum setting setting);
+
+/* Without a given flag, these two return its first name. */
+unsigned setting_flag(const struct serve_flags *flags, enum setting setting);
+struct flag_label setting_label(const struct serve_flags *flags, enum setting setting);
+
+/* A switch as 0 or 1, a number, or a time in milliseconds, before the row's bounds apply. */
+int64_t setting_number(const struct serve_flags *flags, enum setting setting, int64_t otherwise);
+
+/* Errors: INVALID, if the given value is beyond the row's bounds or choices. */
+int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
+
+#endif
