@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc_local.h -- calls from inside the process, so that a method has one implementation however it is
+ * reached: the JSON gateway, the health checks and the simulator call as a client would, with admit() and
+ * deadlines.
+ *
+ * Callbacks come later, from a turn of the server's tasks, and never from inside a handler or a completion.
+ */
+#ifndef DECREE_CALLS_GRPC_LOCAL_H
+#define DECREE_CALLS_GRPC_LOCAL_H
+
+#include "grpc.h"
+
+struct grpc_local;
+
+/* message is the answer, borrowed for the call, if status is OK; otherwise text says why not. */
+typedef void grpc_local_done(void *context, enum grpc_status status, const char *text,
+                             const uint8_t *message, size_t size);
+
+/* Takes a piece, which is borrowed for the call. FULL: the same piece comes again after
+ * grpc_local_writable(), or, if the call is no stream, after grpc_local_piece_writable(). Other errors end
+ * the call. After the pieces of its answer, done() gets an empty message. */
+typedef int grpc_local_piece(void *context, struct grpc_call *call, const struct grpc_piece *piece);
+void grpc_local_piece_writable(struct grpc_call *call);
+
+struct grpc_local_request {
+    const char *path;    /* "/etcdserverpb.KV/Put"; borrowed for the call */
+    const void *message; /* likewise */
+    size_t size;
+    const char *token;               /* as the metadata; copied. NULL: none */
+    const struct channel_peer *peer; /* copied without its common name. NULL: none */
+    uint64_t timeout_ms;             /* the client's deadline; 0: it has none */
+    bool requires_leader, is_own;
+    bool stays_open;            /* a stream has no message yet; see grpc_local_send() */
+    grpc_local_done *done;      /* of a call that is no stream */
+    void *context;              /* of done, or of the events */
+    struct byte_buffer *answer; /* not NULL: done() finds the message there, and may keep it */
+    grpc_local_piece *piece;    /* NULL: all messages come whole */
+};
+
+/* Calls a method that has no stream handler. done is called once, at the latest when the server stops;
+ * *ret_local is valid until then. Errors, and done is not called: NOMEM. */
+int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
+                     const struct grpc_local_request *request);
+
+/* The same for a caller that never cancels. */
+int grpc_local_call(struct grpc_server *server, const struct grpc_local_request *request);
+
+struct grpc_local_events { /* these may send, but not cancel their stream */
+    /* A message of the stream. FULL: it was not taken, and comes again after grpc_local_writable();
+     * otherwise 0. */
+    int (*message)(void *context, const uint8_t *message, size_t size);
+    /* It is over; the last. */
+    void (*ended)(void *context, enum grpc_status status, const char *text);
+};
+
+/* Calls a method that has a stream handler, as Lock and Campaign have too. Unless it stays open, the
+ * stream has the request's message and is then half-closed. events are borrowed until the end. Errors:
+ * NOMEM; INVALID: no stream has this path. */
+int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
+                      const struct grpc_local_request *request,
+                      const struct grpc_local_events *events);
+
+/* The next message of a stream that stays open. It is copied, and waits until the handler takes it.
+ * Errors: NOMEM, TOO_LARGE. */
+int grpc_local_send(struct grpc_local *local, const void *message, size_t size);
+void grpc_local_half_close(struct grpc_local *local);
+
+void grpc_local_writable(struct grpc_local *local);
+
+/* The caller goes away: no callback comes any more. Not after done or ended. */
+void grpc_local_cancel(struct grpc_local *local);
+
+/* Ends all local calls with UNAVAILABLE, and reports that before it returns. Unread messages are lost. */
+void grpc_locals_end_all(struct grpc_server *server);
+
+#endif

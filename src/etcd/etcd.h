@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd.h -- etcd's services of one member, without a clock, a socket, a file or a thread of their own.
+ *
+ *     calls (grpc_local.h, or a port) --> admit --> handlers --> backend.h
+ *                                                      |  \----> etcd_ports.h
+ *                                                    tasks.h: all that is done later, or in slices
+ *
+ * A driver, which is the server or the simulator, does this:
+ *
+ *     etcd_new(&etcd, &options);              before the backend applies its first command
+ *     etcd_serve(etcd, "n1", urls, 1);        when the backend takes requests
+ *     again and again:
+ *         ... the backend's turn, which calls completions ...
+ *         etcd_follow(etcd);                  before the store is tidied
+ *         ... calls to etcd_calls(etcd) ...
+ *         etcd_turn(etcd);                    again at etcd_next_ms(), or after the next event
+ *     etcd_stop(etcd, ETCD_STOP_AT_ONCE);     at any moment between these
+ *     ... the backend completes all that it still has, with LOST; the workers end their jobs ...
+ *     etcd_free(etcd);                        while the backend and its store still exist
+ *
+ * Members in one process share nothing. One thread makes all calls, and none from inside a completion.
+ */
+#ifndef DECREE_ETCD_H
+#define DECREE_ETCD_H
+
+#include "auth_options.h"
+#include "auto_compaction.h"
+#include "backend.h"
+#include "etcd_ports.h"
+#include "grpc_local.h"
+#include "logger.h"
+
+struct etcd;
+struct services;
+
+struct etcd_options { /* copied; what they point to is borrowed until etcd_free() */
+    struct backend *backend;
+    struct etcd_ports ports;
+    const struct logger *logger;  /* NULL: silent */
+    uint32_t request_timeout_ms;  /* 0: 7000, etcd's with its default election timeout */
+    uint32_t election_ms;         /* 0: 1000, etcd's */
+    uint32_t lease_seconds_min;   /* 0: 2, etcd's with its default election timeout */
+    uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_pump.h */
+    uint32_t watch_progress_ms;   /* 0: ten minutes, as etcd; up to a tenth is added */
+    uint32_t turn_steps_max;      /* see tasks_init() */
+    size_t request_bytes_max; /* of a change; 0: 1.5 MiB, as etcd. A call may have half a MiB more */
+    size_t txn_ops_max;       /* of a level of a txn; 0: 128, as etcd */
+    size_t stream_unsent_bytes_max; /* 0: 1 MiB */
+    /* The flags that a new member needs to be like this one, each after a space. NULL: none.
+     * If the text ends with a slash, the name of the new member completes that path. */
+    const char *shared_flags;
+    struct auth_options auth; /* its files and its kind of token are the driver's matter */
+    const char *root_hash;    /* the member gives root this password once it can; NULL: it does not */
+    struct auto_compaction_options compaction;
+};
+
+/* Errors: NOMEM. */
+int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
+
+/* Begins to publish the member's name and addresses, and to compact. urls: url_count strings, one behind
+ * the other; borrowed, as name is. Errors: NOMEM. */
+int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count);
+
+/* All are valid until etcd_free(). A driver may add tasks of its own. */
+struct grpc_server *etcd_calls(struct etcd *etcd);
+struct tasks *etcd_tasks(struct etcd *etcd);
+const struct services *etcd_services(const struct etcd *etcd);
+
+/* Passes on what the backend's turn has changed: to watches, while the store still has all of it, and
+ * to leases. */
+void etcd_follow(struct etcd *etcd);
+
+/* Follows, and runs tasks until the budget of a turn is used. */
+void etcd_turn(struct etcd *etcd);
+
+/* When the next turn has to come, by the ports' clock; 0: at once. */
+uint64_t etcd_next_ms(const struct etcd *etcd);
+
+/* Ends all streams, so that their clients move, and begins no work of its own any more. Other calls go on. */
+void etcd_drain(struct etcd *etcd);
+
+enum etcd_stopping {
+    ETCD_STOP_GENTLY = 1, /* a leader first saves the time of its leases, in half a second of turns */
+    ETCD_STOP_AT_ONCE     /* as in a crash: the backend is asked for nothing; may follow the other */
+};
+
+/* Ends all local calls as grpc_locals_end_all() does; a port has ended its calls before. No call may
+ * begin afterwards. */
+void etcd_stop(struct etcd *etcd, enum etcd_stopping how);
+bool etcd_has_stopped(const struct etcd *etcd);
+
+/* It has stopped, and neither the backend nor a worker has anything of it. Does nothing with NULL. */
+void etcd_free(struct etcd *etcd);
+
+#endif

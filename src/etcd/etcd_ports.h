@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_ports.h -- all that etcd's services need of the world, besides their backend and their calls.
+ *
+ * The server fills the ports with the system's clocks, OpenSSL, threads and files. The simulator fills them
+ * with functions that depend on its seed alone.
+ */
+#ifndef DECREE_ETCD_PORTS_H
+#define DECREE_ETCD_PORTS_H
+
+#include "command.h"
+#include "tasks.h"
+
+/* ---- cryptography ---- */
+
+#define SHA256_BYTES 32u
+#define PASSWORD_BYTES_MAX 72u /* bcrypt ignores the rest */
+#define PASSWORD_HASH_BYTES 60u
+
+struct sha256;
+
+/* A plain value, so that another thread can work on a copy. Its owner wipes it. A hash has the form that
+ * etcd stores:
+ *
+ *     "$2a$"   2 digits: the cost   "$"   22 characters: the salt   31 characters: the hash
+ *
+ * The characters are letters, digits, "." and "/".
+ */
+struct password_work {
+    char password[PASSWORD_BYTES_MAX + 1];
+    char known[PASSWORD_HASH_BYTES + 1]; /* gives salt and cost; empty: a new salt is drawn */
+    uint32_t cost;                       /* with a new salt */
+    char hash[PASSWORD_HASH_BYTES + 1];  /* the result; empty after a failure */
+};
+
+struct etcd_crypto {
+    struct sha256 *(*sum_new)(void); /* NULL: no memory */
+    void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
+    void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]); /* once */
+    void (*sum_free)(struct sha256 *sum);                               /* NULL is fine */
+    /* HMAC with SHA-256. Returns false if out of memory. */
+    bool (*mac)(const uint8_t key[SHA256_BYTES], const void *data, size_t size,
+                uint8_t ret_mac[SHA256_BYTES]);
+    void (*hash_password)(void *work); /* a struct password_work; any thread may call it */
+};
+
+struct jwt_keys;
+
+struct jwt_claims {
+    uint64_t expires_seconds; /* since 1970 */
+    uint64_t revision;
+    size_t name_size;
+    uint8_t name[AUTH_NAME_BYTES_MAX];
+};
+
+struct etcd_jwt {
+    const struct jwt_keys *keys; /* NULL: the member has simple tokens, and needs none of these */
+    bool can_sign;
+    uint64_t life_seconds;
+    /* Returns the token, which the caller wipes and frees; NULL if out of memory. Any thread may call it. */
+    char *(*make)(const struct jwt_keys *keys, const struct jwt_claims *claims);
+    bool (*has_form)(struct kv_bytes text);
+    bool (*verify)(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
+                   struct jwt_claims *ret_claims);
+};
+
+/* ---- work for other threads ---- */
+
+#define AUTH_JOB_DATA_BYTES 320u
+
+enum auth_job_kind { AUTH_JOB_HASH = 1, AUTH_JOB_SIGN };
+
+enum auth_job_outcome {
+    AUTH_JOB_DONE = 1,
+    AUTH_JOB_SKIPPED, /* is_wanted() has returned false */
+    AUTH_JOB_NO_ROOM,
+    AUTH_JOB_STOPPED
+};
+
+struct auth_job {
+    struct list_link link; /* this and the round are for the workers */
+    uint64_t round;
+    uint64_t lane; /* equal for the jobs of one client's host */
+    void *data;    /* run() may get a copy, which is copied back */
+    size_t size;
+    void (*run)(void *data);
+    /* run() touches nothing but the copy, and may go on while the process ends: closing does not wait. */
+    bool may_be_abandoned;
+    bool (*is_wanted)(struct auth_job *job); /* asked right before the job runs */
+    /* Called once, on the services' thread, maybe before add_job() returns. It adds no job. */
+    void (*done)(struct auth_job *job, enum auth_job_outcome outcome);
+};
+
+/* ---- the audit log ---- */
+
+enum audit_outcome {
+    AUDIT_DONE = 1,
+    AUDIT_REFUSED,
+    AUDIT_ABANDONED, /* the call ended before anything was changed */
+    AUDIT_UNKNOWN    /* the change was proposed, and may take effect */
+};
+
+struct audit_entry {
+    const char *event;
+    enum audit_outcome outcome;
+    const char *reason, *client; /* may be NULL */
+    struct kv_bytes caller, user, role;
+    struct auth_permission permission;
+};
+
+/* ---- all ports ---- */
+
+struct etcd_ports {
+    struct task_clock clock;
+    void *context;
+    uint64_t (*wall_ms)(void *context); /* since 1970; it may jump. Only tokens depend on it */
+    /* Fills bytes that nobody can guess. Returns false if there are none. */
+    bool (*random)(void *context, void *bytes, size_t size);
+    /* Jobs that are left after etcd_has_stopped() have to end before etcd_free(). */
+    void (*add_job)(void *context, enum auth_job_kind kind, struct auth_job *job);
+    void (*audit)(void *context, const struct audit_entry *entry);
+    const struct etcd_crypto *crypto;
+    struct etcd_jwt jwt;
+};
+
+/* For ids of leases, and for hash tables whose keys clients choose: a client that knows the hash could
+ * choose keys that collide, and keep the member busy with them. */
+static inline uint64_t etcd_random(const struct etcd_ports *ports)
+{
+    uint64_t number;
+
+    return ports->random(ports->context, &number, sizeof(number))
+               ? number
+               : ports->clock.now_ns(ports->clock.context);
+}
+
+#endif
