@@ -100,6 +100,7 @@ subdir('src/machines/log')
 subdir('src/member')
 subdir('src/journal')
 subdir('src/proto')
+subdir('src/calls')
 subdir('src/io')
 subdir('src/api')
 subdir('src/sim')
@@ -109,7 +110,7 @@ subdir('src/sim')
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
 archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
 decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib] : [])
+  engine_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib, calls_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.
@@ -139,6 +140,7 @@ subdir('packaging/link')
 if with_program
   subdir('src/machines/kv')
   subdir('src/client')
+  subdir('src/etcd')
   subdir('src/server')
   subdir('web/ui')
   subdir('src/cmd')

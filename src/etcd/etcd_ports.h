@@ -122,15 +122,23 @@ struct etcd_ports {
     struct etcd_jwt jwt;
 };
 
+static inline uint64_t etcd_now_ns(const struct etcd_ports *ports)
+{
+    return ports->clock.now_ns(ports->clock.context);
+}
+
+static inline uint64_t etcd_wall_ms(const struct etcd_ports *ports)
+{
+    return ports->wall_ms(ports->context);
+}
+
 /* For ids of leases, and for hash tables whose keys clients choose: a client that knows the hash could
  * choose keys that collide, and keep the member busy with them. */
 static inline uint64_t etcd_random(const struct etcd_ports *ports)
 {
     uint64_t number;
 
-    return ports->random(ports->context, &number, sizeof(number))
-               ? number
-               : ports->clock.now_ns(ports->clock.context);
+    return ports->random(ports->context, &number, sizeof(number)) ? number : etcd_now_ns(ports);
 }
 
 #endif

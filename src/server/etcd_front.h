@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front.h -- the client port of a member: etcd's API over a backend. All clients come in here.
+/* etcd_front.h -- the client port of a member: gRPC and HTTP in front of etcd.h, on a libuv loop.
  *
  *     etcd_front_open(&front, loop, &options);
  *     etcd_front_listen(front, "127.0.0.1", 2379, NULL, &port);
  *     ... the loop runs ...
  *     etcd_front_close(front, 1000, closed, context);   accepts no more, lets open calls end
  *     ... closed() was called; then the node is closed, and completes with LOST what it still had ...
+ *     etcd_front_end_turns(front, ended, context);
  *     etcd_front_free(front);
  *
  * All calls are on the loop's thread. Responses are written once a turn, before the loop waits for
  * events. An owner that answers calls after that calls etcd_front_flush(). An owner that tidies the
- * store calls etcd_front_notify_watches() before it.
+ * store calls etcd_follow() before it.
  */
 #ifndef DECREE_SERVER_ETCD_FRONT_H
 #define DECREE_SERVER_ETCD_FRONT_H
 
 #include "etcd_front_options.h"
 
-struct auth_state;
 struct etcd_front;
 
 /* Errors, with a sentence in error_text: NOMEM; INVALID, IO: cors or auth is unusable. */
@@ -34,8 +34,8 @@ int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
                               const struct tls_policy *tls, uint16_t *ret_port);
 
-/* For other ports, see caller.h; valid until etcd_front_free(). */
-struct auth_state *etcd_front_auth(struct etcd_front *front);
+/* Valid until etcd_front_free(). The front gives them their turns, and stops them. */
+struct etcd *etcd_front_services(struct etcd_front *front);
 
 /* Opens the audit file anew, after a rotation. */
 void etcd_front_reopen_audit(struct etcd_front *front);
@@ -43,11 +43,12 @@ void etcd_front_reopen_audit(struct etcd_front *front);
 /* Writes all responses now. Does nothing once the front is closed. */
 void etcd_front_flush(struct etcd_front *front);
 
-/* Sends what the turn changed to the watches, while the store still has all of it. */
-void etcd_front_notify_watches(struct etcd_front *front);
-
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context);
+
+/* After closed() was called. Until then the owner's tasks that outlast the stop still get their turns. */
+void etcd_front_end_turns(struct etcd_front *front, void (*ended)(void *context), void *context);
+
 void etcd_front_free(struct etcd_front *front);
 
 /* Raises the process's limit of open descriptors as far as it may, and makes room for them. Call it before any

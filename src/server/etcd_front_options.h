@@ -3,8 +3,7 @@
 #ifndef DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 #define DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 
-#include "auth_options.h"
-#include "backend.h"
+#include "etcd.h"
 #include "http2.h"
 
 struct page;
@@ -29,6 +28,7 @@ struct etcd_front_options {
     const struct page *console; /* borrowed; NULL: the console is off */
     const char *data_dir;       /* for the metrics; borrowed, may be NULL */
     struct auth_options auth;
+    struct auto_compaction_options compaction;
     const struct tls_context *client_tls, *peer_tls; /* for the metrics; borrowed, may be NULL */
 };
 

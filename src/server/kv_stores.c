@@ -37,7 +37,7 @@ static void out_of_memory(void *context, size_t size)
         memory->logger, "out_of_memory",
         "bytes=%zu limit=%" PRIu64 " source=%s reason=\"neither memory nor the disk has room for "
         "the store; the member must stop\" hint=\"raise the limit, or free space on the disk\"",
-        size, memory->limit.bytes, memory_source_name(memory->limit.source));
+        size, memory->limit.bytes, memory->limit.source);
     _Exit(EX_OSERR);
 }
 

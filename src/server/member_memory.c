@@ -82,6 +82,11 @@ void member_memory_prepare_process(const struct memory_limit *limit)
 
 /* ---- the member ---- */
 
+static void *memory_resize(void *heap, void *block, size_t size)
+{
+    return spill_heap_resize(heap, block, size);
+}
+
 int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
                        size_t request_bytes_max, const char *data_dir, const struct logger *logger)
 {
@@ -93,9 +98,12 @@ int member_memory_init(struct member_memory *memory, const struct memory_limit *
         .message_bytes = message_bytes > MESSAGE_BYTES_MIN ? message_bytes : MESSAGE_BYTES_MIN};
 
     *memory = (struct member_memory){
-        .limit = *limit, .budget = memory_budget_divide(supply), .logger = logger};
+        .limit = {limit->bytes, limit->address_bytes, memory_source_name(limit->source)},
+        .budget = memory_budget_divide(supply),
+        .logger = logger};
     memory->stores = spill_heap_new(data_dir, memory->budget.heap, SPILL_TAKES_MEMORY);
     memory->spools = spill_heap_new(data_dir, memory->budget.spools, SPILL_FAILS);
+    memory->spool_heap = (struct allocator){.context = memory->spools, .resize = memory_resize};
     if (memory->stores != NULL && memory->spools != NULL)
         return 0;
     member_memory_release(memory);
@@ -113,8 +121,7 @@ void member_memory_log(const struct member_memory *memory)
 {
     log_info(memory->logger, "memory_limit",
              "bytes=%" PRIu64 " source=%s state_bytes_max=%" PRIu64 " slab_bytes_max=%" PRIu64,
-             memory->limit.bytes, memory_source_name(memory->limit.source), memory->budget.state,
-             memory->budget.slabs);
+             memory->limit.bytes, memory->limit.source, memory->budget.state, memory->budget.slabs);
     if (memory->limit.bytes < MEMORY_LIMIT_BYTES_MIN)
         log_warn(memory->logger, "memory_limit_low",
                  "bytes=%" PRIu64 " reason=\"a member needs %" PRIu64
@@ -140,7 +147,7 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
         " limit=%" PRIu64 " source=%s effect=\"%s\""
         " hint=\"delete keys and compact, or restart the member with a higher limit\"",
         memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
-        memory_source_name(memory->limit.source),
+        memory->limit.source,
         memory->is_in_danger
             ? "files cannot take the rest, so the alarm NOSPACE stops the writes of all members"
             : "this member refuses writes that add data");

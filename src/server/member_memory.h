@@ -19,16 +19,6 @@
 #include "memory_limit.h"
 #include "spill_heap.h"
 
-struct member_memory {
-    struct memory_limit limit;
-    struct memory_budget budget;
-    struct spill_heap *stores, *spools;
-    const struct logger *logger;
-    uint64_t other_bytes; /* of the state beside the store; the owner sets it */
-    uint64_t state_bytes; /* as of the last member_memory_follow(), like the next two */
-    bool is_full, is_in_danger;
-};
-
 /* Makes the C library and new threads take little memory if the limit is low. Call it before any thread
  * starts. */
 void member_memory_prepare_process(const struct memory_limit *limit);
@@ -37,12 +27,6 @@ void member_memory_prepare_process(const struct memory_limit *limit);
 int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
                        size_t request_bytes_max, const char *data_dir, const struct logger *logger);
 void member_memory_release(struct member_memory *memory); /* all zero is fine */
-
-/* memory may be NULL. */
-static inline bool member_memory_is_full(const struct member_memory *memory)
-{
-    return memory != NULL && memory->is_full;
-}
 
 /* Logs the limit, its source and the main parts. */
 void member_memory_log(const struct member_memory *memory);

@@ -22,7 +22,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "auto_compactor.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -32,7 +31,6 @@
 #include "kv_backend.h"
 #include "line_server.h"
 #include "log_service.h"
-#include "loop_part.h"
 #include "machines.h"
 #include "notify.h"
 #include "publisher.h"
@@ -40,6 +38,7 @@
 #include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
+#include "services.h"
 #include "snapshot_file.h"
 #include "spinner.h"
 #include "start_report.h"
@@ -55,7 +54,7 @@
 
 struct member {
     uv_loop_t loop;
-    struct loop_part part; /* awake while compaction has left memory to be freed */
+    struct task tidying; /* of the services; queued while compaction has left memory to be freed */
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
@@ -65,8 +64,6 @@ struct member {
     struct store_checks checks;
     struct host *host;
     struct etcd_front *front;
-    struct auto_compactor compactor;
-    struct publisher publisher;
     struct log_service *log_service; /* NULL: not served here */
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
@@ -97,7 +94,8 @@ static void on_member_part_closed(void *context)
 
 static void close_handles(struct member *member)
 {
-    loop_part_close(&member->part, on_member_part_closed, member);
+    if (member->front != NULL)
+        etcd_front_end_turns(member->front, on_member_part_closed, member);
     spinner_close(&member->spinner);
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
@@ -163,8 +161,6 @@ static void stop_member(struct member *member)
     assert(!member->stopping);
     member->stopping = true;
     serve_tls_unwatch(&member->tls);
-    auto_compactor_close(&member->compactor, on_member_part_closed, member);
-    publisher_close(&member->publisher, on_member_part_closed, member);
     if (member->failpoint_port != NULL)
         failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
     if (member->log_service != NULL)
@@ -252,38 +248,24 @@ static uint64_t member_other_bytes(const struct member *member)
     return log.memory_bytes + member->backend.quota.register_bytes;
 }
 
-/* Returns true if there is more to do at once. */
-static bool member_tidy(struct member *member)
+static void member_tidy(struct task *task)
 {
+    struct member *member = list_owner(task, struct member, tidying);
+    struct etcd *etcd = etcd_front_services(member->front);
     struct kv_stores *stores = &member->backend.stores;
     uint64_t check_in_ms;
     bool has_more;
 
-    if (member_has_front(member))
-        etcd_front_notify_watches(member->front);
+    etcd_follow(etcd);
     kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
     member->memory.other_bytes = member_other_bytes(member);
     has_more = kv_backend_tidy(&member->backend);
     has_more = store_checks_turn(&member->checks) || has_more;
     check_in_ms = kv_stores_check_in_ms(stores);
-    if (check_in_ms != 0)
-        loop_part_set_timer(&member->part, check_in_ms, 0);
-    return has_more;
-}
-
-static void tidy_store(void *context)
-{
-    struct member *member = context;
-
-    if (loop_part_is_awake(&member->part))
-        loop_part_stay_awake(&member->part, member_tidy(member));
-}
-
-static void on_member_timer(void *context)
-{
-    struct member *member = context;
-
-    loop_part_stay_awake(&member->part, true);
+    if (has_more)
+        tasks_add(etcd_tasks(etcd), task);
+    else if (check_in_ms != 0)
+        tasks_add_in(etcd_tasks(etcd), task, check_in_ms);
 }
 
 static void member_notice_auth(struct member *member)
@@ -300,8 +282,7 @@ static void after_node_turn(void *context)
 
     kv_backend_follow_roster(&member->backend);
     kv_backend_follow_registers(&member->backend);
-    if (member_tidy(member))
-        loop_part_stay_awake(&member->part, true);
+    member_tidy(&member->tidying);
     if (member_has_front(member))
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
@@ -311,8 +292,6 @@ static void after_node_turn(void *context)
 
 static int init_loop(struct member *member, char *error_text)
 {
-    static const struct loop_part_calls part_calls = {.turn = tidy_store, .timer = on_member_timer};
-
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     spinner_start(&member->spinner, &member->loop);
@@ -325,7 +304,8 @@ static int init_loop(struct member *member, char *error_text)
     uv_signal_init(&member->loop, &member->hangup);
     member->hangup.data = member;
     uv_signal_start(&member->hangup, on_member_hangup, SIGHUP);
-    loop_part_start(&member->part, &member->loop, &part_calls, member);
+    task_init(&member->tidying, member_tidy, NULL);
+    member->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     return 0;
 }
 
@@ -492,6 +472,7 @@ static int open_front(struct member *member, char *error_text)
         .console = options->console,
         .data_dir = options->data_dir,
         .auth = options->auth,
+        .compaction = options->compaction,
     };
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
@@ -502,7 +483,8 @@ static int open_log(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     int error = log_service_open(&member->log_service, &member->loop, &member->log_backend,
-                                 etcd_front_auth(member->front), options->logger);
+                                 etcd_services(etcd_front_services(member->front))->auth,
+                                 options->logger);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -574,14 +556,6 @@ static void member_print_ready(const struct member *member)
     free(path);
 }
 
-static int open_compactor(struct member *member, char *error_text)
-{
-    int error = auto_compactor_open(&member->compactor, &member->loop, &member->backend.base,
-                                    &member->options->compaction, member->options->logger);
-
-    return sentence_explain(error_text, error);
-}
-
 static int open_all(struct member *member, char *error_text)
 {
     /* The front first: if its port is taken, the member fails before the node sends anything. */
@@ -595,11 +569,14 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
-    if (error == 0)
-        error = open_compactor(member, error_text);
     if (error == 0 && member->options->checks.at_start)
         error = member_listen_when_checked(member, error_text);
-    return error;
+    if (error != 0)
+        return error;
+    error = etcd_serve(etcd_front_services(member->front),
+                       cluster_spec_name(&member->options->cluster, member->options->self),
+                       member->backend.client_urls, member->backend.client_url_count);
+    return sentence_explain(error_text, error);
 }
 
 static int member_run(struct member *member, char *error_text)
@@ -610,10 +587,6 @@ static int member_run(struct member *member, char *error_text)
     if (error != 0) {
         stop_member(member);
     } else if (!member->stopping) {
-        publisher_open(&member->publisher, &member->loop, &member->backend.base,
-                       cluster_spec_name(&member->options->cluster, member->options->self),
-                       member->backend.client_urls, member->backend.client_url_count,
-                       member->options->logger);
         start_signals(member);
         if (member->begins_with_base && data_files_have_checkpoint(member->options->data_dir))
             (void)snapshot_base_shrink(member->options->data_dir);

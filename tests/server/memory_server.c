@@ -88,11 +88,16 @@ static void on_tidying(uv_prepare_t *prepare)
 {
     struct program *program = prepare->data;
 
-    etcd_front_notify_watches(program->front);
+    etcd_follow(etcd_front_services(program->front));
     if (kv_tidy(program->backend.kv))
         uv_idle_start(&program->awake, on_awake);
     else
         uv_idle_stop(&program->awake);
+}
+
+static void on_turns_ended(void *context)
+{
+    (void)context;
 }
 
 static void on_front_closed(void *context)
@@ -102,6 +107,7 @@ static void on_front_closed(void *context)
     uv_close((uv_handle_t *)&program->tidying, NULL);
     uv_close((uv_handle_t *)&program->awake, NULL);
     memory_backend_close(&program->backend);
+    etcd_front_end_turns(program->front, on_turns_ended, NULL);
 }
 
 static void on_terminate(uv_signal_t *signal, int number)

@@ -15,13 +15,12 @@ foreach name, sources : {
     'auth_workers': files('../../src/server/auth/auth_workers.c'),
     'metrics_space': files('../../src/server/web/metrics_space.c', '../../src/server/web/metrics_text.c'),
     'start_report': files('../../src/server/start_report.c', '../../src/server/notify.c')}
-  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', sources, include_directories: server_rooms,
+  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', sources, include_directories: [server_rooms, etcd_rooms],
       dependencies: [kv_dep, node_dep, cmocka_dep]),
     suite: ['server', 'threads'], timeout: 60)
 endforeach
 
-lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [server_dep, cmocka_dep],
-  link_args: '-Wl,--wrap=uv_hrtime')
+lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [etcd_dep, cmocka_dep])
 test('server-lessor_pair', lessor_pair, suite: 'server', timeout: 60)
 
 memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c', dependencies: server_dep,

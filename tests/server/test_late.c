@@ -93,6 +93,7 @@ static void complete_late(const char *path, const char *body)
     while (world->backend.count > 0)
         uv_run(&world->loop, UV_RUN_NOWAIT);
     memory_backend_close(&world->backend);
+    etcd_front_end_turns(world->front, on_front_closed, world);
     uv_run(&world->loop, UV_RUN_DEFAULT);
     etcd_front_free(world->front);
     memory_backend_release(&world->backend);

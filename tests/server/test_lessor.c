@@ -13,6 +13,7 @@
 #include "kv_propose.h"
 #include "lessor.h"
 #include "memory_backend.h"
+#include "task_loop.h"
 
 #define LEASE 77
 #define TTL_SECONDS 60
@@ -20,12 +21,14 @@
 
 struct world {
     uv_loop_t loop;
+    struct tasks tasks;
+    struct task_loop task_loop;
     struct memory_backend backend;
     struct lessor *lessor;
     struct lease_renewal renewal;
     struct lease_question question;
     uv_timer_t timer;
-    bool timer_fired, lessor_closed, done;
+    bool timer_fired, done;
     int64_t seconds;
 };
 
@@ -59,17 +62,28 @@ static void grant(struct world *world)
     run_until(world, &done);
 }
 
+static void turn(void *context)
+{
+    struct world *world = context;
+
+    lessor_turn(world->lessor);
+    tasks_turn(&world->tasks);
+}
+
 static int open_world(void **state)
 {
     static const struct kv_options store = {0};
     static struct world world;
+    struct task_clock clock;
 
     memset(&world, 0, sizeof(world));
     uv_loop_init(&world.loop);
     memory_backend_init(&world.backend, &world.loop, &store);
-    world.lessor = lessor_new(&world.backend.base);
+    clock = task_loop_init(&world.task_loop, &world.loop);
+    tasks_init(&world.tasks, &clock, 0);
+    world.lessor = lessor_new(&world.backend.base, &world.tasks, 5, 60000);
     assert_non_null(world.lessor);
-    lessor_start(world.lessor, &world.loop, 60000);
+    task_loop_start(&world.task_loop, &world.tasks, turn, &world);
     uv_timer_init(&world.loop, &world.timer);
     world.timer.data = &world;
     grant(&world);
@@ -79,17 +93,15 @@ static int open_world(void **state)
 
 static void on_closed(void *context)
 {
-    struct world *world = context;
-
-    world->lessor_closed = true;
+    (void)context;
 }
 
 static int close_world(void **state)
 {
     struct world *world = *state;
 
-    lessor_close(world->lessor, on_closed, world);
-    run_until(world, &world->lessor_closed);
+    lessor_close(world->lessor, false);
+    loop_part_close(&world->task_loop.part, on_closed, NULL);
     uv_close((uv_handle_t *)&world->timer, NULL);
     memory_backend_close(&world->backend);
     uv_run(&world->loop, UV_RUN_DEFAULT);

@@ -2,7 +2,7 @@
 /* test_lessor_pair.c -- two members watch over leases in turn, over one log: no lease that was
  * answered as renewed ends early, whatever an earlier leader has still under way.
  *
- * There is no loop and no real time: the test moves the clock (uv_hrtime is its own), makes the
+ * There is no loop and no real time: the test moves the clock, makes the
  * turns, and says when what a member proposed comes into the log.
  */
 #include <setjmp.h>
@@ -24,10 +24,15 @@
 
 static uint64_t clock_ns;
 
-uint64_t __wrap_uv_hrtime(void);
-uint64_t __wrap_uv_hrtime(void)
+static uint64_t read_ns(void *context)
 {
+    (void)context;
     return clock_ns;
+}
+
+static uint64_t read_ms(void *context)
+{
+    return read_ns(context) / MS_NS;
 }
 
 struct proposal {
@@ -52,7 +57,7 @@ struct side {
 };
 
 struct world {
-    uv_loop_t loop;
+    struct tasks tasks;   /* never gets a turn */
     struct side sides[2]; /* members 1 and 2 */
     uint64_t leader, term;
 };
@@ -273,23 +278,17 @@ static int open_world(void **state)
 
     memset(&world, 0, sizeof(world));
     clock_ns = 1000 * MS_NS;
-    uv_loop_init(&world.loop);
+    tasks_init(&world.tasks, &(struct task_clock){.now_ms = read_ms, .now_ns = read_ns}, 0);
     for (size_t i = 0; i < 2; i++) {
         struct side *side = &world.sides[i];
 
         *side = (struct side){
             .base = {.ops = &OPS, .member_id = i + 1}, .world = &world, .kv = kv_new(NULL)};
-        side->lessor = lessor_new(&side->base);
-        lessor_start(side->lessor, &world.loop, 7000);
+        side->lessor = lessor_new(&side->base, &world.tasks, 5, 7000);
     }
     lead(&world, 1);
     *state = &world;
     return 0;
-}
-
-static void on_closed(void *context)
-{
-    (void)context;
 }
 
 static void drop_proposals(struct side *side)
@@ -308,15 +307,14 @@ static int close_world(void **state)
 
     for (size_t i = 0; i < 2; i++) {
         if (!world->sides[i].closed)
-            lessor_close(world->sides[i].lessor, on_closed, NULL);
+            lessor_close(world->sides[i].lessor, true);
         drop_proposals(&world->sides[i]);
     }
-    uv_run(&world->loop, UV_RUN_DEFAULT);
     for (size_t i = 0; i < 2; i++) {
         lessor_free(world->sides[i].lessor);
         kv_free(world->sides[i].kv);
     }
-    return uv_loop_close(&world->loop);
+    return 0;
 }
 
 static void test_a_lease_ends_when_its_time_is_up(void **state)
@@ -604,7 +602,7 @@ static void test_who_stops_leading_writes_down_what_is_left(void **state)
     grant(world, 100);
     pass(world, 20);
     assert_int_equal(written_down(world), 0);
-    lessor_close(world->sides[0].lessor, on_closed, NULL);
+    lessor_close(world->sides[0].lessor, true);
     deliver(&world->sides[0]);
     world->sides[0].closed = true;
     assert_in_range(written_down(world), 80, 81);
@@ -624,14 +622,14 @@ static void test_a_closing_leader_sleeps_until_its_checkpoints_are_written(void 
     grant(world, 100);
     pass(world, 20);
     world->sides[0].held = true;
-    lessor_close(lessor, on_closed, NULL);
+    lessor_close(lessor, true);
     lessor_turn(lessor);
-    assert_false(lessor->part.is_closing);
-    assert_false(loop_part_is_awake(&lessor->part));
+    assert_false(lessor_is_closed(lessor));
+    assert_false(task_is_queued(&lessor->turn));
     world->sides[0].held = false;
     deliver(&world->sides[0]);
     lessor_turn(lessor);
-    assert_true(lessor->part.is_closing);
+    assert_true(lessor_is_closed(lessor));
     world->sides[0].closed = true;
 }
 
@@ -646,7 +644,7 @@ static void test_who_was_overtaken_and_stops_writes_nothing_down(void **state)
     lessor_tick(world->sides[1].lessor);
     lessor_turn(world->sides[1].lessor);
     deliver(&world->sides[1]);
-    lessor_close(world->sides[0].lessor, on_closed, NULL);
+    lessor_close(world->sides[0].lessor, true);
     deliver(&world->sides[0]);
     world->sides[0].closed = true;
     assert_int_equal(written_down(world), 0);

@@ -8,11 +8,11 @@
 #include <cmocka.h>
 
 #include "auth_state.h"
-#include "deferred_calls.h"
 #include "kv_propose.h"
 #include "memory_backend.h"
-#include "sentence.h"
 #include "simple_token.h"
+#include "system_ports.h"
+#include "task_loop.h"
 
 #define LIFE_MS UINT64_C(1000)
 #define WALL_MS UINT64_C(1700000000000)
@@ -22,9 +22,23 @@ static struct kv_bytes text_of(const char *text)
     return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
 }
 
+static uint64_t read_wall_ms(void *context)
+{
+    return *(const uint64_t *)context;
+}
+
+static bool draw(void *context, void *bytes, size_t size)
+{
+    (void)context;
+    return uv_random(NULL, NULL, bytes, size, 0, NULL) == 0;
+}
+
 static struct command login_of(struct simple_token *token, uint64_t wall_ms)
 {
-    assert_int_equal(simple_token_make(wall_ms, token), 0);
+    const struct etcd_ports ports = {
+        .context = &wall_ms, .wall_ms = read_wall_ms, .random = draw, .crypto = &system_crypto};
+
+    assert_int_equal(simple_token_make(&ports, token), 0);
     return (struct command){
         .op = COMMAND_AUTH,
         .caller = {CALLER_USER, text_of("root"), 3},
@@ -42,9 +56,10 @@ static void test_a_token_lives_while_it_is_used(void **state)
     simple_token_note(&table, &login, WALL_MS, 0, LIFE_MS);
     for (uint64_t now_ms = 999; now_ms <= 2997; now_ms += 999) {
         token_table_sweep(&table, now_ms);
-        assert_non_null(simple_token_use(&table, text_of(token.text), now_ms, LIFE_MS));
+        assert_non_null(
+            simple_token_use(&table, &system_crypto, text_of(token.text), now_ms, LIFE_MS));
     }
-    assert_null(simple_token_use(&table, text_of(token.text), 3997, LIFE_MS));
+    assert_null(simple_token_use(&table, &system_crypto, text_of(token.text), 3997, LIFE_MS));
     token_table_sweep(&table, 3997);
     assert_int_equal(table.count + table.account_count, 0);
     token_table_release(&table);
@@ -89,7 +104,10 @@ static struct {
     uv_loop_t loop;
     struct memory_backend backend;
     struct auth_state auth;
-    struct deferred_calls deferred;
+    struct tasks tasks;
+    struct task_loop task_loop;
+    struct etcd_ports ports;
+    uint64_t wall_ms;
     struct services services;
     struct grpc_server *grpc;
     struct caller seen; /* by the handler */
@@ -105,6 +123,11 @@ static int note_caller(struct grpc_call *call, const uint8_t *message, size_t si
     return 0;
 }
 
+static void turn(void *tasks)
+{
+    tasks_turn(tasks);
+}
+
 static void member_open(void)
 {
     static const ProtobufCServiceDescriptor *const SERVICES[] = {&etcdserverpb__kv__descriptor,
@@ -118,21 +141,25 @@ static void member_open(void)
                                 .routes = ROUTES,
                                 .admit = call_identify,
                                 .dismiss = call_dismiss};
-    char error_text[SENTENCE_BYTES];
 
     memset(&member, 0, sizeof(member));
     uv_loop_init(&member.loop);
     memory_backend_init(&member.backend, &member.loop, NULL);
+    member.wall_ms = WALL_MS;
+    member.ports = (struct etcd_ports){.clock = task_loop_init(&member.task_loop, &member.loop),
+                                       .context = &member.wall_ms,
+                                       .wall_ms = read_wall_ms,
+                                       .random = draw,
+                                       .crypto = &system_crypto};
+    tasks_init(&member.tasks, &member.ports.clock, 0);
     member.services = (struct services){
-        .backend = &member.backend.base, .auth = &member.auth, .deferred_calls = &member.deferred};
-    assert_int_equal(auth_state_init(&member.auth, &member.loop, &member.backend.base, &options,
-                                     NULL, error_text),
-                     0);
-    assert_int_equal(grpc_open(&member.grpc, &member.loop, &grpc), 0);
-    auth_state_start(&member.auth);
-    member.auth.tokens.started_ns -=
-        1000000000; /* the logins below are clearly younger than the member */
-    deferred_calls_start(&member.deferred, &member.loop);
+        .backend = &member.backend.base, .tasks = &member.tasks, .auth = &member.auth};
+    member.auth.backend = &member.backend.base;
+    member.auth.tasks = &member.tasks;
+    member.auth.ports = &member.ports;
+    assert_int_equal(auth_state_init(&member.auth, &options), 0);
+    assert_int_equal(grpc_server_new(&member.grpc, &member.tasks, &grpc), 0);
+    task_loop_start(&member.task_loop, &member.tasks, turn, &member.tasks);
 }
 
 static void on_closed(void *context)
@@ -142,12 +169,11 @@ static void on_closed(void *context)
 
 static void member_close(void)
 {
-    grpc_close(member.grpc, 0, on_closed, NULL);
-    deferred_calls_close(&member.deferred, on_closed, NULL);
-    auth_state_close(&member.auth, on_closed, NULL);
+    tasks_stop(&member.tasks);
+    loop_part_close(&member.task_loop.part, on_closed, NULL);
     memory_backend_close(&member.backend);
     uv_run(&member.loop, UV_RUN_DEFAULT);
-    grpc_free(member.grpc);
+    grpc_server_free(member.grpc);
     auth_state_release(&member.auth);
     memory_backend_release(&member.backend);
     assert_int_equal(uv_loop_close(&member.loop), 0);
@@ -210,7 +236,7 @@ static void test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token(void
     member_open();
     decide_to_enable();
     for (int is_on = 0; is_on <= 1; is_on++) {
-        decide(login_of(&token, auth_wall_ms()));
+        decide(login_of(&token, WALL_MS));
         assert_int_equal(kv_auth_is_enabled(member.backend.kv), is_on);
         assert_int_equal(caller_with(token.text), CALLER_USER);
     }

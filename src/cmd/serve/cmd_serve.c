@@ -17,6 +17,7 @@
 #include "peer_listener.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
+#include "system_ports.h"
 #include "version.h"
 
 static int serve_complain(const char *command, int error, const char *sentence)

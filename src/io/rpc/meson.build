@@ -7,23 +7,21 @@ rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/ht
   'none': 'http1/http1_parser_roster.c'}
 rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser])
 rpc_call_sources = files(
-  'arena.c', 'http_port.c', 'request_budget.c',
-  'grpc/deadline_wheel.c', 'grpc/grpc.c', 'grpc/grpc_admission.c', 'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_counters.c',
-  'grpc/grpc_deadline.c', 'grpc/grpc_encoding.c', 'grpc/grpc_local.c', 'grpc/grpc_local_stream.c', 'grpc/grpc_methods.c', 'grpc/grpc_pieces.c',
-  'grpc/grpc_parse.c', 'grpc/grpc_status.c', 'grpc/grpc_stream.c', 'grpc/reply.c',
+  'http_port.c', 'request_budget.c',
+  'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
   'http1/http1_server.c',
   'http2/http2_answer.c', 'http2/http2_connection.c', 'http2/http2_server.c', 'http2/http2_stream.c',
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
   'http2/http2_web_head.c', 'http2/pool_memory.c',
-  'json/base64.c', 'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
+  'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
 )
 rpc_needs = [base_dep, loop_dep, tls_dep]
 rpc_args = library_args
 if with_calls
   rpc_sources += rpc_call_sources
-  rpc_needs += [nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
+  rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
   # Distributions have added this function to older versions.
   if cc.has_function('nghttp2_option_set_stream_reset_rate_limit', dependencies: nghttp2_dep)
     rpc_args += '-DHAVE_NGHTTP2_RESET_RATE_LIMIT'

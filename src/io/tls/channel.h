@@ -15,10 +15,8 @@
 
 #include <uv.h>
 
+#include "channel_peer.h"
 #include "tls_context.h"
-
-#define CHANNEL_ADDRESS_BYTES 56u
-#define CHANNEL_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
 
 /* The first line of the answer that plain HTTP gets on a port with TLS. */
 #define CHANNEL_TLS_REQUIRED "HTTP/1.1 400 TLS Required\r\n"
@@ -26,13 +24,6 @@
 struct channel {
     uv_tcp_t tcp; /* first, so a callback's handle is the channel; tcp.data is the owner's */
     struct channel_tls *tls;
-};
-
-/* The other side of a connection. */
-struct channel_peer {
-    char address[CHANNEL_ADDRESS_BYTES]; /* "10.0.0.9:40312" */
-    bool has_tls;
-    char common_name[CHANNEL_NAME_BYTES]; /* of a verified certificate, or empty; untrusted text */
 };
 
 /* Functions that return int return libuv's errors. */

@@ -15,23 +15,8 @@
 #include <uv.h>
 
 #include "byte_buffer.h"
-#include "command.h"
+#include "etcd_ports.h"
 #include "logger.h"
-
-enum audit_outcome {
-    AUDIT_DONE = 1,
-    AUDIT_REFUSED,
-    AUDIT_ABANDONED, /* the call ended before anything was changed */
-    AUDIT_UNKNOWN    /* the change was proposed, and may take effect */
-};
-
-struct audit_entry {
-    const char *event;
-    enum audit_outcome outcome;
-    const char *reason, *client; /* may be NULL */
-    struct kv_bytes caller, user, role;
-    struct auth_permission permission;
-};
 
 struct audit_log {
     uv_loop_t *loop;

@@ -10,33 +10,11 @@
 #ifndef DECREE_SERVER_AUTH_WORKERS_H
 #define DECREE_SERVER_AUTH_WORKERS_H
 
-#include "linked_list.h"
+#include "etcd_ports.h"
 #include "loop_part.h"
 
 #define AUTH_WORKERS_MAX 4u
 #define AUTH_JOBS_MAX 512u
-#define AUTH_JOB_DATA_BYTES 320u
-
-enum auth_job_outcome {
-    AUTH_JOB_DONE = 1,
-    AUTH_JOB_SKIPPED, /* is_wanted() has returned false */
-    AUTH_JOB_NO_ROOM,
-    AUTH_JOB_STOPPED
-};
-
-struct auth_job {
-    struct list_link link; /* the queue sets this and the round */
-    uint64_t round;
-    uint64_t lane;
-    void *data; /* run() gets a copy, which is copied back */
-    size_t size;
-    void (*run)(void *data);
-    /* run() touches nothing but the copy, and may go on while the process ends: closing does not wait. */
-    bool may_be_abandoned;
-    bool (*is_wanted)(struct auth_job *job); /* asked right before the job runs */
-    /* Called once, maybe from auth_workers_add(). It must not add a job. */
-    void (*done)(struct auth_job *job, enum auth_job_outcome outcome);
-};
 
 struct auth_workers {
     uv_async_t finished;

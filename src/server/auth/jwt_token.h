@@ -8,16 +8,10 @@
 #ifndef DECREE_SERVER_JWT_TOKEN_H
 #define DECREE_SERVER_JWT_TOKEN_H
 
+#include "etcd_ports.h"
 #include "jwt_keys.h"
 
 #define JWT_TOKEN_BYTES 4096u
-
-struct jwt_claims {
-    uint64_t expires_seconds; /* since 1970 */
-    uint64_t revision;
-    size_t name_size;
-    uint8_t name[AUTH_NAME_BYTES_MAX];
-};
 
 /* Returns the token, which the caller wipes and frees; NULL if out of memory. */
 char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claims);

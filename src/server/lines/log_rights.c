@@ -109,7 +109,7 @@ static void log_rights_audit_refusal(const struct log_session *session, const ch
         .event = "log_login", .outcome = AUDIT_REFUSED, .reason = reason, .client = peer.address};
 
     line_peer(session->connection, &peer);
-    audit_log_add(&session->service->auth->audit, &entry);
+    auth_audit(session->service->auth, &entry);
 }
 
 void log_rights_log_in(struct log_session *session, const char *token)

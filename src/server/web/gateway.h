@@ -18,7 +18,7 @@
 
 #include "arena.h"
 #include "backend.h"
-#include "grpc.h"
+#include "grpc_local.h"
 #include "http_call.h"
 
 struct gateway {

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "etcd_version.h"
+#include "grpc_port.h"
 #include "metrics_inside.h"
 #include "services.h"
 #include "watch_hub.h"
@@ -169,7 +170,7 @@ static void take_sample(struct web *web, struct sample *sample)
     kv_stats(kv, &sample->store);
     sample->changes = *kv_counters(kv);
     watch_hub_stats(web->watch_hub, &sample->watches);
-    grpc_counters(web->grpc, &sample->http2);
+    grpc_counters(web->port, &sample->http2);
     grpc_message_bytes(web->grpc, &sample->bytes_received, &sample->bytes_sent);
     metrics_grpc_sum(web->grpc, WRITES, &sample->writes);
     metrics_grpc_sum(web->grpc, READS, &sample->reads);
@@ -221,7 +222,7 @@ void metrics(struct http_call *call)
     }
     put_numbers(web, &out);
     put_version_metrics(&out, web->backend->member_id);
-    metrics_auth_put(web->auth, &out);
+    metrics_auth_put(web->auth, web->system, &out);
     metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, &out);
     metrics_memory_put(web->backend->memory, &out);

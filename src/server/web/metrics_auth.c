@@ -3,8 +3,10 @@
 #include "metrics_inside.h"
 
 #include "auth_state.h"
+#include "system_ports.h"
 
-void metrics_auth_put(const struct auth_state *auth, struct byte_buffer *out)
+void metrics_auth_put(const struct auth_state *auth, const struct system_ports *system,
+                      struct byte_buffer *out)
 {
     const struct kv *kv = auth->backend->ops->kv(auth->backend);
     const struct {
@@ -21,13 +23,13 @@ void metrics_auth_put(const struct auth_state *auth, struct byte_buffer *out)
         {"decree_auth_logins_hashed_total", "counter", "Logins whose password was hashed.",
          auth->logins_hashed},
         {"decree_auth_passwords_waiting", "gauge", "Passwords that wait to be hashed.",
-         auth->hashers.queued},
+         system->hashers.queued},
         {"decree_auth_tokens", "gauge", "Tokens in this member's memory.",
          auth->tokens.table.count},
         {"decree_auth_requests_over_limit_total", "counter",
          "Requests refused because of --max-user-requests.", auth->requests_over_limit},
         {"decree_audit_lines_dropped_total", "counter", "Audit lines that were not written.",
-         auth->audit.dropped},
+         system->audit.dropped},
     };
 
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

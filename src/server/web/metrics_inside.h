@@ -20,8 +20,10 @@
 #include "metrics_text.h"
 
 struct auth_state;
+struct system_ports;
 
-void metrics_auth_put(const struct auth_state *auth, struct byte_buffer *out);
+void metrics_auth_put(const struct auth_state *auth, const struct system_ports *system,
+                      struct byte_buffer *out);
 
 /* Writes the families of gRPC; if is_brief, only the durations. */
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,

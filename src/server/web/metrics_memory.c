@@ -19,7 +19,7 @@ void metrics_memory_put(const struct member_memory *memory, struct byte_buffer *
 
     if (memory == NULL)
         return;
-    (void)snprintf(label, sizeof(label), "source=\"%s\"", memory_source_name(memory->limit.source));
+    (void)snprintf(label, sizeof(label), "source=\"%s\"", memory->limit.source);
     metrics_family(out, "decree_memory_limit_bytes", "gauge",
                    "The memory that this member may use. The label source says what sets it.");
     metrics_number(out, "decree_memory_limit_bytes", label, memory->limit.bytes);

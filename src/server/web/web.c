@@ -7,6 +7,7 @@
 
 #include "auth_state.h"
 #include "console.h"
+#include "etcd.h"
 #include "etcd_version.h"
 #include "health.h"
 #include "member_memory.h"
@@ -145,11 +146,15 @@ int web_listen_metrics(struct web *web, const char *host, uint16_t port,
     return http1_listen(web->metrics, host, port, tls, ret_port);
 }
 
-void web_serve(struct web *web, struct grpc_server *grpc, struct watch_hub *watch_hub)
+void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
+               const struct system_ports *system)
 {
-    web->grpc = grpc;
-    web->watch_hub = watch_hub;
-    gateway_init(&web->gateway, web->loop, grpc, web->backend);
+    web->grpc = etcd_calls(etcd);
+    web->auth = etcd_services(etcd)->auth;
+    web->watch_hub = etcd_services(etcd)->watch_hub;
+    web->port = port;
+    web->system = system;
+    gateway_init(&web->gateway, web->loop, web->grpc, web->backend);
 }
 
 void web_release(struct web *web)

@@ -20,13 +20,18 @@
 #include "web_access.h"
 
 struct auth_state;
+struct etcd;
+struct grpc_port;
+struct system_ports;
 struct watch_hub;
 
 struct web {
     struct backend *backend; /* borrowed */
     const struct auth_state *auth;
     const struct page *console; /* NULL: it is off */
+    const struct system_ports *system;
     struct grpc_server *grpc;
+    struct grpc_port *port;
     struct http1_server *http1;
     struct http1_server *metrics; /* of the port for metrics; NULL: there is none */
     struct http1_limits limits;
@@ -41,7 +46,7 @@ struct web {
     uint64_t health_successes, health_failures;
 };
 
-/* Opens the HTTP/1.1 server that grpc_options.http1 gets. Errors: NOMEM, INVALID: one
+/* Opens the HTTP/1.1 server that grpc_port_options.http1 gets. Errors: NOMEM, INVALID: one
  * of the origins is none. */
 int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options);
 
@@ -50,9 +55,9 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
 int web_listen_metrics(struct web *web, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 
-/* What is served: the server whose methods are asked, and the watches that are counted; before
- * anybody connects. */
-void web_serve(struct web *web, struct grpc_server *grpc, struct watch_hub *watch_hub);
+/* What is served and counted; before anybody connects. */
+void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
+               const struct system_ports *system);
 
 /* After web->http1 was closed, by itself or with the gRPC server. */
 void web_release(struct web *web);

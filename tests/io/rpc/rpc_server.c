@@ -154,12 +154,11 @@ static int open_grpc(struct rpc_server *server, char **argv)
                                    .routes = rpc_server_routes,
                                    .stream_routes = rpc_server_stream_routes,
                                    .request_timeout_ms = 1000,
-                                   .admit = admit,
-                                   .limits = &limits,
-                                   .logger = logger_of(argv),
-                                   .http1 = server->http1};
+                                   .admit = admit};
+    struct grpc_port_options port = {
+        .limits = &limits, .logger = logger_of(argv), .http1 = server->http1};
 
-    return grpc_open(&server->grpc, &server->loop, &options);
+    return grpc_open(&server->grpc, &server->loop, &options, &port);
 }
 
 static int listen_on(struct rpc_server *server, const struct tls_policy *tls)

@@ -3,13 +3,13 @@
 #ifndef DECREE_TESTS_RPC_RPC_SERVER_H
 #define DECREE_TESTS_RPC_RPC_SERVER_H
 
-#include "grpc.h"
+#include "grpc_port.h"
 #include "http1.h"
 
 struct rpc_server {
     uv_loop_t loop;
     uv_signal_t terminate;
-    struct grpc_server *grpc;   /* NULL: HTTP/1.1 only */
+    struct grpc_port *grpc;     /* NULL: HTTP/1.1 only */
     struct http1_server *http1; /* NULL: gRPC only */
     struct http_call *ticker;   /* the stream that POST /tick writes to */
     struct grpc_call *held;     /* the latest stream of Hold */

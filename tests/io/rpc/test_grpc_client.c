@@ -78,7 +78,8 @@ static int set_up(void **state)
 
     bed = (struct bed){0};
     uv_loop_init(&bed.server.loop);
-    assert_int_equal(grpc_open(&bed.server.grpc, &bed.server.loop, &options), 0);
+    assert_int_equal(
+        grpc_open(&bed.server.grpc, &bed.server.loop, &options, &(struct grpc_port_options){0}), 0);
     assert_int_equal(grpc_listen(bed.server.grpc, "127.0.0.1", 0, NULL, &port), 0);
     snprintf(bed.endpoint.host, sizeof(bed.endpoint.host), "127.0.0.1");
     snprintf(bed.endpoint.port, sizeof(bed.endpoint.port), "%u", (unsigned)port);

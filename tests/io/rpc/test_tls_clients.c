@@ -18,7 +18,7 @@ static struct http1_client *http1;
 
 static bool admit_alice(struct grpc_call *call)
 {
-    assert_string_equal(http2_stream_peer(&call->stream)->common_name, "alice");
+    assert_string_equal(grpc_call_peer(call)->common_name, "alice");
     return true;
 }
 
@@ -85,13 +85,14 @@ static void serve_and_ask(const struct tls_policy *policy, struct tls_context *c
                                    .services = rpc_server_services,
                                    .routes = rpc_server_routes,
                                    .admit = admit_alice};
+    struct grpc_port_options carrier = {0};
     bool closed = false;
     uint16_t port;
 
-    assert_int_equal(http1_open(&options.http1, &bed.loop,
+    assert_int_equal(http1_open(&carrier.http1, &bed.loop,
                                 &(struct http1_options){.routes = rpc_server_http1_routes}),
                      0);
-    assert_int_equal(grpc_open(&server.grpc, &bed.loop, &options), 0);
+    assert_int_equal(grpc_open(&server.grpc, &bed.loop, &options, &carrier), 0);
     assert_int_equal(grpc_listen(server.grpc, "127.0.0.1", 0, policy, &port), 0);
     ask_both_ways(port, client);
     grpc_close(server.grpc, 0, on_server_closed, &closed);

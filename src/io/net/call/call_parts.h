@@ -20,7 +20,7 @@
 #include "peer_proto.h"
 
 struct grpc_route;
-struct grpc_server;
+struct grpc_port;
 
 struct call_link {
     struct peer_link base; /* first: the two addresses are one */
@@ -35,7 +35,7 @@ struct call_transport {
     struct peer_links links;         /* first: the two addresses are one */
     struct arena sending, receiving; /* of one message, or of one call */
     struct http1_server *http1;
-    struct grpc_server *grpc;
+    struct grpc_port *grpc;
 };
 
 static inline struct call_link *call_link_of(const struct peer_link *link)

@@ -5,7 +5,7 @@
 #include <assert.h>
 
 #include "call_parts.h"
-#include "grpc.h"
+#include "grpc_port.h"
 #include "listen_address.h"
 
 #define REQUESTS_BYTES_MAX ((size_t)256 << 20) /* bodies kept, of all connections */
@@ -44,12 +44,11 @@ static int open_grpc(struct call_transport *transport)
                                    .services = grpc_inbound_services,
                                    .routes = grpc_inbound_routes,
                                    .admit = admit_all,
-                                   .limits = &limits,
-                                   .http1 = transport->http1,
-                                   .logger = transport->links.config.logger,
                                    .message_bytes_max = transport->links.config.message_bytes_max};
+    struct grpc_port_options port = {
+        .limits = &limits, .http1 = transport->http1, .logger = transport->links.config.logger};
 
-    return grpc_open(&transport->grpc, transport->links.loop, &options);
+    return grpc_open(&transport->grpc, transport->links.loop, &options, &port);
 }
 
 /* Finds the address to listen on, as text of HOST_TEXT_BYTES. Returns 0 or an error of libuv. */

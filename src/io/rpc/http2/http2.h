@@ -90,6 +90,8 @@ struct http2_handler {
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
     /* Its turn has come. FULL: offer it again after a turn of the loop; otherwise 0. */
     int (*request)(struct http2_stream *stream);
+    /* The server has ended the stream itself, and it takes no answer any more. May be NULL. */
+    void (*refused)(struct http2_stream *stream);
     /* The stream is gone, answered or not, or was not claimed. It lives on while it is referenced. */
     void (*closed)(struct http2_stream *stream);
 };

@@ -201,6 +201,8 @@ void http2_stream_refuse(struct http2_stream *stream, const char *reason)
 {
     http2_log_refused(stream->connection->server, &stream->connection->peer, reason);
     stream->answered = true;
+    if (stream->handler->refused != NULL)
+        stream->handler->refused(stream);
     list_remove(&stream->ready_link);
     http2_forget_request(stream);
     http2_stream_reset(stream,

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* channel_peer.h -- the other side of a connection. */
+#ifndef DECREE_BASE_CHANNEL_PEER_H
+#define DECREE_BASE_CHANNEL_PEER_H
+
+#include <stdbool.h>
+
+#define CHANNEL_ADDRESS_BYTES 56u
+#define CHANNEL_NAME_BYTES 257u /* a common name has up to 64 characters of UTF-8 */
+
+struct channel_peer {
+    char address[CHANNEL_ADDRESS_BYTES]; /* "10.0.0.9:40312" */
+    bool has_tls;
+    char common_name[CHANNEL_NAME_BYTES]; /* of a verified certificate, or empty; untrusted text */
+};
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/* tasks.c -- see tasks.h. */
+#include "tasks.h"
+
+#define TURN_NS UINT64_C(1000000)
+#define TURN_STEPS 4096u
+
+static struct task *task_at(const struct list_link *link)
+{
+    return list_owner(link, struct task, link);
+}
+
+void tasks_init(struct tasks *tasks, const struct task_clock *clock, uint32_t steps_max)
+{
+    *tasks = (struct tasks){.clock = *clock, .steps_max = steps_max > 0 ? steps_max : TURN_STEPS};
+    list_init(&tasks->round);
+    list_init(&tasks->due);
+    list_init(&tasks->later);
+    list_init(&tasks->polling);
+    list_init(&tasks->timed);
+}
+
+void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(struct task *task))
+{
+    assert(run != NULL);
+    *task = (struct task){.run = run, .drop = drop};
+    list_init(&task->link);
+}
+
+/* ---- adding ---- */
+
+/* Takes the task out of its place. Returns false if it was dropped, and may be freed. */
+static bool tasks_accept(const struct tasks *tasks, struct task *task)
+{
+    task_cancel(task);
+    if (!tasks->is_stopped || task->outlasts_stop)
+        return true;
+    if (task->drop != NULL)
+        task->drop(task);
+    return false;
+}
+
+/* Only the first task of a list can change the time of the next turn. */
+static void tasks_insert(struct tasks *tasks, const struct list_link *list,
+                         struct list_link *before, struct task *task)
+{
+    list_append(before, &task->link);
+    if (list->next == &task->link && !tasks->is_turning && tasks->clock.wake != NULL)
+        tasks->clock.wake(tasks->clock.context);
+}
+
+void tasks_add(struct tasks *tasks, struct task *task)
+{
+    if (task->is_due || !tasks_accept(tasks, task))
+        return;
+    task->is_due = true;
+    tasks_insert(tasks, &tasks->due, &tasks->due, task);
+}
+
+void tasks_add_later(struct tasks *tasks, struct task *task)
+{
+    if (tasks_accept(tasks, task))
+        list_append(&tasks->later, &task->link);
+}
+
+void tasks_poll(struct tasks *tasks, struct task *task)
+{
+    if (!tasks_accept(tasks, task))
+        return;
+    if (list_alone(&tasks->polling))
+        tasks->poll_ms = tasks_now_ms(tasks) + TASKS_POLL_MS;
+    tasks_insert(tasks, &tasks->polling, &tasks->polling, task);
+}
+
+/* Each part of a program has one such task at most, so the list is short. */
+void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms)
+{
+    struct list_link *before;
+
+    if (!tasks_accept(tasks, task))
+        return;
+    task->at_ms = tasks_now_ms(tasks) + delay_ms;
+    before = tasks->timed.next;
+    while (before != &tasks->timed && task_at(before)->at_ms <= task->at_ms)
+        before = before->next;
+    tasks_insert(tasks, &tasks->timed, before, task);
+}
+
+/* ---- turns ---- */
+
+static void tasks_begin_round(struct tasks *tasks)
+{
+    uint64_t now_ms = tasks_now_ms(tasks);
+
+    while (!list_alone(&tasks->timed) && task_at(tasks->timed.next)->at_ms <= now_ms) {
+        struct list_link *first = tasks->timed.next;
+
+        list_remove(first);
+        list_append(&tasks->round, first);
+    }
+    if (tasks->poll_ms <= now_ms)
+        list_move_all(&tasks->round, &tasks->polling);
+    list_move_all(&tasks->round, &tasks->later);
+    list_move_all(&tasks->round, &tasks->due);
+}
+
+bool tasks_spend(struct tasks *tasks)
+{
+    assert(tasks->is_turning);
+    if (tasks->steps_left == 0 || tasks_now_ns(tasks) >= tasks->until_ns) {
+        tasks->steps_left = 0;
+        return false;
+    }
+    tasks->steps_left--;
+    return true;
+}
+
+void tasks_turn(struct tasks *tasks)
+{
+    assert(!tasks->is_turning);
+    if (list_alone(&tasks->round))
+        tasks_begin_round(tasks);
+    if (list_alone(&tasks->round))
+        return;
+    tasks->is_turning = true;
+    tasks->until_ns = tasks_now_ns(tasks) + TURN_NS;
+    tasks->steps_left = tasks->steps_max - 1;
+    do {
+        struct task *task = task_at(tasks->round.next);
+
+        task_cancel(task);
+        task->run(task);
+    } while (!list_alone(&tasks->round) && tasks_spend(tasks));
+    tasks->is_turning = false;
+}
+
+uint64_t tasks_next_ms(const struct tasks *tasks)
+{
+    uint64_t at_ms = list_alone(&tasks->timed) ? TASKS_NEVER : task_at(tasks->timed.next)->at_ms;
+
+    if (!list_alone(&tasks->round) || !list_alone(&tasks->due))
+        return 0;
+    return !list_alone(&tasks->polling) && tasks->poll_ms < at_ms ? tasks->poll_ms : at_ms;
+}
+
+/* A task that outlasts the stop gets one more run, and then knows by itself when to come again. */
+void tasks_stop(struct tasks *tasks)
+{
+    struct list_link all;
+
+    list_init(&all);
+    list_move_all(&all, &tasks->round);
+    list_move_all(&all, &tasks->due);
+    list_move_all(&all, &tasks->later);
+    list_move_all(&all, &tasks->polling);
+    list_move_all(&all, &tasks->timed);
+    tasks->is_stopped = true;
+    while (!list_alone(&all)) {
+        struct task *task = task_at(all.next);
+
+        task_cancel(task);
+        tasks_add(tasks, task);
+    }
+}

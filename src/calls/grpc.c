@@ -1,0 +1,650 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc.c -- see grpc.h. */
+#include "grpc_wire.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include <decree/error.h>
+
+#define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
+#define REQUEST_TIMEOUT_MS 7000u
+#define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
+#define DECODED_BYTES_MAX (64u * 1024 * 1024)
+#define TOKEN_ROOM_BYTES_MIN 104u
+#define SPARE_TOKENS_MAX 4096u
+#define CLOCK_STEPS_MS 2u /* the clock is coarse, and rounded down */
+#define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
+
+/* ---- tokens ---- */
+
+/* Reused, so that a call with a token needs no allocation. */
+struct grpc_token {
+    struct grpc_token *next_spare;
+    size_t size, room;
+    uint8_t bytes[];
+};
+
+static struct grpc_token *grpc_token_take(struct grpc_server *server, size_t size)
+{
+    struct grpc_token *token = server->spare_tokens;
+    size_t room = size > TOKEN_ROOM_BYTES_MIN ? size : TOKEN_ROOM_BYTES_MIN;
+
+    if (token != NULL) {
+        server->spare_tokens = token->next_spare;
+        server->spare_token_count--;
+        if (token->room >= size)
+            return token;
+        free(token);
+    }
+    token = malloc(sizeof(*token) + room);
+    if (token != NULL)
+        token->room = room;
+    return token;
+}
+
+static void grpc_token_forget(struct grpc_call *call)
+{
+    struct grpc_server *server = call->server;
+    struct grpc_token *token = call->token;
+
+    call->has_token = false;
+    call->token = NULL;
+    if (token == NULL)
+        return;
+    explicit_bzero(token->bytes, token->size);
+    if (server->spare_token_count == SPARE_TOKENS_MAX) {
+        free(token);
+        return;
+    }
+    token->next_spare = server->spare_tokens;
+    server->spare_tokens = token;
+    server->spare_token_count++;
+}
+
+void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size)
+{
+    static const char BEARER[] = "Bearer ";
+    const size_t prefix = sizeof(BEARER) - 1;
+
+    if (size == 0)
+        return;
+    if (size > prefix && strncasecmp((const char *)value, BEARER, prefix) == 0) {
+        value += prefix;
+        size -= prefix;
+    }
+    grpc_token_forget(call);
+    call->has_token = true;
+    call->token = size <= GRPC_TOKEN_BYTES_MAX ? grpc_token_take(call->server, size) : NULL;
+    if (call->token == NULL)
+        return;
+    call->token->size = size;
+    memcpy(call->token->bytes, value, size);
+}
+
+static void grpc_spare_tokens_free(struct grpc_server *server)
+{
+    while (server->spare_tokens != NULL)
+        free(grpc_token_take(server, 0));
+    assert(server->spare_token_count == 0);
+}
+
+size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token)
+{
+    static const uint8_t NOT_KEPT[] = {'?'};
+
+    *ret_token = call->token != NULL ? call->token->bytes : NOT_KEPT;
+    if (call->token != NULL)
+        return call->token->size;
+    return call->has_token ? sizeof(NOT_KEPT) : 0;
+}
+
+/* ---- the life of a call ---- */
+
+void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
+                    const struct grpc_wire *wire, struct byte_buffer *in, struct byte_buffer *out)
+{
+    call->wire = wire;
+    call->server = server;
+    call->context = server->options.context;
+    call->in = in;
+    call->out = out;
+    list_init(&call->deadline.link);
+    list_init(&call->stream_link);
+}
+
+void grpc_call_finish(struct grpc_call *call, enum grpc_status status)
+{
+    assert(!call->is_over);
+    call->is_over = true;
+    grpc_count_handled(call, status);
+    deadline_disarm(&call->server->wheel, &call->deadline);
+}
+
+void grpc_call_close(struct grpc_call *call)
+{
+    if (!call->is_over)
+        grpc_call_finish(call, GRPC_CANCELLED);
+    if (call->opened) {
+        list_remove(&call->stream_link);
+        call->method->stream->gone(call);
+    }
+    if (call->has_admission)
+        call->server->options.dismiss(call);
+    if (call->has_token)
+        grpc_token_forget(call);
+}
+
+void grpc_keep(struct grpc_call *call)
+{
+    assert(!call->is_over);
+    call->wire->keep(call);
+}
+
+bool grpc_resume(struct grpc_call *call)
+{
+    bool is_awaited = !call->is_over;
+
+    call->wire->let_go(call);
+    return is_awaited;
+}
+
+void grpc_offer_again(struct grpc_call *call)
+{
+    assert(!call->is_over && !call->opened);
+    call->wire->offer(call);
+}
+
+const struct channel_peer *grpc_call_peer(const struct grpc_call *call)
+{
+    return call->wire->peer(call);
+}
+
+const char *grpc_call_path(const struct grpc_call *call)
+{
+    return call->method->path;
+}
+
+const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call)
+{
+    return call->server->options.services;
+}
+
+size_t grpc_method_index(const struct grpc_call *call)
+{
+    return (size_t)(call->method - call->server->methods.methods);
+}
+
+uint64_t grpc_age_ms(const struct grpc_call *call)
+{
+    return tasks_now_ms(call->server->tasks) - call->started_ms;
+}
+
+void grpc_wipe_request(struct grpc_call *call)
+{
+    if (call->in->size > 0)
+        explicit_bzero(call->in->data, call->in->size);
+}
+
+void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,
+                  const uint8_t *message, size_t size)
+{
+    ProtobufCMessage *decoded = protobuf_c_message_unpack(
+        descriptor, &call->server->arena.allocator, size, message);
+
+    if (decoded != NULL)
+        return decoded;
+    if (call->server->arena.exhausted)
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request of this kind");
+    else
+        grpc_fail_malformed(call);
+    return NULL;
+}
+
+/* ---- deadlines ----
+ *
+ * A call may take until the client's deadline or the server's own time limit, whichever comes first. The
+ * server's limit is for a cluster that does not answer, and not for a client that is fast. So a call does not
+ * run out of time while it waits in a queue that moves, and its time begins again when its handler takes it.
+ */
+
+static void grpc_deadline_arm(struct grpc_call *call, uint64_t at_ms, bool own)
+{
+    struct grpc_server *server = call->server;
+
+    if (!list_alone(&call->deadline.link) && call->deadline.at_ms <= at_ms)
+        return;
+    if (!task_is_queued(&server->tick))
+        tasks_add_in(server->tasks, &server->tick, DEADLINE_TICK_MS);
+    call->own_deadline = own;
+    deadline_arm(&server->wheel, &call->deadline, at_ms);
+}
+
+void grpc_deadline_arm_own(struct grpc_call *call)
+{
+    const struct grpc_server *server = call->server;
+
+    grpc_deadline_arm(call, tasks_now_ms(server->tasks) + server->options.request_timeout_ms, true);
+}
+
+/* etcd's Go client repeats even a put if DEADLINE_EXCEEDED comes before its own timer has run out. */
+void grpc_deadline_arm_for_client(struct grpc_call *call)
+{
+    call->ends_ms = call->started_ms + call->timeout_ms + call->timeout_ms / DRIFT_PARTS +
+                    CLOCK_STEPS_MS;
+    grpc_deadline_arm(call, call->ends_ms, false);
+}
+
+void grpc_lift_own_deadline(struct grpc_call *call)
+{
+    if (list_alone(&call->deadline.link) || !call->own_deadline)
+        return;
+    deadline_disarm(&call->server->wheel, &call->deadline);
+    if (call->has_timeout)
+        grpc_deadline_arm(call, call->ends_ms, false);
+}
+
+void grpc_restore_own_deadline(struct grpc_call *call)
+{
+    if (!call->is_over)
+        grpc_deadline_arm_own(call);
+}
+
+static bool grpc_queue_moves(const struct grpc_server *server)
+{
+    return server->moved_ms != 0 &&
+           tasks_now_ms(server->tasks) - server->moved_ms < server->options.request_timeout_ms;
+}
+
+static void grpc_deadline_expired(void *context, struct deadline *deadline)
+{
+    struct grpc_call *call = list_owner(deadline, struct grpc_call, deadline);
+
+    assert(call->server == context);
+    assert(!call->is_over);
+    if (!call->own_deadline) {
+        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+    } else if (call->is_once_only) {
+        grpc_fail_unknown(call, "the request timed out");
+    } else if (!call->is_taken && call->method->stream == NULL && grpc_may_answer(call) &&
+               grpc_queue_moves(call->server)) {
+        grpc_deadline_arm_own(call);
+        if (call->has_timeout && call->ends_ms < call->deadline.at_ms)
+            grpc_lift_own_deadline(call);
+    } else {
+        if (call->was_full && !call->is_taken)
+            grpc_log_refused(call, "the queue of requests has not moved; nothing was done");
+        grpc_fail(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
+    }
+}
+
+static void grpc_deadlines_check(struct task *task)
+{
+    struct grpc_server *server = list_owner(task, struct grpc_server, tick);
+
+    deadline_wheel_turn(&server->wheel, tasks_now_ms(server->tasks), grpc_deadline_expired, server);
+    if (server->wheel.count > 0)
+        tasks_add_in(server->tasks, task, DEADLINE_TICK_MS);
+}
+
+int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct grpc_server *server = call->server;
+    int error;
+
+    if (!call->is_taken && grpc_queue_moves(server)) {
+        grpc_lift_own_deadline(call);
+        grpc_restore_own_deadline(call);
+    }
+    error = call->method->handle(call, message, size);
+    arena_reset(&server->arena);
+    assert(error == 0 || error == DECREE_FULL);
+    call->is_taken = error == 0;
+    if (error != 0)
+        call->was_full = true;
+    else if (call->was_full && !call->is_over)
+        server->moved_ms = tasks_now_ms(server->tasks);
+    return error;
+}
+
+/* ---- errors ---- */
+
+void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    assert(status != GRPC_OK);
+    assert(!call->is_over || call->method->stream != NULL);
+    grpc_stream_end(call, status, text);
+}
+
+void grpc_fail_unknown(struct grpc_call *call, const char *reason)
+{
+    char text[GRPC_ERROR_TEXT_BYTES_MAX];
+
+    (void)snprintf(text, sizeof(text), "%s; " GRPC_OUTCOME_UNKNOWN_TEXT, reason);
+    grpc_fail(call, GRPC_UNKNOWN, text);
+}
+
+void grpc_fail_malformed(struct grpc_call *call)
+{
+    grpc_fail(call, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message");
+}
+
+void grpc_fail_not_implemented(struct grpc_call *call)
+{
+    char text[GRPC_PATH_BYTES_MAX + 64];
+
+    snprintf(text, sizeof(text), "decree: %s is not implemented yet", call->method->path + 1);
+    grpc_fail(call, GRPC_UNIMPLEMENTED, text);
+}
+
+void grpc_fail_too_large(struct grpc_call *call, size_t size)
+{
+    char text[96];
+
+    (void)snprintf(text, sizeof(text), "grpc: received message larger than max (%zu vs. %u)", size,
+                   call->server->options.message_bytes_max);
+    grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, text);
+}
+
+void grpc_log_refused(const struct grpc_call *call, const char *reason)
+{
+    if (call->server->port != NULL)
+        call->server->log_refused(call->server->port, grpc_call_peer(call), reason);
+}
+
+/* ---- replies ---- */
+
+struct byte_buffer *grpc_reply_begin(struct grpc_call *call)
+{
+    static const uint8_t PREFIX[GRPC_PREFIX_BYTES];
+
+    assert(call->out->size == 0);
+    byte_buffer_append(call->out, PREFIX, sizeof(PREFIX));
+    return call->out;
+}
+
+void grpc_reply_end(struct grpc_call *call)
+{
+    struct byte_buffer *out = call->out;
+
+    if (out->failed || out->size - GRPC_PREFIX_BYTES > UINT32_MAX) {
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a reply of this size");
+        return;
+    }
+    assert(out->size >= GRPC_PREFIX_BYTES);
+    grpc_count_sent(call, out->size - GRPC_PREFIX_BYTES);
+    grpc_prefix_write(out->data, (uint32_t)(out->size - GRPC_PREFIX_BYTES));
+    grpc_call_finish(call, GRPC_OK);
+    call->wire->reply(call);
+}
+
+void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message)
+{
+    struct byte_buffer *out = grpc_reply_begin(call);
+    size_t size = protobuf_c_message_get_packed_size(message);
+    uint8_t *room = byte_buffer_reserve(out, size);
+
+    if (room != NULL)
+        byte_buffer_grew(out, protobuf_c_message_pack(message, room));
+    grpc_reply_end(call);
+}
+
+void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply)
+{
+    assert(call->out->size == 0);
+    byte_buffer_release(call->out);
+    *call->out = *reply;
+    *reply = (struct byte_buffer){0};
+    grpc_reply_end(call);
+}
+
+bool grpc_may_answer(const struct grpc_call *call)
+{
+    return call->wire->may_answer(call);
+}
+
+void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call))
+{
+    assert(call->answer == NULL);
+    assert(!call->is_over);
+    if (grpc_may_answer(call)) {
+        answer(call);
+        return;
+    }
+    call->answer = answer;
+    call->wire->offer(call);
+}
+
+/* ---- pieces: on the wire they make a message like any other ---- */
+
+bool grpc_takes_pieces(const struct grpc_call *call)
+{
+    return call->wire->takes_pieces == NULL || call->wire->takes_pieces(call);
+}
+
+size_t grpc_unsent_bytes(const struct grpc_call *call)
+{
+    return call->server->port != NULL ? call->server->unsent_bytes(call->server->port) : 0;
+}
+
+int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece)
+{
+    int error;
+
+    assert(piece->size > 0 && piece->at + piece->size <= piece->message_bytes);
+    assert(call->opened || call->answer != NULL);
+    if (!grpc_is_awaited(call))
+        return DECREE_CLOSED;
+    if (piece->message_bytes > UINT32_MAX)
+        return DECREE_TOO_LARGE;
+    error = call->wire->piece(call, piece);
+    if (error == DECREE_FULL && call->opened)
+        call->wants_writable = true;
+    if (error == 0 && piece->at == 0)
+        grpc_count_sent(call, piece->message_bytes);
+    return error;
+}
+
+void grpc_reply_pieces_end(struct grpc_call *call)
+{
+    assert(!call->opened);
+    call->answer = NULL;
+    grpc_stream_end(call, GRPC_OK, "");
+}
+
+/* ---- streams ---- */
+
+bool grpc_is_stream(const struct grpc_call *call)
+{
+    return call->method->stream != NULL && !call->method->stream->answers_once;
+}
+
+bool grpc_is_unopened_stream(const struct grpc_call *call)
+{
+    return call->method->stream != NULL && !call->opened;
+}
+
+/* A stream has the server's own deadline only while it waits for its admission. */
+bool grpc_stream_admit(struct grpc_call *call)
+{
+    struct grpc_server *server = call->server;
+
+    assert(!call->opened);
+    if (!server->options.admit(call)) {
+        grpc_restore_own_deadline(call);
+        return false;
+    }
+    grpc_lift_own_deadline(call);
+    call->opened = true;
+    list_append(&server->streams, &call->stream_link);
+    call->method->stream->open(call);
+    return true;
+}
+
+void grpc_stream_resume(struct grpc_call *call)
+{
+    if (!call->is_over)
+        call->wire->offer(call);
+}
+
+/* Room for a message, its prefix written. */
+static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
+{
+    int error;
+
+    if (call->is_over)
+        return DECREE_CLOSED;
+    if (size > UINT32_MAX)
+        return DECREE_TOO_LARGE;
+    error = call->wire->room(call, GRPC_PREFIX_BYTES + size, ret_room);
+    if (error != 0) {
+        call->wants_writable = error == DECREE_FULL;
+        return error;
+    }
+    grpc_prefix_write(*ret_room, (uint32_t)size);
+    *ret_room += GRPC_PREFIX_BYTES;
+    return 0;
+}
+
+static void end_message(struct grpc_call *call, size_t size)
+{
+    grpc_count_sent(call, size);
+    call->wire->more(call, GRPC_PREFIX_BYTES + size);
+}
+
+int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    uint8_t *room;
+    int error = begin_message(call, size, &room);
+
+    if (error != 0)
+        return error;
+    if (size > 0)
+        memcpy(room, message, size);
+    end_message(call, size);
+    return 0;
+}
+
+int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message)
+{
+    size_t size = protobuf_c_message_get_packed_size(message);
+    uint8_t *room;
+    int error = begin_message(call, size, &room);
+
+    if (error != 0)
+        return error;
+    protobuf_c_message_pack(message, room);
+    end_message(call, size);
+    return 0;
+}
+
+int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer)
+{
+    size_t size = buffer->size - GRPC_ROOM_BYTES;
+
+    _Static_assert(GRPC_ROOM_BYTES == GRPC_PREFIX_BYTES, "the prefix fits");
+    grpc_prefix_write(buffer->data, (uint32_t)size);
+    if (call->is_over || size > UINT32_MAX || call->wire->take == NULL ||
+        !call->wire->take(call, buffer))
+        return grpc_stream_send(call, buffer->data + GRPC_ROOM_BYTES, size);
+    grpc_count_sent(call, size);
+    return 0;
+}
+
+void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    if (call->is_over)
+        return;
+    grpc_call_finish(call, status);
+    call->wire->end(call, status, text);
+}
+
+void grpc_end_streams(struct grpc_server *server)
+{
+    struct list_link *next;
+
+    for (struct list_link *link = server->streams.next; link != &server->streams; link = next) {
+        struct grpc_call *call = list_owner(link, struct grpc_call, stream_link);
+
+        next = link->next;
+        grpc_stream_end(call, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+    }
+}
+
+void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call *call))
+{
+    struct list_link *next;
+
+    for (struct list_link *link = server->streams.next; link != &server->streams; link = next) {
+        struct grpc_call *call = list_owner(link, struct grpc_call, stream_link);
+
+        next = link->next;
+        if (!call->is_over && grpc_is_stream(call))
+            visit(call);
+    }
+}
+
+/* ---- the server ---- */
+
+const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
+                                                        const char *path)
+{
+    const struct grpc_method *method = grpc_methods_find(&server->methods, (const uint8_t *)path,
+                                                         strlen(path));
+
+    return method == NULL ? NULL : method->descriptor;
+}
+
+bool grpc_method_answers_once(const struct grpc_server *server, const char *path)
+{
+    const struct grpc_method *method = grpc_methods_find(&server->methods, (const uint8_t *)path,
+                                                         strlen(path));
+
+    return method != NULL && method->stream != NULL && method->stream->answers_once;
+}
+
+int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
+                    const struct grpc_options *options)
+{
+    struct grpc_server *server = calloc(1, sizeof(*server));
+    int error;
+
+    if (server == NULL)
+        return DECREE_NOMEM;
+    server->options = *options;
+    if (server->options.message_bytes_max == 0)
+        server->options.message_bytes_max = MESSAGE_BYTES_MAX;
+    if (server->options.request_timeout_ms == 0)
+        server->options.request_timeout_ms = REQUEST_TIMEOUT_MS;
+    if (server->options.stream_unsent_bytes_max == 0)
+        server->options.stream_unsent_bytes_max = STREAM_UNSENT_BYTES_MAX;
+    server->tasks = tasks;
+    task_init(&server->tick, grpc_deadlines_check, NULL);
+    arena_init(&server->arena, DECODED_BYTES_MAX);
+    list_init(&server->streams);
+    list_init(&server->locals);
+    deadline_wheel_init(&server->wheel, tasks_now_ms(tasks));
+    error = grpc_methods_init(&server->methods, options->services, options->routes,
+                              options->stream_routes);
+    if (error == 0)
+        error = grpc_counters_init(&server->counters, &server->methods);
+    if (error != 0) {
+        grpc_server_free(server);
+        return error;
+    }
+    *ret_server = server;
+    return 0;
+}
+
+void grpc_server_free(struct grpc_server *server)
+{
+    if (server == NULL)
+        return;
+    assert(server->wheel.count == 0 && list_alone(&server->locals));
+    task_cancel(&server->tick);
+    grpc_spare_tokens_free(server);
+    grpc_counters_release(&server->counters);
+    grpc_methods_release(&server->methods);
+    arena_release(&server->arena);
+    free(server);
+}

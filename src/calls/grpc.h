@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc.h -- gRPC calls without a socket or a clock: dispatch, admission, deadlines, status.
+ *
+ *     grpc_port.h: HTTP/2 ------------------\
+ *                                             --> admit() --> the method's handler
+ *     grpc_local.h: from inside the process -/
+ *
+ * A handler answers at once with grpc_reply_end() or grpc_fail(), or keeps the call with
+ * grpc_keep() and answers later. In between the client may go away or the deadline pass;
+ * grpc_resume() tells.
+ *
+ * A method whose requests or answers are a stream has a struct grpc_stream_handler instead. Messages
+ * go both ways at any time:
+ *
+ *     open -> message x N -> half_close -> gone          what the client does
+ *     grpc_stream_send() x N -> grpc_stream_end()        what the handler does, from open on
+ *
+ * Codes and texts of what goes wrong below the services are those of grpc-go, which etcd's clients
+ * know.
+ */
+#ifndef DECREE_CALLS_GRPC_H
+#define DECREE_CALLS_GRPC_H
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "byte_buffer.h"
+#include "channel_peer.h"
+#include "deadline_wheel.h"
+#include "grpc_status.h"
+#include "tasks.h"
+
+#define GRPC_STATE_BYTES 160u     /* of a service, in each call */
+#define GRPC_ADMISSION_BYTES 304u /* of admit(), likewise */
+#define GRPC_TOKEN_BYTES_MAX 4096u
+#define GRPC_PATH_BYTES_MAX 127u
+#define GRPC_ROOM_BYTES 5u /* of a message's prefix */
+
+struct grpc_server;
+struct grpc_method;
+struct grpc_token;
+struct grpc_wire;
+
+struct grpc_call {
+    const struct grpc_wire *wire; /* that carries it */
+    struct grpc_server *server;
+    void *context;                    /* of the services */
+    struct byte_buffer *in, *out;     /* the wire's: the request, and the answer */
+    const struct grpc_method *method; /* NULL: there is none of this path */
+    struct deadline deadline;
+    void (*answer)(struct grpc_call *call); /* waits for the client to read; NULL: nothing does */
+    bool is_local;                          /* it comes from inside the process */
+    bool own_deadline;                      /* the deadline is the server's own, not the client's */
+    bool has_token;
+    bool counted; /* as started, and not yet as handled */
+    bool is_over; /* it is answered, or its client has gone */
+    bool has_timeout;
+    bool is_taken;     /* its handler has not returned FULL */
+    bool was_full;     /* ... but has done so before */
+    bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
+    bool requires_leader;
+    bool has_admission;           /* set by admit() when it first writes to admission */
+    uint8_t waits;                /* for the services, when they offer the call again; 0 at first */
+    bool is_own;                  /* the server makes it for itself, not for a client */
+    bool bad_version;             /* what the client says of his version is no text */
+    uint8_t version;              /* that the client says he speaks, see grpc_counters.h */
+    bool opened;                  /* a stream: its handler knows of it */
+    bool half_closed;             /* ... and that the client has said all */
+    bool wants_writable;          /* ... and waits for room */
+    struct list_link stream_link; /* the server's open streams */
+    uint64_t timeout_ms;
+    uint64_t started_ms;
+    uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */
+    struct grpc_token *token;
+    _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
+    union {
+        char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */
+        _Alignas(8) uint8_t admission[GRPC_ADMISSION_BYTES];
+    };
+};
+
+/* One message of a request. It is borrowed until the call is answered or lost.
+ * FULL: nothing was done, offer the call again after a turn; otherwise 0. */
+typedef int grpc_handle(struct grpc_call *call, const uint8_t *message, size_t size);
+
+struct grpc_route {
+    const char *path; /* "/package.Service/Method", of one of the services */
+    grpc_handle *handle;
+};
+
+/* How a stream is served. The call lives until gone. */
+struct grpc_stream_handler {
+    /* The method is none of a stream, but takes one message and gives one: it waits for as long as the
+     * client likes, and has to know when he is gone. */
+    bool answers_once;
+    /* The client has called. May answer, and end the call at once. */
+    void (*open)(struct grpc_call *call);
+    /* The next message, borrowed for the call. FULL: it was not taken, nothing more is to come until
+     * grpc_stream_resume(), which offers it again; otherwise 0. */
+    int (*message)(struct grpc_call *call, const uint8_t *message, size_t size);
+    /* The client has sent all that it has to send. */
+    void (*half_close)(struct grpc_call *call);
+    /* There is room again, after grpc_stream_send() was FULL. NULL if that is not waited for. */
+    void (*writable)(struct grpc_call *call);
+    /* It is over, for whatever reason, ended by us or not; always the last. Nothing may be done with
+     * the call any more. */
+    void (*gone)(struct grpc_call *call);
+};
+
+struct grpc_stream_route {
+    const char *path;
+    const struct grpc_stream_handler *handler;
+};
+
+struct grpc_options { /* what they point to is borrowed until grpc_server_free() */
+    void *context;    /* of the services: grpc_context() */
+    const ProtobufCServiceDescriptor *const *services; /* all that the port knows; ends with NULL */
+    const struct grpc_route *const
+        *routes; /* what there is of them; each ends with a NULL path, the list with NULL */
+    const struct grpc_stream_route *const *stream_routes; /* likewise; NULL: there are none */
+    /* Every call passes here before its handler: when it is whole, a stream when it opens. False: it
+     * was answered, or is kept until grpc_offer_again(). A call may pass more than once. */
+    bool (*admit)(struct grpc_call *call);
+    /* Called once for a call with has_admission, when the call is over for its client. */
+    void (*dismiss)(struct grpc_call *call);
+    uint32_t message_bytes_max;     /* of a request; default 2 MiB */
+    uint32_t request_timeout_ms;    /* the server's own deadline, not of streams; default 7000 */
+    size_t stream_unsent_bytes_max; /* of a stream's messages; default 1 MiB; one may be larger */
+};
+
+/* tasks is borrowed. Errors: NOMEM, INVALID (a route that no service has). */
+int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
+                    const struct grpc_options *options);
+
+/* No call is left, also none that is kept. Does nothing with NULL. */
+void grpc_server_free(struct grpc_server *server);
+
+/* Ends all open streams, because the server stops. */
+void grpc_end_streams(struct grpc_server *server);
+
+/* "/package.Service/Method", of a call that has reached admit(). */
+const char *grpc_call_path(const struct grpc_call *call);
+
+/* The place of the call's method among all methods of the port, from 0. */
+size_t grpc_method_index(const struct grpc_call *call);
+
+/* Whether the call has a stream handler, which has not got it yet. */
+bool grpc_is_unopened_stream(const struct grpc_call *call);
+
+/* The time since the call's headers came. */
+uint64_t grpc_age_ms(const struct grpc_call *call);
+
+/* The value of the metadata "token", or else of "authorization", without "Bearer ". Returns its size, or 0
+ * if there is none or the client has gone. A token that could not be kept reads as "?". */
+size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
+
+/* Never NULL; all is empty if the client has gone. A local call has no common name. */
+const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
+
+/* After grpc_resume() has returned true, for a call that is no open stream: the call passes admit() and
+ * reaches its handler again, in a later turn. */
+void grpc_offer_again(struct grpc_call *call);
+
+/* Is its method a stream, and not one that answers once? */
+bool grpc_is_stream(const struct grpc_call *call);
+
+/* Visits the calls that are streams and were not ended yet. visit may end them. */
+void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call *call));
+
+/* What a method takes and gives. NULL: no service has it. */
+const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
+                                                        const char *path);
+
+/* Is it served as a stream without being one? See grpc_stream_handler. */
+bool grpc_method_answers_once(const struct grpc_server *server, const char *path);
+
+/* ---- for handlers ---- */
+
+static inline void *grpc_context(const struct grpc_call *call)
+{
+    return call->context;
+}
+
+/* All that the port knows, ends with NULL. */
+const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call);
+
+/* Begins a reply: append the message to the buffer that is returned, then call grpc_reply_end(). */
+struct byte_buffer *grpc_reply_begin(struct grpc_call *call);
+void grpc_reply_end(struct grpc_call *call);
+
+/* A whole reply. */
+void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message);
+
+/* Answers with an error; what was begun of a reply is dropped. text may have any bytes but zero; a
+ * long one is shortened. A stream that was ended before stays as it is. */
+void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text);
+
+/* Answers a change whose outcome is unknown, with the code UNKNOWN. etcd's Go client repeats any call that gets
+ * DEADLINE_EXCEEDED before its own deadline, and retry policies of gRPC usually name UNAVAILABLE. The server's
+ * own deadline ends a call with is_once_only in the same way. */
+void grpc_fail_unknown(struct grpc_call *call, const char *reason);
+
+/* Logs that the call is refused for lack of room, at a bounded rate. */
+void grpc_log_refused(const struct grpc_call *call, const char *reason);
+
+/* Decodes the message; it lives until the handler returns. NULL: it was malformed or too costly,
+ * and the call is answered. */
+void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,
+                  const uint8_t *message, size_t size);
+
+/* Overwrites the request of a call that is no stream, because it holds a password. */
+void grpc_wipe_request(struct grpc_call *call);
+
+/* Answers a message that is not what its method takes. */
+void grpc_fail_malformed(struct grpc_call *call);
+
+/* The call will be answered later: it lives until grpc_resume(). */
+void grpc_keep(struct grpc_call *call);
+
+/* Whether somebody still waits for the answer of a kept call. */
+static inline bool grpc_is_awaited(const struct grpc_call *call)
+{
+    return !call->is_over;
+}
+
+/* Only the client's own deadline ends the call from now on: it is for work that takes as long as the
+ * client wants. */
+void grpc_lift_own_deadline(struct grpc_call *call);
+
+/* Starts the server's deadline again if it was lifted. */
+void grpc_restore_own_deadline(struct grpc_call *call);
+
+/* Whether the client has read enough of the answers before this one. */
+bool grpc_may_answer(const struct grpc_call *call);
+
+/* Replies with a buffer of the caller's, which is taken over. It begins as the one of
+ * grpc_reply_begin(). */
+void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply);
+
+/* Ends a grpc_keep(). True: somebody still waits, answer now. False: forget the call. */
+bool grpc_resume(struct grpc_call *call);
+
+/* For answers that are large and made from what is kept anyway: calls answer() now, or as soon as the
+ * client has read enough of the answers before this one. It is not called if he goes away before, or
+ * if the deadline passes. */
+void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call));
+
+/* ---- messages in pieces, for streams and for kept calls ---- */
+
+struct grpc_piece { /* of a message */
+    const uint8_t *data;
+    size_t size, at, message_bytes;
+};
+
+bool grpc_takes_pieces(const struct grpc_call *call);
+
+/* Of the answers of all connections. */
+size_t grpc_unsent_bytes(const struct grpc_call *call);
+
+/* Sends the next piece, which is copied; no other message may come between two pieces. A call that is no
+ * stream keeps call->answer set, which is called when there is room after FULL. Errors: as
+ * grpc_stream_send(), and TOO_LARGE. */
+int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
+
+/* Ends a call that is no stream, after its last piece and grpc_resume(). */
+void grpc_reply_pieces_end(struct grpc_call *call);
+
+/* ---- for handlers of streams ---- */
+
+/* Sends a message, which is copied. FULL: the client does not read, and nothing was taken; writable
+ * comes when half of what is unsent is gone. NOMEM: likewise, and writable does not come. CLOSED: the
+ * call was ended, or is about to be gone. */
+int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
+int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
+
+/* The same for a large message, which is taken over if that saves a copy. It begins after GRPC_ROOM_BYTES
+ * bytes of the buffer. */
+int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
+
+/* Ends the stream when all that was sent before is out; text belongs to an error. Once is enough:
+ * later calls do nothing. */
+void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text);
+
+/* After message() was FULL: offers the message again, in a later turn. */
+void grpc_stream_resume(struct grpc_call *call);
+
+#endif

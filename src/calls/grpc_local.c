@@ -1,0 +1,442 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc_local.c -- see grpc_local.h.
+ *
+ *     a call     admit -> handler -> grpc_reply_end(), grpc_fail() -> its task -> done()
+ *                          \-- FULL -> its task, some milliseconds later --> handler
+ *     a stream   grpc_local_send() -> in -> its task -> handler
+ *                grpc_stream_send() -> out -> its task -> events.message()
+ *
+ * A handler may answer from inside a backend's completion, where the backend takes no new requests. That is
+ * why the caller hears of it only from the task. Messages of streams wait behind their prefixes.
+ */
+#include "grpc_local.h"
+
+#include <stdio.h>
+
+#include <decree/error.h>
+
+#include "grpc_wire.h"
+
+#define PIECE_BYTES_PER_TURN ((size_t)512 << 10)
+
+struct grpc_local {
+    struct grpc_call call;
+    struct task task;
+    struct list_link link; /* in the server's locals */
+    uint32_t refs;         /* one until the end is reported, and one for each keep */
+    struct byte_buffer in, out;
+    size_t out_taken;                       /* by the caller */
+    grpc_local_done *done;                  /* of a call that is no stream */
+    const struct grpc_local_events *events; /* of a stream */
+    grpc_local_piece *piece;
+    size_t piece_bytes; /* of a stream, since it last waited for the next turn */
+    void *context;
+    struct byte_buffer *answer; /* of grpc_local_request */
+    enum grpc_status status;    /* of the answer */
+    char text[GRPC_ERROR_TEXT_BYTES_MAX];
+    struct channel_peer peer;
+    bool has_said_all; /* a stream: its caller sends no more */
+    bool waits;        /* ... for its admission, or for room in its handler */
+    bool blocked;      /* the caller has no room for the next answer */
+};
+
+static struct grpc_local *local_of(const struct grpc_call *call)
+{
+    return (struct grpc_local *)(uintptr_t)call;
+}
+
+static void local_wake(struct grpc_call *call)
+{
+    tasks_add(call->server->tasks, &local_of(call)->task);
+}
+
+static size_t local_unsent(const struct grpc_local *local)
+{
+    return local->out.size - local->out_taken;
+}
+
+/* ---- the wire ---- */
+
+static void local_keep(struct grpc_call *call)
+{
+    local_of(call)->refs++;
+}
+
+static void local_let_go(struct grpc_call *call)
+{
+    struct grpc_local *local = local_of(call);
+
+    assert(local->refs > 0);
+    if (--local->refs > 0)
+        return;
+    byte_buffer_release(&local->in);
+    byte_buffer_release(&local->out);
+    free(local);
+}
+
+static const struct channel_peer *local_peer(const struct grpc_call *call)
+{
+    return &local_of(call)->peer;
+}
+
+static bool local_may_answer(const struct grpc_call *call)
+{
+    return call->is_local;
+}
+
+static void local_end(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    struct grpc_local *local = local_of(call);
+
+    local->status = status;
+    (void)snprintf(local->text, sizeof(local->text), "%s", text);
+    local_wake(call);
+}
+
+static void local_offer(struct grpc_call *call)
+{
+    local_of(call)->waits = false;
+    local_wake(call);
+}
+
+static int local_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
+{
+    struct grpc_local *local = local_of(call);
+    size_t unsent = local_unsent(local);
+
+    if (unsent > 0 && unsent + size > call->server->options.stream_unsent_bytes_max)
+        return DECREE_FULL;
+    if (local->out_taken > 0 && local->out_taken >= unsent) {
+        memmove(local->out.data, local->out.data + local->out_taken, unsent);
+        local->out.size = unsent;
+        local->out_taken = 0;
+    }
+    *ret_room = byte_buffer_reserve(&local->out, size);
+    local->out.failed = false;
+    return *ret_room != NULL ? 0 : DECREE_NOMEM;
+}
+
+static void local_more(struct grpc_call *call, size_t size)
+{
+    byte_buffer_grew(call->out, size);
+    local_wake(call);
+}
+
+static bool local_takes_pieces(const struct grpc_call *call)
+{
+    return local_of(call)->piece != NULL;
+}
+
+/* The messages before it come first. A caller may always have room, so a stream also rests in each turn. */
+static int local_piece(struct grpc_call *call, const struct grpc_piece *piece)
+{
+    struct grpc_local *local = local_of(call);
+    int error;
+
+    if (local->blocked || local_unsent(local) > 0)
+        return DECREE_FULL;
+    if (call->opened && local->piece_bytes >= PIECE_BYTES_PER_TURN) {
+        local->piece_bytes = 0;
+        local_wake(call);
+        return DECREE_FULL;
+    }
+    local->piece_bytes += piece->size;
+    error = local->piece(local->context, call, piece);
+    local->blocked = error == DECREE_FULL;
+    return error;
+}
+
+static const struct grpc_wire LOCAL_WIRE = {.keep = local_keep,
+                                            .let_go = local_let_go,
+                                            .peer = local_peer,
+                                            .may_answer = local_may_answer,
+                                            .reply = local_wake,
+                                            .end = local_end,
+                                            .offer = local_offer,
+                                            .room = local_room,
+                                            .more = local_more,
+                                            .takes_pieces = local_takes_pieces,
+                                            .piece = local_piece};
+
+/* ---- the end ---- */
+
+static void local_close(struct grpc_local *local)
+{
+    list_remove(&local->link);
+    grpc_call_close(&local->call);
+    task_cancel(&local->task);
+}
+
+/* An answer that came in pieces leaves nothing in out. */
+static void local_report_answer(struct grpc_local *local)
+{
+    bool has_message = local->status == GRPC_OK && local->out.size > 0;
+    const uint8_t *message = has_message ? local->out.data + GRPC_PREFIX_BYTES
+                                         : (const uint8_t *)"";
+    size_t size = has_message ? local->out.size - GRPC_PREFIX_BYTES : 0;
+
+    if (has_message && local->answer != NULL) {
+        *local->answer = local->out;
+        local->out = (struct byte_buffer){0};
+    }
+    local->done(local->context, local->status, local->text,
+                local->status == GRPC_OK ? message : NULL, size);
+}
+
+static void local_report_end(struct grpc_local *local)
+{
+    assert(local->call.is_over);
+    local_close(local);
+    if (local->events != NULL)
+        local->events->ended(local->context, local->status, local->text);
+    else
+        local_report_answer(local);
+    local_let_go(&local->call);
+}
+
+void grpc_local_cancel(struct grpc_local *local)
+{
+    local_close(local);
+    local_let_go(&local->call);
+}
+
+void grpc_locals_end_all(struct grpc_server *server)
+{
+    while (!list_alone(&server->locals)) {
+        struct grpc_local *local = list_owner(server->locals.next, struct grpc_local, link);
+
+        grpc_stream_end(&local->call, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+        local_report_end(local);
+    }
+}
+
+/* Returns NULL when out of memory. */
+static struct grpc_local *local_new(struct grpc_server *server,
+                                    const struct grpc_local_request *request,
+                                    void (*run)(struct task *task))
+{
+    struct grpc_local *local = calloc(1, sizeof(*local));
+    struct grpc_call *call;
+
+    if (local == NULL)
+        return NULL;
+    call = &local->call;
+    grpc_call_init(call, server, &LOCAL_WIRE, &local->in, &local->out);
+    call->method = grpc_methods_find(&server->methods, (const uint8_t *)request->path,
+                                     strlen(request->path));
+    call->is_local = true;
+    call->requires_leader = request->requires_leader;
+    call->is_own = request->is_own;
+    call->timeout_ms = request->timeout_ms;
+    call->has_timeout = request->timeout_ms > 0;
+    if (request->token != NULL)
+        grpc_token_set(call, (const uint8_t *)request->token, strlen(request->token));
+    if (request->peer != NULL)
+        local->peer = *request->peer;
+    local->peer.common_name[0] = '\0';
+    local->refs = 1;
+    local->done = request->done;
+    local->piece = request->piece;
+    local->context = request->context;
+    local->answer = request->answer;
+    task_init(&local->task, run, NULL);
+    list_init(&local->link);
+    list_append(&server->locals, &local->link);
+    return local;
+}
+
+static void local_start(struct grpc_call *call)
+{
+    grpc_count_started(call);
+    if (call->has_timeout)
+        grpc_deadline_arm_for_client(call);
+}
+
+/* ---- calls ---- */
+
+/* The handler may answer, keep the call, or have no room for it. */
+static void local_call_run(struct task *task)
+{
+    struct grpc_local *local = list_owner(task, struct grpc_local, task);
+    struct grpc_call *call = &local->call;
+
+    if (call->is_over)
+        local_report_end(local);
+    else if (call->server->options.admit(call) &&
+             grpc_handle_message(call, local->in.data, local->in.size) == DECREE_FULL &&
+             !call->is_over)
+        tasks_poll(call->server->tasks, task);
+}
+
+int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
+                     const struct grpc_local_request *request)
+{
+    struct grpc_local *local = local_new(server, request, local_call_run);
+    struct grpc_call *call;
+
+    assert(request->done != NULL);
+    if (local == NULL)
+        return DECREE_NOMEM;
+    if (byte_buffer_reserve(&local->in, request->size) == NULL) {
+        grpc_local_cancel(local);
+        return DECREE_NOMEM;
+    }
+    byte_buffer_append(&local->in, request->message, request->size);
+    *ret_local = local;
+    call = &local->call;
+    if (call->method == NULL) {
+        grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: there is no such method");
+    } else if (call->method->handle == NULL) {
+        grpc_fail_not_implemented(call);
+    } else if (request->size > server->options.message_bytes_max) {
+        grpc_fail_too_large(call, request->size);
+    } else {
+        local_start(call);
+        grpc_count_received(call, request->size);
+        grpc_deadline_arm_own(call);
+        local_call_run(&local->task);
+    }
+    return 0;
+}
+
+int grpc_local_call(struct grpc_server *server, const struct grpc_local_request *request)
+{
+    struct grpc_local *local;
+
+    return grpc_local_begin(&local, server, request);
+}
+
+void grpc_local_piece_writable(struct grpc_call *call)
+{
+    assert(call->is_local && !call->opened);
+    local_of(call)->blocked = false;
+    if (!call->is_over)
+        call->answer(call);
+}
+
+/* ---- streams ---- */
+
+/* Gives the handler the requests, then the end of the caller's side, as far as it has room. */
+static void local_hand_on(struct grpc_local *local)
+{
+    struct grpc_call *call = &local->call;
+    size_t at = 0;
+
+    while (at < local->in.size && !local->waits && !call->is_over) {
+        uint32_t size = grpc_prefix_length(local->in.data + at);
+
+        local->waits = call->method->stream->message(call, local->in.data + at + GRPC_PREFIX_BYTES,
+                                                     size) == DECREE_FULL;
+        if (local->waits)
+            break;
+        grpc_count_received(call, size);
+        at += GRPC_PREFIX_BYTES + size;
+    }
+    if (at > 0)
+        memmove(local->in.data, local->in.data + at, local->in.size - at);
+    local->in.size -= at;
+    if (local->has_said_all && local->in.size == 0 && !call->half_closed && !call->is_over) {
+        call->half_closed = true;
+        call->method->stream->half_close(call);
+    }
+    arena_reset(&call->server->arena);
+}
+
+static void local_report_messages(struct grpc_local *local)
+{
+    while (!local->blocked && local_unsent(local) > 0) {
+        const uint8_t *message = local->out.data + local->out_taken;
+        uint32_t size = grpc_prefix_length(message);
+
+        local->blocked = local->events->message(local->context, message + GRPC_PREFIX_BYTES,
+                                                size) == DECREE_FULL;
+        if (!local->blocked)
+            local->out_taken += GRPC_PREFIX_BYTES + size;
+    }
+    if (local_unsent(local) == 0) {
+        byte_buffer_reset(&local->out, local->call.server->options.stream_unsent_bytes_max);
+        local->out_taken = 0;
+    }
+}
+
+static void local_report_room(struct grpc_local *local)
+{
+    struct grpc_call *call = &local->call;
+
+    if (!call->wants_writable || call->is_over || (local->blocked && local_unsent(local) == 0) ||
+        local_unsent(local) > call->server->options.stream_unsent_bytes_max / 2)
+        return;
+    call->wants_writable = false;
+    if (call->method->stream->writable != NULL)
+        call->method->stream->writable(call);
+}
+
+static void local_stream_run(struct task *task)
+{
+    struct grpc_local *local = list_owner(task, struct grpc_local, task);
+    struct grpc_call *call = &local->call;
+
+    if (!call->opened && !call->is_over && !local->waits)
+        local->waits = !grpc_stream_admit(call);
+    if (call->opened)
+        local_hand_on(local);
+    local_report_messages(local);
+    local_report_room(local);
+    if (call->is_over && local_unsent(local) == 0)
+        local_report_end(local);
+}
+
+int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
+                      const struct grpc_local_request *request,
+                      const struct grpc_local_events *events)
+{
+    struct grpc_local *local = local_new(server, request, local_stream_run);
+    int error = 0;
+
+    if (local == NULL)
+        return DECREE_NOMEM;
+    if (local->call.method == NULL || local->call.method->stream == NULL)
+        error = DECREE_INVALID;
+    else if (!request->stays_open)
+        error = grpc_local_send(local, request->message, request->size);
+    if (error != 0) {
+        grpc_local_cancel(local);
+        return error;
+    }
+    *ret_local = local;
+    local->events = events;
+    local->has_said_all = !request->stays_open;
+    local_start(&local->call);
+    local->waits = !grpc_stream_admit(&local->call);
+    return 0;
+}
+
+int grpc_local_send(struct grpc_local *local, const void *message, size_t size)
+{
+    uint8_t *room;
+
+    assert(!local->has_said_all);
+    if (size > UINT32_MAX)
+        return DECREE_TOO_LARGE;
+    room = byte_buffer_reserve(&local->in, GRPC_PREFIX_BYTES + size);
+    local->in.failed = false;
+    if (room == NULL)
+        return DECREE_NOMEM;
+    grpc_prefix_write(room, (uint32_t)size);
+    byte_buffer_grew(&local->in, GRPC_PREFIX_BYTES);
+    byte_buffer_append(&local->in, message, size);
+    local_wake(&local->call);
+    return 0;
+}
+
+void grpc_local_half_close(struct grpc_local *local)
+{
+    local->has_said_all = true;
+    local_wake(&local->call);
+}
+
+void grpc_local_writable(struct grpc_local *local)
+{
+    local->blocked = false;
+    local_wake(&local->call);
+}

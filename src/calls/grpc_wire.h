@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc_wire.h -- between the calls of grpc.h and what carries them: grpc_port.c and grpc_local.c. No
+ * handler includes it. */
+#ifndef DECREE_CALLS_GRPC_WIRE_H
+#define DECREE_CALLS_GRPC_WIRE_H
+
+#include "arena.h"
+#include "grpc.h"
+#include "grpc_counters.h"
+#include "grpc_methods.h"
+#include "grpc_parse.h"
+
+#define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* escaped */
+
+/* The first two may be called at any time, the next two until the call is closed, the rest until it is
+ * over. */
+struct grpc_wire {
+    void (*let_go)(struct grpc_call *call); /* ends a keep; may free the call */
+    const struct channel_peer *(*peer)(const struct grpc_call *call);
+    void (*keep)(struct grpc_call *call);
+    bool (*may_answer)(const struct grpc_call *call);
+    /* Sends call->out, which has one message with its prefix, and the status OK. */
+    void (*reply)(struct grpc_call *call);
+    /* Sends the status, after the messages of a stream. */
+    void (*end)(struct grpc_call *call, enum grpc_status status, const char *text);
+    /* Gives the call another turn, in which it is admitted, handled or answered. */
+    void (*offer)(struct grpc_call *call);
+    /* Room for size bytes of a stream, which more() then sends. Errors: FULL, NOMEM. */
+    int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
+    void (*more)(struct grpc_call *call, size_t size);
+    /* Sends a message with its prefix, if it can take the buffer over. May be NULL. */
+    bool (*take)(struct grpc_call *call, struct byte_buffer *buffer);
+    bool (*takes_pieces)(const struct grpc_call *call); /* NULL: it does */
+    int (*piece)(struct grpc_call *call, const struct grpc_piece *piece);
+};
+
+struct grpc_counters {
+    struct grpc_method_counters *methods; /* by the place of the method in the table */
+    const struct grpc_method *first;
+    size_t count;
+    struct grpc_version_counters versions[GRPC_VERSIONS_MAX];
+    uint32_t version_count;
+    uint64_t bytes_received, bytes_sent;
+};
+
+struct grpc_server {
+    struct grpc_options options;
+    struct grpc_methods methods;
+    struct grpc_counters counters;
+    struct tasks *tasks;
+    struct task tick; /* queued while the wheel has deadlines */
+    struct deadline_wheel wheel;
+    struct list_link streams; /* calls that are streams, from open to gone */
+    struct list_link locals;  /* until their ends are reported */
+    uint64_t moved_ms;        /* when a handler last took a call that had to wait */
+    struct arena arena;
+    struct grpc_token *spare_tokens;
+    uint32_t spare_token_count;
+    /* Set by the server's port; NULL without one. */
+    void *port;
+    size_t (*unsent_bytes)(void *port);
+    void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
+};
+
+/* For memory that is all zero. It may then carry one call after the other. */
+void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
+                    const struct grpc_wire *wire, struct byte_buffer *in, struct byte_buffer *out);
+
+static inline void grpc_call_begin(struct grpc_call *call)
+{
+    assert(list_alone(&call->deadline.link) && list_alone(&call->stream_link) && !call->counted);
+    call->method = NULL;
+    call->answer = NULL;
+    call->is_over = call->has_timeout = call->is_taken = call->was_full = false;
+    call->is_once_only = call->requires_leader = call->has_admission = call->is_own = false;
+    call->bad_version = call->opened = call->half_closed = call->wants_writable = false;
+    call->waits = call->version = 0;
+    call->path[0] = '\0';
+}
+
+/* Counts the call with this status, and ends its deadline. */
+void grpc_call_finish(struct grpc_call *call, enum grpc_status status);
+
+/* The wire is done with the call, answered or not. The call lives on while it is kept. */
+void grpc_call_close(struct grpc_call *call);
+
+void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size);
+void grpc_fail_not_implemented(struct grpc_call *call);
+void grpc_fail_too_large(struct grpc_call *call, size_t size);
+
+void grpc_deadline_arm_own(struct grpc_call *call);
+void grpc_deadline_arm_for_client(struct grpc_call *call); /* right after grpc_count_started() */
+
+/* Gives a message to the handler of an admitted call. Returns 0 or FULL. */
+int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
+
+/* Returns true if the stream has opened. */
+bool grpc_stream_admit(struct grpc_call *call);
+
+/* grpc_counters.c: only the first grpc_count_handled() of a started call counts. Errors: NOMEM. */
+int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
+void grpc_counters_release(struct grpc_counters *counters);
+uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size);
+void grpc_count_started(struct grpc_call *call);
+void grpc_count_handled(struct grpc_call *call, enum grpc_status status);
+void grpc_count_received(struct grpc_call *call, size_t size);
+void grpc_count_sent(struct grpc_call *call, size_t size);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/* backend.h -- the port through which the services of the server reach the replicated store.
+ *
+ *     kv_service, cluster_service, ...  -- propose, read, kv, status, roster -->  backend
+ *     register_service, paxoskv_service -- ask_register, call_acceptor -------->
+ *                                       <-- done -------------------------------
+ *
+ * An adapter embeds struct backend as its first member. All calls and completions are on one
+ * thread. propose and read may be called at any time, except in a completion; the adapter makes
+ * sure that a turn follows. A completion is called exactly once, and always later, never by propose
+ * or read.
+ */
+#ifndef DECREE_ETCD_BACKEND_H
+#define DECREE_ETCD_BACKEND_H
+
+#include <decree/node.h>
+
+#include "engine_members.h"
+#include "kv.h"
+
+enum lease_event {
+    LEASE_RENEWED = 1, /* or granted */
+    LEASE_ENDED,
+    LEASE_CHECKPOINTED, /* its remaining time is in the log */
+    LEASE_QUESTIONED    /* a member asks for its remaining time */
+};
+
+enum backend_role {
+    BACKEND_VOTER = 1,
+    BACKEND_LEARNER,
+    BACKEND_JOINING,  /* a learner that becomes a voter when it has caught up */
+    BACKEND_IN_DOUBT, /* it has lost records, and is a learner until it is repaired */
+    BACKEND_GONE      /* it was removed */
+};
+
+struct host_metrics;
+struct member_memory;
+
+struct backend {
+    const struct backend_ops *ops;
+    uint64_t cluster_id; /* see backend_cluster_id(); neither changes */
+    uint64_t member_id;
+    enum backend_role role;                 /* of this member, as of the last turn */
+    const char *client_url;                 /* the first one of this member; NULL: it has none */
+    uint64_t repairs;                       /* of this member */
+    uint64_t promotions, promotions_failed; /* that MemberPromote has asked for here */
+    /* Called for each lease that a command is about, after it was applied; there may be no such
+     * lease. May be NULL. */
+    void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
+    void *lease_context;
+    /* Called for each auth command that was applied without an error. May be NULL. */
+    void (*on_auth_command)(void *context, const struct command *command);
+    void *auth_context;
+    /* How often another store, with a later revision, has taken the place of the store. Services that
+     * keep revisions or leases between turns compare it. */
+    uint64_t store_changes;
+    uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
+    struct member_memory *memory; /* NULL: there is no budget of memory */
+    /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
+    bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
+};
+
+struct backend_status {
+    uint64_t leader_id;            /* 0: none known */
+    bool expects_leader;           /* one is known, or the voters have just changed and elect one */
+    uint64_t term;                 /* the round of the leader's ballot */
+    uint64_t decided;              /* slots known to be decided */
+    uint64_t applied;              /* slots applied to the store */
+    uint64_t storage_bytes;        /* on disk, or in memory if there is no disk */
+    uint64_t storage_in_use_bytes; /* the part of these that records need */
+    int64_t storage_quota_bytes;   /* writes fail when more are in use; negative: unlimited */
+    uint64_t journal_bytes, checkpoint_bytes; /* on disk */
+    /* Without a leader: why there may be none, for people; borrowed until the next status. NULL:
+     * unknown. */
+    const char *leaderless_reason;
+    const char
+        *catching_up; /* how far a checkpoint of another member has come, for people; NULL: this
+                              * member needs none */
+    const char
+        *trouble; /* a problem, for people; borrowed until the next turn; NULL: all is well */
+};
+
+/* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
+typedef void backend_replied(void *argument, int error,
+                             const struct decree_register_message *reply);
+
+#define BACKEND_NO_SPACE 1    /* of callers that ask room() first; all other errors are negative */
+#define BACKEND_MEMORY_FULL 3 /* likewise, of those that ask member_memory.is_full */
+
+struct backend_ops {
+    /* Orders a command of machines/kv/command.h. command is borrowed; the adapter takes its own reference.
+     * done gets a const struct kv_result as result, borrowed for the call; on an error, nothing.
+     * Errors, without a call of done: FULL (offer again later), TOO_LARGE, CLOSED, NOMEM. */
+    int (*propose)(struct backend *backend, struct decree_value *command, decree_done *done,
+                   void *argument);
+
+    /* done is called when the store shows all that was decided before this call. Errors: FULL,
+     * CLOSED. */
+    int (*read)(struct backend *backend, decree_done *done, void *argument);
+
+    /* The store as of now. */
+    const struct kv *(*kv)(struct backend *backend);
+
+    /* Performs a txn that only reads, on the store as it is now. The outcome is borrowed until the
+     * next of these calls, or the next turn. */
+    const struct kv_result *(*query)(struct backend *backend, const struct decree_value *command);
+
+    /* The round of the leader's ballot: cheap, asked for with every response. */
+    uint64_t (*term)(struct backend *backend);
+
+    void (*status)(struct backend *backend, struct backend_status *ret_status);
+
+    /* Sends a request to the registers. Errors, without a call of done: FULL, INVALID, TOO_LARGE,
+     * NOMEM, CLOSED; MISUSE: this member has no registers. */
+    int (*ask_register)(struct backend *backend, const struct decree_register_request *request,
+                        decree_register_done *done, void *argument);
+
+    /* Sends a PREPARE or an ACCEPT to this member's acceptor of registers, for a proposer outside
+     * of the cluster. Errors, without a call of done: as ask_register. */
+    int (*call_acceptor)(struct backend *backend, const struct decree_register_message *message,
+                         backend_replied *done, void *argument);
+
+    /* Whether a command of this size fits into the store. If not, the alarm NOSPACE is raised. To
+     * be called before propose. */
+    bool (*room)(struct backend *backend, size_t size);
+
+    /* Asks another member to lead, if this one does. The message may be lost. */
+    void (*hand_over)(struct backend *backend, uint64_t member_id);
+
+    /* The members; borrowed until the next turn. NULL: there is no node now. */
+    const struct roster *(*roster)(struct backend *backend);
+    struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
+
+    /* As engine_all_know_users(). */
+    bool (*all_know_users)(struct backend *backend, const char **ret_name);
+
+    /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
+     * call of done: FULL, NOMEM, CLOSED. */
+    int (*change_members)(struct backend *backend, struct roster_change *change,
+                          uint64_t timeout_ns, engine_changed *done, void *argument);
+};
+
+/* To be called by adapters after each command: counts what it did to leases, and calls
+ * on_lease_event or on_auth_command. */
+void backend_report_leases(struct backend *backend, const uint8_t *command, size_t size,
+                           const struct kv_result *result);
+
+/* The role of a member of the roster, as far as this member knows. */
+enum backend_role backend_role_of(struct backend *backend, const struct roster_member *member);
+
+static inline bool backend_role_is_learner(enum backend_role role)
+{
+    return role == BACKEND_LEARNER || role == BACKEND_JOINING || role == BACKEND_IN_DOUBT;
+}
+
+/* NULL: no member has this public id. Borrowed until the next turn. */
+const struct roster_member *backend_find_member(struct backend *backend, uint64_t member_id);
+
+/* Ids of a cluster and its founders, as clients see them: the same on every member and after every
+ * restart. Never 0. */
+uint64_t backend_cluster_id(const char *cluster_token);
+uint64_t backend_member_id(const char *cluster_token, const char *member_name);
+
+#endif

@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd.c -- see etcd.h. */
+#include "etcd.h"
+
+#include <stdlib.h>
+
+#include "answer.h"
+#include "auth_state.h"
+#include "auto_compactor.h"
+#include "election.pb-c.h"
+#include "health.pb-c.h"
+#include "learner_gate.h"
+#include "lessor.h"
+#include "lock.pb-c.h"
+#include "lock_contender.h"
+#include "members.pb-c.h"
+#include "members_service.h"
+#include "paxoskv.pb-c.h"
+#include "publisher.h"
+#include "reflection.pb-c.h"
+#include "reflection_v1alpha.pb-c.h"
+#include "register.pb-c.h"
+#include "register_load.h"
+#include "rights.h"
+#include "rpc.pb-c.h"
+#include "service_routes.h"
+#include "services.h"
+#include "snapshot_pump.h"
+#include "txn_request.h"
+#include "watch_hub.h"
+
+#define WATCH_PROGRESS_MS (10u * 60 * 1000)
+#define LEASE_SECONDS_MIN 2u
+#define REQUEST_TIMEOUT_MS 7000u
+#define ELECTION_MS 1000u
+#define LEADERLESS_ELECTIONS 3u /* without a leader; they end the streams that require one */
+#define LEADERLESS_CHECKS 10u   /* in that time */
+#define LEADERLESS_LOG_MS 60000u
+#define REQUEST_BYTES_DEFAULT ((size_t)3 * 512 * 1024)
+#define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024) /* as etcd: beyond the limit of a request */
+
+struct etcd {
+    struct services services;
+    struct etcd_options options;
+    struct tasks tasks;
+    struct grpc_server *calls;
+    struct auth_state auth;
+    struct rights rights;
+    struct lock_contenders contenders;
+    struct large_answers large_answers;
+    struct snapshot_pump snapshots;
+    struct members_observers members_observers;
+    struct register_load register_load;
+    struct publisher publisher;
+    struct auto_compactor compactor;
+    struct task leader_check;
+    uint32_t leaderless_ms;        /* that end streams */
+    uint64_t leaderless_since_ms;  /* the first check without a leader; 0: a leader is known */
+    uint64_t leaderless_logged_ms; /* when the log last had it; 0: never */
+    bool is_draining;
+};
+
+static const ProtobufCServiceDescriptor *const SERVICES[] = {
+    &etcdserverpb__kv__descriptor,
+    &etcdserverpb__watch__descriptor,
+    &etcdserverpb__lease__descriptor,
+    &etcdserverpb__cluster__descriptor,
+    &etcdserverpb__maintenance__descriptor,
+    &etcdserverpb__auth__descriptor,
+    &v3lockpb__lock__descriptor,
+    &v3electionpb__election__descriptor,
+    &decree__v1__members__descriptor,
+    &decree__v1__register__descriptor,
+    &paxoskv__paxos_kv__descriptor,
+    &grpc__health__v1__health__descriptor,
+    &grpc__reflection__v1__server_reflection__descriptor,
+    &grpc__reflection__v1alpha__server_reflection__descriptor,
+    NULL,
+};
+
+static const struct grpc_route *const ROUTES[] = {kv_routes,
+                                                  txn_routes,
+                                                  lease_routes,
+                                                  maintenance_routes,
+                                                  cluster_routes,
+                                                  members_routes,
+                                                  register_routes,
+                                                  paxoskv_routes,
+                                                  health_routes,
+                                                  lock_routes,
+                                                  election_routes,
+                                                  auth_routes,
+                                                  NULL};
+
+static const struct grpc_stream_route *const STREAM_ROUTES[] = {
+    watch_routes,           snapshot_routes,
+    lease_stream_routes,    health_stream_routes,
+    reflection_routes,      lock_stream_routes,
+    election_stream_routes, observe_routes,
+    members_stream_routes,  NULL};
+
+/* ---- times without a leader ---- */
+
+static bool is_leaderless_for_long(const struct etcd *etcd)
+{
+    return etcd->leaderless_since_ms != 0 &&
+           tasks_now_ms(&etcd->tasks) - etcd->leaderless_since_ms >= etcd->leaderless_ms;
+}
+
+/* Logs once a minute why writes wait: a member that was started alone looks ready and serves nothing. */
+static void log_leaderless(struct etcd *etcd, const char *reason)
+{
+    uint64_t now_ms = tasks_now_ms(&etcd->tasks);
+
+    if (etcd->leaderless_logged_ms != 0 && now_ms - etcd->leaderless_logged_ms < LEADERLESS_LOG_MS)
+        return;
+    etcd->leaderless_logged_ms = now_ms;
+    log_warn(etcd->options.logger, "no_leader", "reason=\"%s\"",
+             reason != NULL ? reason : "the members have not agreed on one yet");
+}
+
+static void end_if_leader_required(struct grpc_call *call)
+{
+    if (call->requires_leader)
+        etcd_fail(call, ETCD_NO_LEADER);
+}
+
+/* Ends the streams whose clients require a leader, so that these try another member. Each check does so,
+ * for the streams that began in between. Lock and Campaign are no streams in etcd, and go on. */
+static void check_for_leader(struct task *task)
+{
+    struct etcd *etcd = list_owner(task, struct etcd, leader_check);
+    struct backend_status status;
+
+    tasks_add_in(&etcd->tasks, task, etcd->leaderless_ms / LEADERLESS_CHECKS + 1);
+    etcd->services.backend->ops->status(etcd->services.backend, &status);
+    if (status.leader_id != 0) {
+        etcd->leaderless_since_ms = 0;
+    } else if (etcd->leaderless_since_ms == 0) {
+        etcd->leaderless_since_ms = tasks_now_ms(&etcd->tasks);
+    } else if (is_leaderless_for_long(etcd)) {
+        log_leaderless(etcd, status.leaderless_reason);
+        grpc_each_stream(etcd->calls, end_if_leader_required);
+    }
+}
+
+/* ---- admission ---- */
+
+/* A new stream is admitted for as long as open streams go on without a leader:
+ * when a leader dies, its clients come to the other members at once, while these are still
+ * electing. */
+static bool finds_leader(struct grpc_call *call)
+{
+    const struct services *services = grpc_context(call);
+    struct backend_status status;
+
+    if (grpc_is_stream(call) &&
+        !is_leaderless_for_long(list_owner(services, struct etcd, services)))
+        return true;
+    services->backend->ops->status(services->backend, &status);
+    return status.expects_leader;
+}
+
+/* Every call passes here before its handler. */
+static bool admit(struct grpc_call *call)
+{
+    if (call->bad_version) {
+        etcd_fail(call, ETCD_API_VERSION);
+        return false;
+    }
+    if (learner_gate_refuses_method(call))
+        return false;
+    if (call->requires_leader && !finds_leader(call)) {
+        etcd_fail(call, ETCD_NO_LEADER);
+        return false;
+    }
+    return call_identify(call) && rights_admit(call);
+}
+
+/* ---- opening ---- */
+
+static void fill_services(struct etcd *etcd)
+{
+    const struct etcd_options *options = &etcd->options;
+
+    etcd->services = (struct services){
+        .backend = options->backend,
+        .tasks = &etcd->tasks,
+        .ports = &options->ports,
+        .auth = &etcd->auth,
+        .rights = &etcd->rights,
+        .snapshots = &etcd->snapshots,
+        .contenders = &etcd->contenders,
+        .large_answers = &etcd->large_answers,
+        .members_observers = &etcd->members_observers,
+        .register_load = &etcd->register_load,
+        .shared_flags = options->shared_flags,
+        .lease_seconds_min = options->lease_seconds_min > 0 ? options->lease_seconds_min
+                                                            : LEASE_SECONDS_MIN,
+        .request_bytes_max = options->request_bytes_max > 0 ? options->request_bytes_max
+                                                            : REQUEST_BYTES_DEFAULT,
+        .txn_ops_max = options->txn_ops_max > 0 ? options->txn_ops_max : TXN_OPS_DEFAULT,
+        .request_timeout_ms = options->request_timeout_ms > 0 ? options->request_timeout_ms
+                                                              : REQUEST_TIMEOUT_MS};
+}
+
+/* A part of the interval of progress notifications is random, so that the members do not all send at once. */
+static int make_parts(struct etcd *etcd)
+{
+    const struct etcd_options *options = &etcd->options;
+    struct services *services = &etcd->services;
+    uint32_t progress_ms = options->watch_progress_ms > 0 ? options->watch_progress_ms
+                                                          : WATCH_PROGRESS_MS;
+    int error;
+
+    list_init(&etcd->contenders.all);
+    etcd->rights.public_member_list = options->auth.public_member_list;
+    rights_barrier_init(&etcd->rights.barrier, &etcd->tasks, options->backend);
+    snapshot_pump_init(&etcd->snapshots, services, options->snapshot_timeout_ms);
+    etcd->auth.backend = options->backend;
+    etcd->auth.tasks = &etcd->tasks;
+    etcd->auth.ports = &options->ports;
+    etcd->auth.logger = options->logger;
+    etcd->auth.root_hash = options->root_hash;
+    error = auth_state_init(&etcd->auth, &options->auth);
+    progress_ms += (uint32_t)(etcd_random(&options->ports) % (progress_ms / 10 + 1));
+    services->watch_hub = watch_hub_new(options->backend, &etcd->tasks,
+                                        etcd_random(&options->ports), progress_ms);
+    services->lessor = lessor_new(options->backend, &etcd->tasks, etcd_random(&options->ports),
+                                  services->request_timeout_ms);
+    return services->watch_hub == NULL || services->lessor == NULL ? DECREE_NOMEM : error;
+}
+
+static int make_calls(struct etcd *etcd)
+{
+    const struct grpc_options options = {
+        .context = &etcd->services,
+        .services = SERVICES,
+        .routes = ROUTES,
+        .stream_routes = STREAM_ROUTES,
+        .admit = admit,
+        .dismiss = call_dismiss,
+        .message_bytes_max = (uint32_t)(etcd->services.request_bytes_max + MESSAGE_OVERHEAD_BYTES),
+        .request_timeout_ms = etcd->services.request_timeout_ms,
+        .stream_unsent_bytes_max = etcd->options.stream_unsent_bytes_max};
+
+    return grpc_server_new(&etcd->calls, &etcd->tasks, &options);
+}
+
+int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
+{
+    struct etcd *etcd = calloc(1, sizeof(*etcd));
+    int error;
+
+    assert(options->backend != NULL);
+    if (etcd == NULL)
+        return DECREE_NOMEM;
+    etcd->options = *options;
+    tasks_init(&etcd->tasks, &options->ports.clock, options->turn_steps_max);
+    fill_services(etcd);
+    error = make_parts(etcd);
+    if (error == 0)
+        error = make_calls(etcd);
+    if (error != 0) {
+        tasks_stop(&etcd->tasks);
+        etcd_free(etcd);
+        return error;
+    }
+    etcd->leaderless_ms = LEADERLESS_ELECTIONS *
+                          (options->election_ms > 0 ? options->election_ms : ELECTION_MS);
+    task_init(&etcd->leader_check, check_for_leader, NULL);
+    tasks_add_in(&etcd->tasks, &etcd->leader_check, etcd->leaderless_ms / LEADERLESS_CHECKS + 1);
+    *ret_etcd = etcd;
+    return 0;
+}
+
+int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count)
+{
+    const struct etcd_options *options = &etcd->options;
+
+    if (etcd->is_draining)
+        return 0;
+    publisher_open(&etcd->publisher, &etcd->tasks, options->backend, name, urls, url_count,
+                   options->logger);
+    return auto_compactor_open(&etcd->compactor, &etcd->tasks, options->backend,
+                               &options->compaction, options->logger);
+}
+
+struct grpc_server *etcd_calls(struct etcd *etcd)
+{
+    return etcd->calls;
+}
+
+struct tasks *etcd_tasks(struct etcd *etcd)
+{
+    return &etcd->tasks;
+}
+
+const struct services *etcd_services(const struct etcd *etcd)
+{
+    return &etcd->services;
+}
+
+/* ---- turns ---- */
+
+/* The backend still completes operations afterwards. Their tasks are dropped then, and so freed. */
+static void stop_if_lessor_is_closed(struct etcd *etcd)
+{
+    if (!lessor_is_closed(etcd->services.lessor))
+        return;
+    tasks_stop(&etcd->tasks);
+    rights_barrier_close(&etcd->rights.barrier);
+    watch_hub_stop(etcd->services.watch_hub);
+}
+
+void etcd_follow(struct etcd *etcd)
+{
+    if (etcd_has_stopped(etcd))
+        return;
+    watch_hub_turn(etcd->services.watch_hub);
+    lessor_turn(etcd->services.lessor);
+    members_observers_turn(&etcd->services);
+}
+
+void etcd_turn(struct etcd *etcd)
+{
+    etcd_follow(etcd);
+    tasks_turn(&etcd->tasks);
+    if (etcd->is_draining && !etcd_has_stopped(etcd))
+        stop_if_lessor_is_closed(etcd);
+}
+
+uint64_t etcd_next_ms(const struct etcd *etcd)
+{
+    return tasks_next_ms(&etcd->tasks);
+}
+
+/* ---- the end ---- */
+
+static void end_own_work(struct etcd *etcd)
+{
+    etcd->is_draining = true;
+    publisher_close(&etcd->publisher);
+    auto_compactor_close(&etcd->compactor);
+}
+
+void etcd_drain(struct etcd *etcd)
+{
+    members_observers_turn(&etcd->services); /* a removed member reports its successors */
+    end_own_work(etcd);
+    grpc_end_streams(etcd->calls);
+}
+
+void etcd_stop(struct etcd *etcd, enum etcd_stopping how)
+{
+    if (etcd_has_stopped(etcd))
+        return;
+    end_own_work(etcd);
+    grpc_locals_end_all(etcd->calls);
+    lessor_close(etcd->services.lessor, how == ETCD_STOP_GENTLY);
+    stop_if_lessor_is_closed(etcd);
+}
+
+bool etcd_has_stopped(const struct etcd *etcd)
+{
+    return etcd->tasks.is_stopped;
+}
+
+void etcd_free(struct etcd *etcd)
+{
+    if (etcd == NULL)
+        return;
+    assert(etcd_has_stopped(etcd));
+    assert(list_alone(&etcd->contenders.all) && etcd->snapshots.count == 0);
+    grpc_server_free(etcd->calls);
+    watch_hub_free(etcd->services.watch_hub);
+    lessor_free(etcd->services.lessor);
+    auth_state_release(&etcd->auth);
+    free(etcd);
+}

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_version.h -- the version of etcd's API that this server reports. Clients enable features by
+ * it, and some split it at the dots and expect numbers. */
+#ifndef DECREE_ETCD_ETCD_VERSION_H
+#define DECREE_ETCD_ETCD_VERSION_H
+
+#define ETCD_VERSION "3.6.0"
+
+#endif

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: MIT */
+/* kept_call.c -- see kept_call.h. */
+#include "kept_call.h"
+
+#include <assert.h>
+
+#include "services.h"
+
+#define QUORUM_MS_DEFAULT 5000u
+/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
+ * requests may wait longer, because flow control bounds their number. */
+#define FULL_WAIT_MS 1000u
+#define LARGE_BYTES 65536u
+
+enum etcd_error etcd_error_of_backend(int error)
+{
+    if (error == DECREE_TOO_LARGE)
+        return ETCD_TOO_LARGE;
+    if (error == DECREE_NOMEM)
+        return ETCD_NO_MEMORY;
+    if (error == BACKEND_NO_SPACE)
+        return ETCD_NO_SPACE;
+    if (error == BACKEND_MEMORY_FULL)
+        return ETCD_MEMORY_FULL;
+    return ETCD_STOPPED;
+}
+
+enum kept_call_state kept_call_settle(struct grpc_call *call, int error)
+{
+    bool has_client;
+
+    if (error == 0)
+        return KEPT_CALL_WAITS;
+    has_client = grpc_resume(call);
+    assert(has_client); /* the call was kept just now */
+    return error == DECREE_FULL ? KEPT_CALL_FULL : KEPT_CALL_REFUSED;
+}
+
+int kept_call_offered(struct grpc_call *call, int error)
+{
+    if (error == KEPT_CALL_UNPERMITTED)
+        return 0;
+    switch (kept_call_settle(call, error)) {
+    case KEPT_CALL_WAITS:
+        return 0;
+    case KEPT_CALL_FULL:
+        return DECREE_FULL;
+    case KEPT_CALL_REFUSED:
+        break;
+    }
+    etcd_fail(call, etcd_error_of_backend(error));
+    return 0;
+}
+
+int kept_call_offered_change(struct grpc_call *call, int error)
+{
+    if (kept_call_offered(call, error) == 0)
+        return 0;
+    grpc_log_refused(call, "too many changes of members are open");
+    etcd_fail(call, ETCD_NO_MEMORY); /* etcd's "too many requests" */
+    return 0;
+}
+
+int kept_call_read(struct grpc_call *call, decree_done *done)
+{
+    struct backend *backend = call_backend(call);
+
+    grpc_keep(call);
+    return kept_call_offered(call, backend->ops->read(backend, done, call));
+}
+
+bool kept_call_resume(struct grpc_call *call, int error)
+{
+    if (!grpc_resume(call))
+        return false;
+    if (error == 0)
+        return true;
+    etcd_fail(call, etcd_error_of_backend(error));
+    return false;
+}
+
+uint64_t kept_call_quorum_ms(const struct grpc_call *call)
+{
+    uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : QUORUM_MS_DEFAULT;
+    uint64_t age_ms = grpc_age_ms(call);
+
+    timeout_ms -= timeout_ms / 8;
+    return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
+}
+
+uint64_t kept_call_register_ms(const struct grpc_call *call)
+{
+    return call->has_timeout ? kept_call_quorum_ms(call)
+                             : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
+}
+
+/* A call that the registers take keeps at least half of its client's time. */
+bool kept_call_may_wait(const struct grpc_call *call)
+{
+    uint64_t age_ms = grpc_age_ms(call);
+
+    return (age_ms < FULL_WAIT_MS || call->in->size >= LARGE_BYTES) &&
+           (!call->has_timeout || age_ms < call->timeout_ms / 2);
+}
+
+void kept_call_refuse_flood(struct grpc_call *call)
+{
+    grpc_log_refused(call, "too many calls of registers are open");
+    grpc_fail(call, GRPC_RESOURCE_EXHAUSTED,
+              "too many requests; nothing was done, so try again later");
+}
+
+/* ---- calls that go on in steps ---- */
+
+static void deferred_call_drop(struct task *task)
+{
+    struct deferred_call *deferred = list_owner(task, struct deferred_call, task);
+    enum deferred_state state = deferred->step(deferred, true);
+
+    assert(state == DEFERRED_DONE);
+}
+
+static void deferred_call_run(struct task *task)
+{
+    struct deferred_call *deferred = list_owner(task, struct deferred_call, task);
+    enum deferred_state state;
+
+    if (!grpc_is_awaited(deferred->call)) {
+        deferred_call_drop(task);
+        return;
+    }
+    state = deferred->step(deferred, false);
+    if (state == DEFERRED_WORKS)
+        tasks_add(call_tasks(deferred->call), task);
+    else if (state == DEFERRED_WAITS)
+        tasks_poll(call_tasks(deferred->call), task);
+}
+
+void deferred_call_add(struct deferred_call *deferred)
+{
+    assert(deferred->step != NULL);
+    task_init(&deferred->task, deferred_call_run, deferred_call_drop);
+    tasks_add(call_tasks(deferred->call), &deferred->task);
+}
+
+bool deferred_call_resume(struct deferred_call *deferred, bool late)
+{
+    bool waiting = grpc_resume(deferred->call);
+
+    if (waiting && late)
+        etcd_fail(deferred->call, ETCD_TIMEOUT);
+    return waiting && !late;
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* kept_call.h -- calls that are answered later: when the backend has worked for them, after long work that
+ * is done in slices, or when the member has reached a certain state.
+ *
+ *     handler:  grpc_keep(call); error = backend->ops->...(done, call); return kept_call_offered(call, error);
+ *     done():   if (kept_call_resume(call, error)) ... the response ...
+ */
+#ifndef DECREE_ETCD_KEPT_CALL_H
+#define DECREE_ETCD_KEPT_CALL_H
+
+#include <decree/node.h>
+
+#include "etcd_errors.h"
+
+/* In place of an error of the backend: the operation was not offered, because the caller lacks a right.
+ * The call is not kept for it, and needs no answer from the handler. */
+#define KEPT_CALL_UNPERMITTED 2
+
+/* What the backend did with the operation that it was offered for a kept call. */
+enum kept_call_state {
+    KEPT_CALL_WAITS = 1, /* it took the operation: the call is kept until done() is called */
+    KEPT_CALL_FULL, /* it had no room: the handler returns FULL, and gets the request again later */
+    KEPT_CALL_REFUSED, /* it refused the operation: the handler answers with the error */
+};
+
+/* error: what the backend returned. Unless the call waits, it is not kept any more. */
+enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
+
+/* The same for handlers that answer with etcd's errors: if the operation was refused, the call is
+ * answered here. Returns what the handler has to return: 0, or FULL. */
+int kept_call_offered(struct grpc_call *call, int error);
+
+/* The same for a change of members, which does not wait for room: changes are made one at a time, so the wait would
+ * end in a time-out. */
+int kept_call_offered_change(struct grpc_call *call, int error);
+
+/* Keeps the call, and has done called when the store shows all that was decided before. Returns
+ * what the handler has to return: 0, or FULL. */
+int kept_call_read(struct grpc_call *call, decree_done *done);
+
+/* For done(). Returns true if the call is to be answered now; false if its client has gone, or it
+ * was answered with the error. */
+bool kept_call_resume(struct grpc_call *call, int error);
+
+#define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
+
+/* How long a call of a register may still wait for a quorum. The time ends a little before the
+ * client's deadline, so that the client gets the text above. */
+uint64_t kept_call_quorum_ms(const struct grpc_call *call);
+
+/* The same for a call that is given to the registers now. Without a deadline of the client's, the time for which
+ * flow control has held the request back does not count. */
+uint64_t kept_call_register_ms(const struct grpc_call *call);
+
+/* Whether a call of a register that finds no room may wait for it. */
+bool kept_call_may_wait(const struct grpc_call *call);
+
+/* Answers a call of a register that has waited too long, and logs that. */
+void kept_call_refuse_flood(struct grpc_call *call);
+
+/* etcd's error for an error of the backend. */
+enum etcd_error etcd_error_of_backend(int error);
+
+/* ---- calls that go on in steps, as tasks ---- */
+
+enum deferred_state {
+    DEFERRED_WORKS = 1, /* the next step comes in the next round of tasks */
+    DEFERRED_WAITS,     /* ... after TASKS_POLL_MS */
+    DEFERRED_DONE       /* the call is answered, or handed on */
+};
+
+/* Embedded in a struct that the owner has allocated, and frees in the last step. */
+struct deferred_call {
+    struct task task;
+    struct grpc_call *call; /* kept */
+    /* Does a bounded piece of work. stop: nobody waits for the answer any more, or the server closes.
+     * This is then the last step, and returns DEFERRED_DONE. */
+    enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
+};
+
+/* call and step are set; the first step comes later. After tasks_stop(), the only step comes at once,
+ * with stop. */
+void deferred_call_add(struct deferred_call *deferred);
+
+/* For the last step. Returns true if the step has to answer the call now. late: the client, if it
+ * still waits, gets etcd's timeout instead. */
+bool deferred_call_resume(struct deferred_call *deferred, bool late);
+
+#endif

@@ -1,0 +1,653 @@
+/* SPDX-License-Identifier: MIT */
+/* answer.c -- see answer.h.
+ *
+ *     out      | prefix, header ... | nested message ... |
+ *     parts            ^ at, 200 MB         ^ at, 3 MB
+ *
+ * Each part is put in at its place when the answer is put together. The message around it then
+ * becomes longer, so its length has five bytes, which are enough for any.
+ */
+#include "answer.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "kept_call.h"
+#include "kv_checks.h"
+#include "kv_propose.h"
+#include "memory_budget.h"
+#include "range_reader.h"
+#include "spool.h"
+
+#define LENGTH_BYTES 5u
+#define LARGE_ANSWERS_MAX 4u /* written at a time */
+#define COMPACTION_WAITS_MS 5000u
+#define UNREAD_MS 60000u /* that a client may hold up a compaction without reading */
+#define STALLED_MS 200u  /* without reading, after which an answer keeps no other one waiting */
+#define FRAME_BYTES ((size_t)256 << 10) /* of out, from which on pairs become parts */
+
+enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
+
+struct answer_part {
+    size_t at, size; /* place in out, and bytes */
+    struct range_reader reader;
+    struct range_request request;
+    uint8_t *bytes; /* of the request */
+    bool is_deleted;
+    struct spool pairs; /* if it has bytes, these are the part, and there is no reader */
+    const struct spool_block *next_block;
+};
+
+struct output {
+    struct byte_buffer *out;
+    uint32_t field;
+    bool keys_only;
+    size_t *counted;
+};
+
+static void write_pair(void *context, const struct kv_pair *pair)
+{
+    struct output *output = context;
+
+    if (output->counted != NULL)
+        *output->counted += pair_written_size(pair, output->keys_only);
+    else
+        pair_write(output->out, output->field, pair, output->keys_only);
+}
+
+/* Writes a slice. Returns true if there is more. If counted is not NULL, pairs only add their sizes to it. */
+static bool write_some(struct range_reader *reader, bool is_deleted, struct byte_buffer *out,
+                       size_t *counted)
+{
+    struct output output = {out, is_deleted ? FIELD_DELETED : FIELD_PAIRS,
+                            reader->request->keys_only, counted};
+    struct kv_range_result result;
+
+    if (range_reader_step(reader, write_pair, &output))
+        return !out->failed;
+    if (!range_reader_result(reader, &result))
+        out->failed = true;
+    if (!is_deleted) {
+        number_write(out, FIELD_MORE, result.more ? 1 : 0);
+        number_write(out, FIELD_COUNT, result.count);
+    }
+    return false;
+}
+
+static bool write_part(struct answer_part *part, bool only_counts, struct byte_buffer *out)
+{
+    if (part->pairs.size == 0)
+        return write_some(&part->reader, part->is_deleted, out, only_counts ? &part->size : NULL);
+    for (size_t end = out->size + FRAME_BYTES;
+         part->next_block != NULL && out->size < end && !out->failed;
+         part->next_block = part->next_block->next)
+        byte_buffer_append(out, part->next_block->bytes, part->next_block->size);
+    return part->next_block != NULL && !out->failed;
+}
+
+/* ---- making ---- */
+
+/* NULL: the member has no budget, and nothing waits in spools. */
+static const struct allocator *spools_of(const struct grpc_call *call)
+{
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    return memory != NULL ? &memory->spool_heap : NULL;
+}
+
+void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revision)
+{
+    *answer = (struct answer){.call = call, .out = kv_reply_begin(call, revision)};
+}
+
+/* The bytes of a request are those of the client's message, which may go before the part does. */
+static bool copy_request(struct answer_part *part, const struct range_request *request)
+{
+    size_t key_size = request->key.size, end_size = request->range_end.size;
+
+    part->request = *request;
+    part->bytes = malloc(key_size + end_size + 1);
+    if (part->bytes == NULL)
+        return false;
+    memcpy(part->bytes, request->key.data, key_size);
+    if (end_size > 0)
+        memcpy(part->bytes + key_size, request->range_end.data, end_size);
+    part->request.key.data = part->bytes;
+    part->request.range_end.data = part->bytes + key_size;
+    return true;
+}
+
+static void place_readers(struct answer *answer)
+{
+    for (size_t i = 0; i < answer->part_count; i++)
+        range_reader_move(&answer->parts[i].reader, &answer->parts[i].request);
+}
+
+/* Returns the new part, which is empty; NULL: the answer has failed. */
+static struct answer_part *add_part(struct answer *answer)
+{
+    struct answer_part *parts = realloc(answer->parts, (answer->part_count + 1) * sizeof(*parts));
+
+    if (parts == NULL) {
+        answer->out->failed = true;
+        return NULL;
+    }
+    answer->parts = parts;
+    parts[answer->part_count++] = (struct answer_part){.at = answer->out->size};
+    place_readers(answer);
+    kv_pin(call_kv(answer->call));
+    answer->counted_pins++;
+    call_services(answer->call)->large_answers->pins++;
+    return &parts[answer->part_count - 1];
+}
+
+/* A range that one slice cannot finish becomes a part as a whole, so that out stays small. */
+static enum kv_error add_range(struct answer *answer, const struct range_request *request,
+                               uint64_t moment, bool is_deleted)
+{
+    size_t before = answer->out->size;
+    struct range_reader reader;
+    struct answer_part *part = NULL;
+    enum kv_error error = range_reader_init(&reader, call_kv(answer->call), request, moment);
+
+    if (error != KV_OK)
+        return error;
+    range_reader_sort_in(&reader, spools_of(answer->call));
+    if ((before >= FRAME_BYTES && moment != 0) ||
+        write_some(&reader, is_deleted, answer->out, NULL)) {
+        answer->out->size = before;
+        range_reader_rewind(&reader);
+        part = add_part(answer);
+    }
+    if (part == NULL) {
+        range_reader_release(&reader);
+        return KV_OK;
+    }
+    part->reader = reader;
+    part->is_deleted = is_deleted;
+    if (!copy_request(part, request))
+        answer->out->failed = true;
+    range_reader_move(&part->reader, &part->request);
+    return KV_OK;
+}
+
+/* Pairs that follow each other share a part. */
+static void spool_pair(struct answer *answer, const struct byte_buffer *bytes)
+{
+    struct answer_part *part = answer->part_count > 0 ? &answer->parts[answer->part_count - 1]
+                                                      : NULL;
+
+    if (part == NULL || part->pairs.size == 0 || part->at != answer->out->size)
+        part = add_part(answer);
+    if (part == NULL)
+        return;
+    part->pairs.heap = spools_of(answer->call);
+    spool_append(&part->pairs, bytes->data, bytes->size);
+    part->next_block = part->pairs.first;
+    answer->out->failed = answer->out->failed || bytes->failed || part->pairs.failed;
+}
+
+void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only)
+{
+    struct byte_buffer bytes = {0};
+
+    if (answer->out->size < FRAME_BYTES) {
+        pair_write(answer->out, field, pair, keys_only);
+        return;
+    }
+    pair_write(&bytes, field, pair, keys_only);
+    spool_pair(answer, &bytes);
+    byte_buffer_release(&bytes);
+}
+
+enum kv_error answer_range(struct answer *answer, const struct range_request *request,
+                           uint64_t moment)
+{
+    return add_range(answer, request, moment, false);
+}
+
+void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes range_end,
+                    uint64_t moment)
+{
+    const struct range_request request = {.key = key, .range_end = range_end};
+    enum kv_error error = add_range(answer, &request, moment, true);
+
+    assert(error == KV_OK);
+    (void)error;
+}
+
+static void add_length(struct answer *answer, size_t at, size_t end)
+{
+    struct answer_length *lengths = realloc(answer->lengths,
+                                            (answer->length_count + 1) * sizeof(*lengths));
+
+    if (lengths == NULL) {
+        answer->out->failed = true;
+        return;
+    }
+    answer->lengths = lengths;
+    lengths[answer->length_count++] = (struct answer_length){at, end};
+}
+
+/* Moves what was written from a place on, and notes that it has moved. */
+static void shift(struct answer *answer, size_t from, size_t by)
+{
+    struct byte_buffer *out = answer->out;
+
+    if (byte_buffer_reserve(out, by) == NULL)
+        return;
+    memmove(out->data + from + by, out->data + from, out->size - from);
+    byte_buffer_grew(out, by);
+    for (size_t i = 0; i < answer->part_count; i++)
+        answer->parts[i].at += answer->parts[i].at >= from ? by : 0;
+    for (size_t i = 0; i < answer->length_count; i++) {
+        answer->lengths[i].at += answer->lengths[i].at >= from ? by : 0;
+        answer->lengths[i].end += answer->lengths[i].end >= from ? by : 0;
+    }
+}
+
+void answer_message_end(struct answer *answer, size_t begun)
+{
+    if (answer->part_count == 0 || answer->parts[answer->part_count - 1].at < begun) {
+        message_end(answer->out, begun);
+        return;
+    }
+    shift(answer, begun, LENGTH_BYTES - 1);
+    add_length(answer, begun - 1, answer->out->size);
+}
+
+static void stop_counting_pins(struct answer *answer)
+{
+    if (answer->counted_pins > 0)
+        call_services(answer->call)->large_answers->pins -= answer->counted_pins;
+    answer->counted_pins = 0;
+}
+
+static void release(struct answer *answer, const struct kv *kv)
+{
+    stop_counting_pins(answer);
+    for (size_t i = 0; i < answer->part_count; i++) {
+        range_reader_release(&answer->parts[i].reader);
+        spool_release(&answer->parts[i].pairs);
+        free(answer->parts[i].bytes);
+        kv_unpin(kv);
+    }
+    free(answer->parts);
+    free(answer->lengths);
+    answer->part_count = answer->length_count = 0;
+    answer->parts = NULL;
+    answer->lengths = NULL;
+}
+
+void answer_fail(struct answer *answer, enum kv_error error)
+{
+    release(answer, call_kv(answer->call));
+    etcd_fail(answer->call, etcd_error_of_kv(error));
+}
+
+/* ---- putting together ---- */
+
+struct large_answer { /* of a kept call */
+    struct deferred_call deferred;
+    struct answer answer;
+    struct byte_buffer frame; /* answer.out: all but the parts */
+    struct byte_buffer whole;
+    size_t part, copied; /* parts that are whole; bytes of the frame */
+    const struct kv *kv;
+    bool is_measured;     /* it is too large: the first reading only counts its bytes */
+    struct spool spool;   /* while it is sent in pieces */
+    size_t size;          /* of the message, likewise; else 0 */
+    size_t counted_bytes; /* in large_answers.spooled_bytes */
+    uint64_t read_ms;     /* when the client last took a piece */
+};
+
+static void copy_frame(struct large_answer *large, size_t end)
+{
+    if (end > large->copied)
+        byte_buffer_append(&large->whole, large->frame.data + large->copied, end - large->copied);
+    large->copied = end;
+}
+
+/* Writes them to the whole answer, or to the frame of one that was only measured. */
+static void write_lengths(struct large_answer *large)
+{
+    uint8_t *bytes = large->is_measured ? large->frame.data : large->whole.data;
+    const struct answer *answer = &large->answer;
+
+    for (size_t i = 0; i < answer->length_count; i++) {
+        const struct answer_length *length = &answer->lengths[i];
+        size_t at = length->at, size = length->end - length->at - LENGTH_BYTES;
+
+        for (size_t j = 0; j < answer->part_count; j++) {
+            const struct answer_part *part = &answer->parts[j];
+
+            if (part->at <= length->at)
+                at += large->is_measured ? 0 : part->size;
+            else if (part->at <= length->end)
+                size += part->size;
+        }
+        for (unsigned j = 0; j < LENGTH_BYTES; j++, size >>= 7)
+            bytes[at + j] = (uint8_t)((size & 0x7f) | (j + 1 < LENGTH_BYTES ? 0x80 : 0));
+    }
+}
+
+/* Writes a slice. Returns true if there is more. */
+static bool put_together(struct large_answer *large)
+{
+    struct answer_part *part = &large->answer.parts[large->part];
+    size_t before;
+    bool more;
+
+    copy_frame(large, part->at);
+    before = large->whole.size;
+    more = write_part(part, large->is_measured && large->size == 0, &large->whole);
+    part->size += large->whole.size - before;
+    if (more || large->whole.failed)
+        return more;
+    if (++large->part < large->answer.part_count)
+        return true;
+    copy_frame(large, large->frame.size);
+    return false;
+}
+
+static void large_answer_free(struct large_answer *large)
+{
+    assert(large->answer.part_count == 0);
+    spool_release(&large->spool);
+    byte_buffer_release(&large->whole);
+    byte_buffer_release(&large->frame);
+    free(large);
+}
+
+/* ---- sending in pieces ---- */
+
+/* The gateway converts pieces as its client reads them, but a whole answer at once. */
+static bool needs_spool(const struct grpc_call *call, size_t size)
+{
+    const struct member_memory *memory;
+
+    if (size < SPOOL_WORTH_BYTES)
+        return false;
+    memory = call_backend(call)->memory;
+    return memory != NULL && grpc_takes_pieces(call) &&
+           (call->is_local || grpc_unsent_bytes(call) + size > memory->budget.answers / 2);
+}
+
+/* The request in the call's state is not needed any more when the sending begins. */
+static struct large_answer **large_answer_of(struct grpc_call *call)
+{
+    return (struct large_answer **)(void *)call->state;
+}
+
+static void on_room(struct grpc_call *call)
+{
+    struct task *task = &(*large_answer_of(call))->deferred.task;
+
+    call->answer = on_room;
+    if (task_is_queued(task))
+        tasks_add(call_tasks(call), task);
+}
+
+/* The next slice, or with no parts left the rest of the answer, moves from whole to the spool. */
+static void spool_whole(struct large_answer *large, size_t skipped)
+{
+    if (large->whole.size > skipped)
+        spool_append(&large->spool, large->whole.data + skipped, large->whole.size - skipped);
+    large->spool.failed = large->spool.failed || large->whole.failed;
+    byte_buffer_release(&large->whole);
+}
+
+/* Returns as spool_send(), for all of the answer. */
+static int send_some(struct large_answer *large)
+{
+    int result;
+
+    if (large->spool.first == NULL && large->answer.part_count > 0) {
+        if (!put_together(large))
+            release(&large->answer, large->kv);
+        spool_whole(large, 0);
+    }
+    result = spool_send(&large->spool, large->deferred.call, large->size);
+    return result == 0 ? large->answer.part_count > 0 : result;
+}
+
+static bool holds_up_compaction(const struct large_answer *large, uint64_t now_ms)
+{
+    return large->answer.part_count > 0 && now_ms - large->read_ms > UNREAD_MS &&
+           (!kv_is_tidy(large->kv) || large->kv != call_kv(large->deferred.call));
+}
+
+static void count_spooled(struct large_answer *large, size_t bytes)
+{
+    struct large_answers *answers = call_services(large->deferred.call)->large_answers;
+
+    answers->spooled_bytes = answers->spooled_bytes - large->counted_bytes + bytes;
+    large->counted_bytes = bytes;
+}
+
+static enum deferred_state sending_step(struct deferred_call *deferred, bool stop)
+{
+    struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
+    struct grpc_call *call = deferred->call;
+    uint64_t now_ms = tasks_now_ms(call_tasks(call));
+    size_t sent = large->spool.sent;
+    int result = stop ? DECREE_CLOSED : send_some(large);
+
+    if (result > 0 || large->spool.sent > sent)
+        large->read_ms = now_ms;
+    if (result > 0)
+        return DEFERRED_WORKS;
+    if (result != DECREE_FULL || now_ms - large->read_ms > STALLED_MS)
+        count_spooled(large, 0);
+    if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
+        return DEFERRED_WAITS;
+    assert(result != 0 || large->spool.sent == large->size);
+    release(&large->answer, large->kv); /* first: the call may be gone after the next line */
+    if (deferred_call_resume(deferred, stop)) {
+        if (result == 0)
+            grpc_reply_pieces_end(call);
+        else
+            etcd_fail(call, result == DECREE_FULL        ? ETCD_ANSWER_UNREAD
+                            : result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE
+                                                         : ETCD_ANSWER_NO_ROOM);
+    }
+    large_answer_free(large);
+    return DEFERRED_DONE;
+}
+
+/* Like a snapshot, an answer that is read again holds up compaction, but no other answers. */
+static void begin_second_reading(struct large_answer *large)
+{
+    large->size = large->frame.size - GRPC_ROOM_BYTES;
+    for (size_t i = 0; i < large->answer.part_count; i++) {
+        struct answer_part *part = &large->answer.parts[i];
+
+        large->size += part->size;
+        part->next_block = part->pairs.first;
+        range_reader_rewind(&part->reader);
+    }
+    large->part = 0;
+    large->copied = GRPC_ROOM_BYTES;
+    byte_buffer_release(&large->whole);
+    stop_counting_pins(&large->answer);
+}
+
+static void begin_sending(struct large_answer *large)
+{
+    struct grpc_call *call = large->deferred.call;
+
+    large->spool.heap = spools_of(call);
+    if (large->is_measured) {
+        begin_second_reading(large);
+    } else {
+        large->size = large->whole.size - GRPC_ROOM_BYTES;
+        release(&large->answer, large->kv);
+        byte_buffer_release(&large->frame);
+        spool_whole(large, GRPC_ROOM_BYTES);
+    }
+    large->read_ms = tasks_now_ms(call_tasks(call));
+    count_spooled(large, large->spool.size);
+    large->deferred.step = sending_step;
+    *large_answer_of(call) = large;
+    call->answer = on_room;
+}
+
+/* ---- the first reading ---- */
+
+static bool read_some(struct large_answer *large)
+{
+    const struct grpc_call *call = large->deferred.call;
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    if (memory != NULL && large->whole.size > memory->budget.whole_answer &&
+        grpc_takes_pieces(call))
+        large->is_measured = true;
+    if (large->is_measured)
+        byte_buffer_reset(&large->whole, FRAME_BYTES);
+    if (put_together(large))
+        return true;
+    if (!large->whole.failed)
+        write_lengths(large);
+    return false;
+}
+
+static enum deferred_state large_answer_step(struct deferred_call *deferred, bool stop)
+{
+    struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
+    struct grpc_call *call = deferred->call;
+
+    if (!stop && read_some(large))
+        return DEFERRED_WORKS;
+    call_services(call)->large_answers->count--;
+    if (!stop && !large->whole.failed &&
+        (large->is_measured || needs_spool(call, large->whole.size))) {
+        begin_sending(large);
+        return DEFERRED_WORKS;
+    }
+    release(&large->answer, large->kv); /* first: the call may be gone after the next line */
+    if (deferred_call_resume(deferred, stop))
+        grpc_reply_whole(call, &large->whole);
+    large_answer_free(large);
+    return DEFERRED_DONE;
+}
+
+/* The frame may be kept for long, and has had room for a slice. */
+static struct byte_buffer take_frame(struct byte_buffer *out)
+{
+    struct byte_buffer frame = {0};
+
+    byte_buffer_append(&frame, out->data, out->size);
+    if (frame.failed)
+        frame = *out;
+    else
+        byte_buffer_release(out);
+    *out = (struct byte_buffer){0};
+    return frame;
+}
+
+static void answer_later(struct answer *answer)
+{
+    struct grpc_call *call = answer->call;
+    struct large_answers *answers = call_services(call)->large_answers;
+    struct large_answer *large = calloc(1, sizeof(*large));
+
+    if (large == NULL) {
+        release(answer, call_kv(call));
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    *large = (struct large_answer){.deferred = {.call = call, .step = large_answer_step},
+                                   .answer = *answer,
+                                   .kv = call_kv(call)};
+    if (answer->part_count > 0) {
+        large->frame = take_frame(answer->out);
+        answers->count++;
+    } else {
+        large->whole = *answer->out;
+        *answer->out = (struct byte_buffer){0};
+        begin_sending(large);
+    }
+    grpc_keep(call);
+    grpc_lift_own_deadline(call);
+    deferred_call_add(&large->deferred);
+}
+
+/* ---- waiting for room ---- */
+
+struct late_answer { /* of a kept call */
+    struct deferred_call deferred;
+    void (*again)(struct grpc_call *call);
+    bool has_parts;
+};
+
+/* Clients that ask for large ranges one after the other would hold up compaction for ever. */
+static bool compaction_is_first(struct large_answers *answers, const struct kv *kv, uint64_t now_ms)
+{
+    if (kv_is_tidy(kv) ||
+        kv_pins(kv) > answers->pins) /* nothing waits, or it waits for others too */
+        answers->compaction_first = false;
+    else if (answers->count > 0 && now_ms - answers->waits_since_ms > COMPACTION_WAITS_MS)
+        answers->compaction_first = true;
+    if (answers->count == 0 || kv_is_tidy(kv))
+        answers->waits_since_ms = now_ms;
+    return answers->compaction_first;
+}
+
+/* A read that can wait does so, instead of filling the spools' files. */
+static bool has_room(struct grpc_call *call, bool has_parts)
+{
+    struct large_answers *answers = call_services(call)->large_answers;
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    if (memory != NULL && answers->spooled_bytes > memory->budget.spools / 2)
+        return false;
+    if (!has_parts)
+        return grpc_may_answer(call);
+    return !compaction_is_first(answers, call_kv(call), tasks_now_ms(call_tasks(call))) &&
+           answers->count < LARGE_ANSWERS_MAX && grpc_may_answer(call);
+}
+
+static enum deferred_state late_answer_step(struct deferred_call *deferred, bool stop)
+{
+    struct late_answer *late = list_owner(deferred, struct late_answer, deferred);
+
+    if (!stop && !has_room(deferred->call, late->has_parts))
+        return DEFERRED_WAITS;
+    if (deferred_call_resume(deferred, stop))
+        late->again(deferred->call);
+    free(late);
+    return DEFERRED_DONE;
+}
+
+static void answer_again(struct answer *answer, void (*again)(struct grpc_call *call))
+{
+    struct grpc_call *call = answer->call;
+    struct late_answer *late = calloc(1, sizeof(*late));
+    bool has_parts = answer->part_count > 0;
+
+    release(answer, call_kv(call));
+    byte_buffer_reset(answer->out, 0);
+    if (late == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    *late = (struct late_answer){.deferred = {.call = call, .step = late_answer_step},
+                                 .again = again,
+                                 .has_parts = has_parts};
+    grpc_keep(call);
+    grpc_lift_own_deadline(call);
+    deferred_call_add(&late->deferred);
+}
+
+void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))
+{
+    if (answer->out->failed ||
+        (answer->part_count == 0 && !needs_spool(answer->call, answer->out->size))) {
+        release(answer, call_kv(answer->call));
+        grpc_reply_end(answer->call);
+    } else if (again != NULL && !has_room(answer->call, answer->part_count > 0)) {
+        answer_again(answer, again);
+    } else {
+        answer_later(answer);
+    }
+}

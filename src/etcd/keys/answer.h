@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+/* answer.h -- answers that have ranges in them, however large these are.
+ *
+ *     answer_begin -> append to answer.out, answer_range(), answer_deleted() -> answer_end
+ *
+ * What a slice can read is written at once, and mostly that is all. The rest of a large range is a
+ * part: it is written later, in slices as a task, and the call is kept until then.
+ * Parts pin the store, so they show it as it is now.
+ *
+ * An answer that is too large for the budget of memory is read twice: once for its size, and again while
+ * the client takes it. What the client has not taken yet waits in a spool, as do whole answers while too
+ * many bytes are unsent.
+ */
+#ifndef DECREE_ETCD_ANSWER_H
+#define DECREE_ETCD_ANSWER_H
+
+#include "grpc.h"
+#include "kv_messages.h"
+
+struct answer_part;
+
+struct large_answers {       /* of a member; all zero at first */
+    unsigned count;          /* being written now */
+    uint64_t spooled_bytes;  /* of answers whose clients are reading them */
+    uint32_t pins;           /* of the store, by answers */
+    uint64_t waits_since_ms; /* how long compaction has waited for them */
+    bool compaction_first;   /* too long: it gets its turn before other large answers */
+};
+
+struct answer_length { /* of a message with parts in it: five bytes that are written at the end */
+    size_t at, end;    /* in out: these bytes, and the end of the message */
+};
+
+struct answer {
+    struct grpc_call *call;
+    struct byte_buffer *out;
+    struct answer_part *parts;
+    struct answer_length *lengths;
+    size_t part_count, length_count;
+    uint32_t counted_pins; /* in large_answers.pins */
+};
+
+/* Begins the response of a call of KV with its header. */
+void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revision);
+
+/* Appends the fields of a RangeResponse after its header. moment is that of kv_range_request, or 0.
+ * After an error the caller calls answer_fail(). Errors: as kv_range(). */
+enum kv_error answer_range(struct answer *answer, const struct range_request *request,
+                           uint64_t moment);
+
+/* As pair_write(). */
+void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only);
+
+/* Appends the pairs that a delete_range has deleted, which were too many for its result. */
+void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes range_end,
+                    uint64_t moment);
+
+/* As message_end(), for messages that may have parts in them. */
+void answer_message_end(struct answer *answer, size_t begun);
+
+/* Sends the answer now, or when all parts are written. again, if not NULL, answers the call from the
+ * beginning; it is called, some time later, if too many large answers are being written now. */
+void answer_end(struct answer *answer, void (*again)(struct grpc_call *call));
+
+void answer_fail(struct answer *answer, enum kv_error error);
+
+#endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_propose.h -- takes a change from a service to the log, and its outcome back to the client. */
+#ifndef DECREE_ETCD_KV_PROPOSE_H
+#define DECREE_ETCD_KV_PROPOSE_H
+
+#include "kept_call.h"
+#include "kv_messages.h"
+#include "rpc.pb-c.h"
+#include "services.h"
+
+/* Returns the encoded command, with one reference; NULL when out of memory. */
+struct decree_value *command_value(const struct command *command);
+
+/* The same, with the call's user as the caller. */
+struct decree_value *command_value_of_call(const struct grpc_call *call,
+                                           const struct command *command);
+
+/* Proposes the command, if the store has room for it. After an error done is not called. Errors:
+ * those of backend_ops.propose, BACKEND_NO_SPACE and BACKEND_MEMORY_FULL. */
+int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
+             void *argument);
+
+/* Keeps the call and proposes the command for its user. The rights are judged first, so a refused
+ * command reaches neither the journal nor the quota. The handler passes the result on to
+ * kept_call_offered(). */
+int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
+
+/* Keeps the call and proposes the command. The result in done() is a struct kv_result. Returns what
+ * the handler has to return: 0, or FULL. */
+int kv_propose(struct grpc_call *call, const struct command *command, decree_done *done);
+
+/* For such a done(). Returns the outcome if the call is to be answered with it now; NULL if its
+ * client has gone, or it was answered with the error. */
+const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result);
+
+/* The header of a response that shows the store at a revision, in two forms. */
+struct response_header kv_header(const struct grpc_call *call, int64_t revision);
+Etcdserverpb__ResponseHeader kv_header_message(const struct grpc_call *call, int64_t revision);
+
+/* Begins a response with its header; see grpc_reply_begin(). */
+struct byte_buffer *kv_reply_begin(struct grpc_call *call, int64_t revision);
+
+/* Responds with a header alone. */
+void kv_reply(struct grpc_call *call, int64_t revision);
+
+#endif

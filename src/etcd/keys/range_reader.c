@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: MIT */
+/* range_reader.c -- see range_reader.h. A range in another order is read first, then sorted, then
+ * visited. */
+#include "range_reader.h"
+
+#define VISITS_PER_STEP 1024u
+#define BYTES_PER_STEP ((size_t)1 << 20)
+
+static struct kv_pair pair_in_store(const void *context, uint64_t place)
+{
+    return kv_pair_at(context, place);
+}
+
+enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
+                                const struct range_request *request, uint64_t moment)
+{
+    bool is_sorted = range_is_sorted(request) && !request->count_only;
+    const struct kv_range_request wanted = {
+        .key = request->key,
+        .range_end = request->range_end,
+        .limit = is_sorted            ? range_fetch_limit(request)
+                 : request->limit > 0 ? (uint64_t)request->limit
+                                      : 0,
+        .revision = request->revision,
+        .moment = request->revision > 0 ? 0 : moment,
+        .keys_only = request->keys_only && !is_sorted,
+        .count_only = request->count_only,
+    };
+
+    *reader = (struct range_reader){.request = request, .is_sorted = is_sorted};
+    range_sort_begin(&reader->sort, request, (struct range_source){kv, pair_in_store, NULL});
+    return kv_reader_init(&reader->reader, kv, &wanted);
+}
+
+void range_reader_sort_in(struct range_reader *reader, const struct allocator *heap)
+{
+    reader->sort.source.heap = heap;
+}
+
+void range_reader_rewind(struct range_reader *reader)
+{
+    if (reader->is_sorted)
+        reader->at = 0;
+    else
+        kv_reader_rewind(&reader->reader);
+}
+
+void range_reader_move(struct range_reader *reader, const struct range_request *request)
+{
+    reader->request = reader->sort.request = request;
+    reader->reader.request.key = request->key;
+    reader->reader.request.range_end = request->range_end;
+}
+
+static void gather(void *context, const struct kv_pair *pair)
+{
+    struct range_reader *reader = context;
+
+    range_sort_add(&reader->sort, pair, reader->reader.shown);
+}
+
+static bool visit_some(struct range_reader *reader, kv_visit *visit, void *context)
+{
+    const struct range_sort *sort = &reader->sort;
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < VISITS_PER_STEP && bytes < BYTES_PER_STEP && reader->at < sort->count;
+         i++) {
+        struct kv_pair pair = kv_pair_at(reader->reader.kv, sort->items[reader->at++].place);
+
+        visit(context, &pair);
+        bytes += pair.key.size + pair.value.size;
+    }
+    return reader->at < sort->count;
+}
+
+bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *context)
+{
+    if (!reader->is_sorted)
+        return kv_reader_step(&reader->reader, visit, context);
+    if (!reader->is_read && kv_reader_step(&reader->reader, gather, reader))
+        return true;
+    reader->is_read = true;
+    if (!reader->is_ordered && range_sort_step(&reader->sort))
+        return true;
+    reader->is_ordered = true;
+    return !reader->sort.failed && visit_some(reader, visit, context);
+}
+
+bool range_reader_result(const struct range_reader *reader, struct kv_range_result *ret_result)
+{
+    *ret_result = kv_reader_result(&reader->reader);
+    if (reader->is_sorted)
+        ret_result->more = reader->sort.more;
+    return !reader->sort.failed;
+}
+
+void range_reader_release(struct range_reader *reader)
+{
+    range_sort_release(&reader->sort);
+}

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: MIT */
+/* range_sort.h -- ranges in another order than that of keys, and ranges with bounds on revisions.
+ *
+ *     range_sort_begin -> range_sort_add x N -> range_sort_step until it returns false -> items, count
+ *
+ * Bounds apply first, then the order, then the limit. Equal pairs come by key. Each call does a
+ * bounded piece of work. Only the places of pairs are kept, because their bytes may move between two steps.
+ */
+#ifndef DECREE_ETCD_RANGE_SORT_H
+#define DECREE_ETCD_RANGE_SORT_H
+
+#include "kv_messages.h"
+#include "memory_budget.h"
+
+struct range_item {
+    uint64_t place;
+    uint64_t rank;   /* the target of the order as a number; of a value, its first bytes */
+    uint64_t number; /* in the order of keys */
+};
+
+struct range_source {
+    const void *context;
+    struct kv_pair (*pair_at)(const void *context, uint64_t place);
+    const struct allocator *heap; /* for the items; NULL: malloc() */
+};
+
+struct range_sort {
+    const struct range_request *request;
+    struct range_source source;
+    struct range_item *items; /* after the last step: those that the request wants, in order */
+    size_t count;
+    bool more;   /* the limit has left some out */
+    bool failed; /* out of memory: there may be no pairs */
+
+    /* For range_sort.c alone: */
+    size_t capacity, keep;
+    uint64_t added;
+    struct range_item *merged; /* while merging: where the pairs go */
+    size_t run;                /* the size of sorted runs */
+    size_t at;                 /* pairs that this pass has sorted or merged */
+    size_t left, middle, right,
+        end; /* of two runs: what is left of them is [left, middle), [right, end) */
+};
+
+/* True if the request needs this: kv_range() alone cannot answer it. */
+bool range_is_sorted(const struct range_request *request);
+
+/* How many pairs the store is to be asked for, by key; 0: all of the range. */
+uint64_t range_fetch_limit(const struct range_request *request);
+
+/* request is borrowed. */
+void range_sort_begin(struct range_sort *sort, const struct range_request *request,
+                      struct range_source source);
+
+/* Pairs come in the order of their keys. */
+void range_sort_add(struct range_sort *sort, const struct kv_pair *pair, uint64_t place);
+
+/* Returns true if there is more to do. */
+bool range_sort_step(struct range_sort *sort);
+void range_sort_release(struct range_sort *sort);
+
+#endif

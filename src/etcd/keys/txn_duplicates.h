@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: MIT */
+/* txn_duplicates.h -- etcd's rule that no key may be put twice by a txn. */
+#ifndef DECREE_ETCD_TXN_DUPLICATES_H
+#define DECREE_ETCD_TXN_DUPLICATES_H
+
+#include "arena.h"
+#include "command.h"
+
+/* Returns true if some way through the txn puts a key twice, or puts a key that it also deletes.
+ * Deletions may overlap, and so may the two branches of a txn, since only one is taken. If this
+ * exhausts the arena it returns false, which then means nothing. */
+bool txn_has_duplicates(struct arena *arena, const struct command_txn *txn);
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT */
+/* lease_table.h -- what the lessor knows of each lease, by id: a hash table without an order.
+ *
+ * An entry does not move until it is removed, so its deadline may be on a wheel.
+ */
+#ifndef DECREE_ETCD_LEASE_TABLE_H
+#define DECREE_ETCD_LEASE_TABLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "deadline_wheel.h"
+
+struct lease_entry {
+    struct lease_entry *next; /* in the same bucket */
+    /* The next check of the lease. On the wheel, or, once the lease has ended, in the list of
+     * those. */
+    struct deadline deadline;
+    int64_t id;
+    uint64_t ends_ms;
+    uint64_t
+        last_event; /* the number of the latest event of the log about it, see lessor.event_count */
+    bool has_question; /* a call of this member waits for the next event */
+    bool has_ended;    /* its time is up */
+    bool is_revoked;   /* ... and the command that revokes it was proposed */
+};
+
+struct lease_table { /* empty if all but the seed is zero */
+    uint64_t seed;   /* of the hash, see random_seed.h; set before the first entry */
+    struct lease_entry **buckets;
+    size_t bucket_count, count; /* a power of two, or 0 */
+};
+
+/* Returns NULL if there is no entry. */
+struct lease_entry *lease_table_find(const struct lease_table *table, int64_t id);
+
+/* Adds an entry for an id that has none. Returns NULL when out of memory. */
+struct lease_entry *lease_table_add(struct lease_table *table, int64_t id);
+
+/* The entry's deadline is not armed. */
+void lease_table_remove(struct lease_table *table, struct lease_entry *entry);
+
+/* Frees all entries, also those with armed deadlines. */
+void lease_table_release(struct lease_table *table);
+
+#endif

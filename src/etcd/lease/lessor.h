@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/* lessor.h -- keeps the time of leases: the leader's lessor decides that a lease has ended, and has
+ * the log revoke it.
+ *
+ *     applied commands --> granted, renewed, revoked       on every member
+ *     keep-alive       --> lessor_renew() --> done()       on any member
+ *     lease_renew 0, lease_expire --> the log              by the leader
+ *
+ * Leading. Only the leader's clock counts. A member that becomes the leader first puts into the log
+ * that it begins (lease_renew of id 0): commands about leases that an earlier leader still has
+ * under way are void after it. Then each lease gets the remaining time of its last checkpoint, or
+ * its full time if it has none: never less than its client was promised.
+ *
+ * Proofs. Before the lessor renews leases, or lets them expire, a linearizable read proves that
+ * this member still leads. One read serves all that waits for it, and all renewals of the next 50
+ * ms. While a proof is on its way another member may begin to lead. So a new leader gives every
+ * lease a quarter of a second more than its time, and a proof that took longer than that serves no
+ * renewals; these go through the log. An expiry carries kv_lease_stamp(), so it is void if another
+ * member has renewed the lease in the log meanwhile.
+ *
+ * Pauses. The lessor's clock advances by half a second at most between two turns. So if
+ * the leader was stopped, frozen or slow, the time that it did not see ends no lease.
+ *
+ * Renewing. The leader only moves the deadline, and writes nothing, so keep-alives are cheap. If
+ * the lease has a checkpoint, or one may be under way, the renewal has to void it, and is a command
+ * in the log. On any other member a renewal is always a command (lease_renewals), which the leader
+ * sees when it is applied. One command renews all leases that came while the last one was under
+ * way, so a member adds one entry to the log at a time, however many keep-alives it gets.
+ *
+ * Checkpoints. The leader writes the remaining time of a lease into the log when half of its time
+ * has passed since its last renewal or checkpoint, and at least once a minute. Clients renew after
+ * a third, so active leases cost no log entries. A leader does not know how long it will lead, so
+ * it writes a lease that nobody renews after two seconds, and again at twice that age. So such a
+ * lease ends however often leaders change, if each leads for some seconds. When a leader dies, a
+ * lease lives longer by the time since its last checkpoint: by half of its remaining time at most,
+ * and by half of the time that this leader led. Before a leader hands over or stops, it writes
+ * checkpoints of all leases, and they lose nothing. A checkpoint has a stamp too: it is void if it
+ * was written by an earlier leader, or without knowledge of a renewal.
+ *
+ * Questions. Only the leader knows how much time a lease has left. On any other member a question
+ * goes into the log (lease_question), and the leader answers with a checkpoint, which all members
+ * read.
+ */
+#ifndef DECREE_ETCD_LESSOR_H
+#define DECREE_ETCD_LESSOR_H
+
+#include "backend.h"
+#include "linked_list.h"
+#include "tasks.h"
+
+struct lessor;
+
+struct lease_renewal { /* the caller's memory, until done is called */
+    struct list_link link, age_link;
+    struct lessor *lessor;
+    uint64_t since_ms;
+    int64_t id;
+    /* Called once, later. error: 0, NOMEM, TOO_LARGE or LOST. seconds: granted; 0: there is no such
+     * lease. */
+    void (*done)(struct lease_renewal *renewal, int error, int64_t seconds);
+    /* Called at most once, when it takes longer than a request may; done is still called later. */
+    void (*late)(struct lease_renewal *renewal);
+};
+
+#define LESSOR_LATE 1 /* beside the errors below zero: it takes longer than a request may */
+
+/* How much time does a lease have left? The caller's memory, until done is called. */
+struct lease_question {
+    struct list_link link;
+    int64_t id;
+    uint64_t since_ms;
+    uint64_t asked_ms;    /* when it was last put into the log; 0: never */
+    uint64_t event_count; /* the lessor's, at that time */
+    /* Called once, later. error: 0, LATE or LOST. seconds: -1: there is no such lease. */
+    void (*done)(struct lease_question *question, int error, int64_t seconds);
+};
+
+/* The backend and the tasks are borrowed; the backend reports leases to it from now on. seed: of its table.
+ * late_ms: how long a request may take. Returns NULL when out of memory. */
+struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
+                          uint32_t late_ms);
+
+/* Does what is due. To be called after a turn of the backend, not in its completions. */
+void lessor_turn(struct lessor *lessor);
+
+/* id, done and late are set. */
+void lessor_renew(struct lessor *lessor, struct lease_renewal *renewal);
+
+/* id and done are set. If the lessor is closing, done is called at once. */
+void lessor_ask(struct lessor *lessor, struct lease_question *question);
+
+/* Begins to write checkpoints of all leases, before another member is to lead. Does nothing unless
+ * this member leads. */
+void lessor_checkpoint_all(struct lessor *lessor);
+
+/* Whether all these checkpoints are in the log. */
+bool lessor_has_checkpointed_all(const struct lessor *lessor);
+
+/* When the lease ends, by a clock that is this member's own: good only to compare leases. */
+uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
+
+/* Renewals end with LOST; those that the backend works on end when it completes them. If it may wait, a
+ * leader writes checkpoints of all leases, and is closed after half a second at most. May be called again. */
+void lessor_close(struct lessor *lessor, bool may_wait);
+bool lessor_is_closed(const struct lessor *lessor);
+
+/* It is closed or has had no request, and the backend has completed all that it was asked. Does nothing with NULL. */
+void lessor_free(struct lessor *lessor);
+
+#endif

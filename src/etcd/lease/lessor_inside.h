@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT */
+/* lessor_inside.h -- the lessor's state, and what its files have for each other. Only they include
+ * it.
+ *
+ *     lessor.c                    opening, turns, closing
+ *       lessor_state.c            whether this member decides about leases
+ *       lessor_lead.c             what a leader does in a turn: proofs, expiries
+ *         lessor_renewals.c       renewals: here, or through the log
+ *         lessor_checkpoints.c    the remaining time of leases, written into the log
+ *       lessor_questions.c        calls that ask for the remaining time
+ *           lessor_deadlines.c    the clock, and when each lease ends
+ *
+ * Each file calls only files that are indented further than it.
+ */
+#ifndef DECREE_ETCD_LESSOR_INSIDE_H
+#define DECREE_ETCD_LESSOR_INSIDE_H
+
+#include "lease_table.h"
+#include "lessor.h"
+
+#define LESSOR_SECOND_MS 1000u
+#define LESSOR_TICK_MS 100u
+#define LESSOR_BUCKETS_PER_TURN 16384u /* of the table, when all leases are visited */
+
+/* How old a proof that this member leads may be when it renews a lease without the log. A new
+ * leader gives leases as much time beyond their own. */
+#define LESSOR_PROOF_MS_MAX 250u
+
+#define LESSOR_CHECKPOINTS_MAX 1024u      /* leases in one command */
+#define LESSOR_CHECKPOINTS_PER_TICK 8u    /* commands */
+#define LESSOR_CHECKPOINT_EVERY_MS 60000u /* at least, of a lease that nobody renews */
+
+/* See lessor_state.c. */
+enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
+
+/* Of the proof that this member leads: not asked for; the read is under way; it has completed since
+ * the last turn. */
+enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED };
+
+struct lessor {
+    struct tasks *tasks;
+    struct task turn, tick; /* the first is queued while the next turn has work */
+    struct backend *backend;
+    bool has_work;     /* besides new renewals */
+    uint64_t clock_ms; /* the machine's */
+    uint64_t now_ms;   /* the clock of leases, see lessor_advance_clock() */
+    uint32_t late_ms;
+
+    /* ---- the state ---- */
+    enum lessor_state state;
+    uint64_t term;  /* in which this member begins or leads */
+    uint64_t stamp; /* of its beginning; the store has a later one when another member has begun */
+    uint64_t led_since_ms;  /* by the clock of leases */
+    size_t next_bucket;     /* of the table: where arming, or checkpointing all, goes on */
+    bool must_begin_again;  /* a step that may not fail has failed */
+    bool entries_missing;   /* some leases have none: the store was restored, or memory was short */
+    uint64_t store_changes; /* of the backend, that the lessor has seen */
+
+    /* ---- leases ---- */
+    struct lease_table table;
+    struct deadline_wheel wheel; /* only a leader turns it */
+    struct list_link ended;      /* entries whose time is up, the oldest first */
+    unsigned expiries_open;      /* proposed, and not yet applied */
+
+    /* ---- the proof that this member leads; times by the machine's clock ---- */
+    enum lessor_proof proof;
+    uint64_t proof_asked_ms;
+    uint64_t proven_ms; /* when the last proof that has arrived was asked for; 0: none has */
+
+    /* ---- renewals; each is in one of the first three lists, or in a batch ---- */
+    struct list_link new_renewals;
+    struct list_link unproven_renewals; /* wait for the proof under way */
+    struct list_link log_renewals;      /* for the next batch */
+    bool has_batch;                     /* one is under way */
+    struct list_link renewals_by_age;   /* all that are not late, the oldest first */
+
+    /* ---- checkpoints ---- */
+    int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX]; /* leases for the next command */
+    size_t checkpoint_count;
+    unsigned checkpoints_left;      /* commands in this tick */
+    unsigned checkpoints_under_way; /* likewise */
+    size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
+    bool checkpointing_all;
+
+    /* ---- questions ---- */
+    struct list_link questions;
+    uint64_t event_count; /* how many events about leases the log has had */
+
+    /* ---- closing ---- */
+    bool is_closing, is_closed;
+    uint64_t close_by_ms; /* by the machine's clock */
+};
+
+static inline const struct kv *lessor_kv(const struct lessor *lessor)
+{
+    return lessor->backend->ops->kv(lessor->backend);
+}
+
+static inline uint64_t lessor_clock_ms(const struct lessor *lessor)
+{
+    return tasks_now_ns(lessor->tasks) / 1000000;
+}
+
+/* Whether the deadlines of leases count on this member. */
+static inline bool lessor_has_begun(const struct lessor *lessor)
+{
+    return lessor->state == LESSOR_ARMS || lessor->state == LESSOR_LEADS;
+}
+
+/* Has the next turn do its work, and come at once. */
+static inline void lessor_wake(struct lessor *lessor)
+{
+    lessor->has_work = true;
+    tasks_add(lessor->tasks, &lessor->turn);
+}
+
+/* ---- lessor.c ---- */
+
+/* Called every LESSOR_TICK_MS. */
+void lessor_tick(struct lessor *lessor);
+
+/* ---- lessor_state.c ---- */
+
+/* Takes the steps from one state to another that are due. */
+void lessor_update_state(struct lessor *lessor);
+
+/* Whether another member has begun to lead after this one did. Then it leads, though this member
+ * may not have heard of it yet. */
+bool lessor_is_overtaken(const struct lessor *lessor);
+
+/* ---- lessor_lead.c ---- */
+
+/* A turn of a member that leads. */
+void lessor_lead(struct lessor *lessor);
+
+/* For a member that does not lead: drops a proof that has arrived; renewals wait for another. */
+void lessor_drop_proof(struct lessor *lessor);
+
+/* ---- lessor_renewals.c ---- */
+
+/* Renews all in the list: by their deadlines, now that this member is proven to lead; or later, by
+ * the log. */
+void lessor_renew_here(struct lessor *lessor, struct list_link *renewals);
+void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
+
+/* Proposes one command for all renewals that wait for the log, unless the last one is still under
+ * way. */
+void lessor_propose_renewals(struct lessor *lessor);
+
+void lessor_report_late_renewals(struct lessor *lessor);
+void lessor_drop_renewals(struct lessor *lessor); /* with LOST */
+
+/* ---- lessor_checkpoints.c ---- */
+
+/* Adds the lease to the next command. Returns false if that is full. */
+bool lessor_add_checkpoint(struct lessor *lessor, int64_t id);
+
+/* The same, but proposes the command if it is full. Not for completions. */
+bool lessor_want_checkpoint(struct lessor *lessor, int64_t id);
+
+/* Proposes the checkpoints that were added, and goes on with those of all leases. */
+void lessor_propose_checkpoints(struct lessor *lessor);
+
+/* How long it takes until so many checkpoints are proposed. */
+static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
+{
+    return count / (LESSOR_CHECKPOINTS_PER_TICK * LESSOR_CHECKPOINTS_MAX) * LESSOR_TICK_MS;
+}
+
+/* ---- lessor_questions.c ---- */
+
+/* Answers the questions that it can, and puts others into the log. */
+void lessor_answer_questions(struct lessor *lessor);
+void lessor_drop_questions(struct lessor *lessor); /* with LOST */
+
+/* ---- lessor_deadlines.c ---- */
+
+/* Advances the clock of leases, by half a second at most. */
+void lessor_advance_clock(struct lessor *lessor);
+
+/* Gives the lease its remaining time, or its full time if the log has no checkpoint of it, and
+ * extra_ms more. After check_ms, or half of its time, it is checked whether the lease needs a
+ * checkpoint. */
+void lessor_set_deadline(struct lessor *lessor, struct lease_entry *entry,
+                         const struct kv_lease *lease, uint64_t extra_ms, uint64_t check_ms);
+
+/* The same for a lease that was renewed just now. */
+void lessor_restart_deadline(struct lessor *lessor, struct lease_entry *entry,
+                             const struct kv_lease *lease);
+
+/* The lease is not checked any more. */
+void lessor_clear_deadline(struct lessor *lessor, struct lease_entry *entry);
+
+/* When to check a lease that ends at ends_ms: after check_ms, but no later than at half of its
+ * time; or at its end, if that is near. */
+uint64_t lessor_next_check_ms(const struct lessor *lessor, uint64_t ends_ms, uint64_t check_ms);
+
+/* The check_ms for leases that nobody has renewed since this member leads. */
+uint64_t lessor_first_check_ms(const struct lessor *lessor);
+
+/* The whole seconds that the lease has left, as the leader knows it. The time that it gave the
+ * lease beyond its own does not count. */
+int64_t lessor_seconds_left(const struct lessor *lessor, const struct kv_lease *lease);
+
+#endif

@@ -1,0 +1,436 @@
+/* SPDX-License-Identifier: MIT */
+/* election_observe.c -- v3electionpb.Election.Observe: what leaders proclaim, one after the other.
+ *
+ *     READING    a linearizable read is under way ------------------------> SEARCHING
+ *     SEARCHING  a leader has a key -> sends it --------------------------> FOLLOWING
+ *                no key exists -------------------------------------------> AWAITING
+ *     AWAITING   watches for a key under the prefix -> sends the first ---> FOLLOWING
+ *     FOLLOWING  watches the leader's key -> sends each value; deleted ---> READING
+ *
+ * The client gets all values of a leader, in order. It gets nothing of leaders that came and went
+ * between READING and SEARCHING, as in etcd. If the client does not read, the watch hub sends the
+ * events again later; sent_revision shows which of them the client has.
+ */
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kept_call.h"
+#include "kv_propose.h"
+#include "lock_call.h"
+#include "rights.h"
+#include "service_routes.h"
+#include "watch_hub.h"
+
+enum observer_state { READING = 1, SEARCHING, FOLLOWING, AWAITING };
+
+struct observer {
+    struct task task;
+    const struct services *services;
+    struct grpc_call *call; /* NULL: the call has ended */
+    enum observer_state state;
+    bool was_permitted;
+    bool is_reading;        /* the backend has a read of it */
+    bool is_watching;       /* stream is open */
+    bool ignores_watch;     /* the next step comes from its task */
+    int64_t sent_revision;  /* of the value that was sent last */
+    struct byte_buffer key; /* FOLLOWING: the leader's */
+    int64_t from;           /* ... and the revision from which on it is watched */
+    bool has_no_key;        /* ... because there was no memory for it */
+    struct watch_stream stream;
+    struct byte_buffer out;
+    struct lock_prefix prefix;
+    uint8_t bytes[];
+};
+
+static struct observer **observer_of(struct grpc_call *call)
+{
+    return (struct observer **)(void *)call->state;
+}
+
+static const struct kv *observer_kv(const struct observer *observer)
+{
+    return observer->services->backend->ops->kv(observer->services->backend);
+}
+
+static void observer_unwatch(struct observer *observer)
+{
+    if (observer->is_watching)
+        watch_stream_close(&observer->stream);
+    observer->is_watching = false;
+}
+
+static void observer_free(struct observer *observer)
+{
+    assert(!observer->is_reading);
+    observer_unwatch(observer);
+    task_cancel(&observer->task);
+    byte_buffer_release(&observer->key);
+    byte_buffer_release(&observer->out);
+    free(observer);
+}
+
+static void observer_drop(struct task *task)
+{
+    observer_free(list_owner(task, struct observer, task));
+}
+
+static void observer_fail(struct observer *observer, enum etcd_error error)
+{
+    observer->ignores_watch = true;
+    if (observer->call != NULL)
+        etcd_fail_bare(observer->call, error);
+}
+
+static void observer_schedule(struct observer *observer, enum observer_state state)
+{
+    observer->state = state;
+    observer->ignores_watch = true;
+    tasks_add(observer->services->tasks, &observer->task);
+}
+
+/* Returns false if the call was ended. Without a watch the observer hears of no change of rights, so it
+ * asks before it reads the store or begins to watch. */
+static bool observer_is_permitted(struct observer *observer)
+{
+    struct grpc_call *call = observer->call;
+    enum etcd_error verdict = lock_prefix_judge(&observer->prefix, observer_kv(observer),
+                                                call_caller(call));
+
+    if (verdict == ETCD_OK)
+        observer->was_permitted = true;
+    else if (observer->was_permitted)
+        rights_end_stream(call);
+    else
+        observer_fail(observer, verdict);
+    return verdict == ETCD_OK;
+}
+
+/* ---- responses to the client ---- */
+
+/* kv is the bytes of an mvccpb.KeyValue. Errors: as of grpc_stream_send(). */
+static int observer_send(struct observer *observer, int64_t revision, struct kv_bytes kv,
+                         int64_t modified)
+{
+    struct response_header header = kv_header(observer->call, revision);
+    struct byte_buffer *out = &observer->out;
+    size_t begun;
+    int error;
+
+    byte_buffer_reset(out, SIZE_MAX);
+    response_header_write(out, &header);
+    begun = message_begin(out, 2);
+    byte_buffer_append(out, kv.data, kv.size);
+    message_end(out, begun);
+    error = out->failed ? DECREE_NOMEM : grpc_stream_send(observer->call, out->data, out->size);
+    if (error == 0)
+        observer->sent_revision = modified;
+    return error;
+}
+
+/* ---- events of the watch hub ---- */
+
+struct event {
+    bool deleted;
+    int64_t modified;
+    struct kv_bytes kv, key;
+};
+
+/* The bytes come from the hub, so they are well-formed. */
+static struct event read_event(struct kv_bytes bytes)
+{
+    struct event event = {0};
+    struct reader reader;
+    struct wire_item item;
+
+    reader_init(&reader, bytes.data, bytes.size);
+    while (wire_next(&reader, &item)) {
+        if (item.field == 1)
+            event.deleted = item.number != 0;
+        else if (item.field == 2)
+            event.kv = item.bytes;
+    }
+    reader_init(&reader, event.kv.data, event.kv.size);
+    while (wire_next(&reader, &item)) {
+        if (item.field == 1)
+            event.key = item.bytes;
+        else if (item.field == 3)
+            event.modified = (int64_t)item.number;
+    }
+    return event;
+}
+
+static void observer_follow(struct observer *observer, struct kv_bytes key, int64_t from)
+{
+    byte_buffer_reset(&observer->key, SIZE_MAX);
+    byte_buffer_append(&observer->key, key.data, key.size);
+    observer->has_no_key = observer->key.failed;
+    observer->from = from;
+    observer_schedule(observer, FOLLOWING);
+}
+
+static int observer_on_event(struct observer *observer, const struct event *event, int64_t revision)
+{
+    int error;
+
+    if (observer->state == AWAITING) {
+        error = observer_send(observer, event->modified, event->kv, event->modified);
+        if (error == 0)
+            observer_follow(observer, event->key, event->modified + 1);
+        return error;
+    }
+    if (event->deleted) {
+        observer_schedule(observer, READING);
+        return 0;
+    }
+    return event->modified > observer->sent_revision
+               ? observer_send(observer, revision, event->kv, event->modified)
+               : 0;
+}
+
+static int64_t read_revision(struct kv_bytes header)
+{
+    struct reader reader;
+    struct wire_item item;
+    int64_t revision = 0;
+
+    reader_init(&reader, header.data, header.size);
+    while (wire_next(&reader, &item))
+        if (item.field == 3)
+            revision = (int64_t)item.number;
+    return revision;
+}
+
+/* The hub cancels a watch whose history was compacted; then the observer begins again. */
+static int observer_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
+{
+    struct observer *observer = list_owner(stream, struct observer, stream);
+    struct reader reader;
+    struct wire_item item;
+    int64_t revision = 0;
+    int error = 0;
+
+    reader_init(&reader, response, size);
+    while (error == 0 && !observer->ignores_watch && wire_next(&reader, &item)) {
+        if (item.field == 1) {
+            revision = read_revision(item.bytes);
+        } else if (item.field == WATCH_RESPONSE_CANCELLED) {
+            observer_schedule(observer, READING);
+        } else if (item.field == WATCH_RESPONSE_EVENTS) {
+            struct event event = read_event(item.bytes);
+
+            error = observer_on_event(observer, &event, revision);
+        }
+    }
+    return error;
+}
+
+static void observer_on_watch_failed(struct watch_stream *stream, enum etcd_error error)
+{
+    struct observer *observer = list_owner(stream, struct observer, stream);
+
+    observer_fail(observer, error);
+}
+
+static void observer_on_rights_changed(struct watch_stream *stream)
+{
+    (void)observer_is_permitted(list_owner(stream, struct observer, stream));
+}
+
+static const struct watch_sink SINK = {.send = observer_on_response,
+                                       .fail = observer_on_watch_failed,
+                                       .rights_changed = observer_on_rights_changed};
+
+static void observer_watch(struct observer *observer, struct watch_request *request)
+{
+    observer_unwatch(observer);
+    observer->is_watching = true;
+    observer->ignores_watch = false;
+    watch_stream_open(&observer->stream, observer->services->watch_hub, &SINK);
+    request->kind = WATCH_CREATE;
+    (void)watch_stream_request(&observer->stream, request);
+}
+
+/* ---- the task ---- */
+
+static void observer_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct observer *observer = argument;
+
+    (void)slot;
+    (void)result;
+    observer->is_reading = false;
+    if (observer->call == NULL || observer->services->tasks->is_stopped)
+        observer_free(observer);
+    else if (error != 0)
+        observer_fail(observer, etcd_error_of_backend(error));
+    else
+        observer_schedule(observer, SEARCHING);
+}
+
+static void observer_read(struct observer *observer)
+{
+    struct backend *backend = observer->services->backend;
+    int error;
+
+    observer_unwatch(observer);
+    error = backend->ops->read(backend, observer_on_read, observer);
+    observer->is_reading = error == 0;
+    if (error == DECREE_FULL)
+        tasks_add_later(observer->services->tasks, &observer->task);
+    else if (error != 0)
+        observer_fail(observer, etcd_error_of_backend(error));
+}
+
+/* Sends what the leader has proclaimed so far. FULL: observe_writable() begins again. */
+static int observer_send_leader(struct observer *observer, const struct kv_pair *pair)
+{
+    struct byte_buffer kv = {0};
+    int error = DECREE_NOMEM;
+
+    pair_write(&kv, 2, pair, false);
+    if (!kv.failed) {
+        struct reader reader;
+        struct wire_item item;
+
+        reader_init(&reader, kv.data, kv.size);
+        (void)wire_next(&reader, &item);
+        error = observer_send(observer, kv_revision(observer_kv(observer)), item.bytes,
+                              pair->mod_revision);
+    }
+    byte_buffer_release(&kv);
+    return error;
+}
+
+static void observer_find_leader(struct observer *observer)
+{
+    int64_t next = kv_revision(observer_kv(observer)) + 1;
+    struct kv_pair pair;
+    int error;
+
+    if (!lock_first(observer_kv(observer), &observer->prefix, &pair)) {
+        struct watch_request request = {
+            .key = {observer->prefix.begin, observer->prefix.size},
+            .range_end = {observer->prefix.end, observer->prefix.size},
+            .start_revision = next,
+            .no_delete = true,
+        };
+
+        observer->state = AWAITING;
+        observer_watch(observer, &request);
+        return;
+    }
+    error = observer_send_leader(observer, &pair);
+    if (error == 0)
+        observer_follow(observer, pair.key, next);
+    else if (error == DECREE_NOMEM)
+        observer_fail(observer, ETCD_NO_MEMORY);
+}
+
+static void observer_watch_key(struct observer *observer)
+{
+    struct watch_request request = {.key = {observer->key.data, observer->key.size},
+                                    .start_revision = observer->from};
+
+    if (observer->has_no_key)
+        observer_fail(observer, ETCD_NO_MEMORY);
+    else
+        observer_watch(observer, &request);
+}
+
+static void observer_run(struct task *task)
+{
+    struct observer *observer = list_owner(task, struct observer, task);
+
+    assert(observer->call != NULL);
+    assert(!observer->is_reading);
+    if (observer->state != READING && !observer_is_permitted(observer))
+        return;
+    switch (observer->state) {
+    case READING:
+        observer_read(observer);
+        return;
+    case SEARCHING:
+        observer_find_leader(observer);
+        return;
+    case FOLLOWING:
+        observer_watch_key(observer);
+        return;
+    case AWAITING:
+        return;
+    }
+}
+
+/* ---- the call ---- */
+
+static void observe_open(struct grpc_call *call)
+{
+    *observer_of(call) = NULL;
+}
+
+static int observe_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    static const struct wire_field fields[] = {{WIRE_BYTES, 0}};
+    struct observer *observer;
+    struct kv_bytes name = {NULL, 0};
+
+    if (*observer_of(call) != NULL)
+        return 0;
+    if (!wire_read(message, size, fields, 1, &name)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    observer = calloc(1, sizeof(*observer) + 2 * (name.size + 1));
+    if (observer == NULL) {
+        etcd_fail_bare(call, ETCD_NO_MEMORY);
+        return 0;
+    }
+    *observer_of(call) = observer;
+    observer->services = call_services(call);
+    observer->call = call;
+    observer->prefix = lock_prefix_write(observer->bytes, name);
+    task_init(&observer->task, observer_run, observer_drop);
+    observer_schedule(observer, READING);
+    return 0;
+}
+
+static void observe_half_close(struct grpc_call *call)
+{
+    if (*observer_of(call) == NULL)
+        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
+}
+
+static void observe_writable(struct grpc_call *call)
+{
+    struct observer *observer = *observer_of(call);
+
+    if (observer->state == SEARCHING)
+        observer_schedule(observer, READING);
+    else if (observer->is_watching)
+        watch_stream_writable(&observer->stream);
+}
+
+static void observe_gone(struct grpc_call *call)
+{
+    struct observer *observer = *observer_of(call);
+
+    if (observer == NULL)
+        return;
+    *observer_of(call) = NULL;
+    observer->call = NULL;
+    if (!observer->is_reading)
+        observer_free(observer);
+}
+
+static const struct grpc_stream_handler OBSERVE = {
+    .open = observe_open,
+    .message = observe_message,
+    .half_close = observe_half_close,
+    .writable = observe_writable,
+    .gone = observe_gone,
+};
+
+const struct grpc_stream_route observe_routes[] = {
+    {"/v3electionpb.Election/Observe", &OBSERVE},
+    {NULL, NULL},
+};

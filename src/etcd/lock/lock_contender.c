@@ -1,0 +1,492 @@
+/* SPDX-License-Identifier: MIT */
+/* lock_contender.c -- see lock_contender.h.
+ *
+ *     its task --> contender_run(): the step of its state --> backend --> on_...(): the next state
+ *
+ * A contender is never freed while the backend works on an operation of it. When the operation
+ * completes, contender_completed() checks whether the caller has left, or the server closes, in the
+ * meantime.
+ */
+#include "lock_contender.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kept_call.h"
+#include "kv_checks.h"
+#include "kv_propose.h"
+#include "lease_id.h"
+#include "rights.h"
+#include "services.h"
+#include "watch_hub.h"
+
+#define GRANTED_SECONDS 60u /* as etcd's sessions have by default */
+
+enum contender_state {
+    GRANTING = 1,
+    ENTERING,
+    WAITING, /* watches the key before its own; its task checks again which key that is */
+    CONFIRMING,
+    FAILING, /* out of memory */
+    LEAVING,
+    EVICTING, /* the server deletes the key, because the user may not */
+};
+
+struct lock_contender {
+    struct task task;
+    const struct services *services;
+    struct list_link link;                      /* in services->contenders */
+    const struct lock_contender_events *events; /* NULL: the caller has left */
+    void *context;
+    enum contender_state state;
+    bool under_way; /* the backend works on an operation of it */
+    bool granted;   /* the lease was granted for it */
+    bool entered;   /* it has a key */
+    bool joined;    /* another call had made the key before */
+    bool sets_value;
+    bool watching;
+    struct caller caller;
+    struct watch_stream stream;
+    int64_t lease, made, entry_revision;
+    struct lock_prefix prefix;
+    struct kv_bytes key, value;
+    uint8_t bytes[]; /* the prefix, the key, the value */
+};
+
+struct kv_bytes lock_contender_name(const struct lock_contender *contender)
+{
+    return (struct kv_bytes){contender->prefix.begin, contender->prefix.size - 1};
+}
+
+struct kv_bytes lock_contender_key(const struct lock_contender *contender)
+{
+    return contender->key;
+}
+
+int64_t lock_contender_lease(const struct lock_contender *contender)
+{
+    return contender->lease;
+}
+
+int64_t lock_contender_made(const struct lock_contender *contender)
+{
+    return contender->made;
+}
+
+int64_t lock_contender_entered(const struct lock_contender *contender)
+{
+    return contender->entry_revision;
+}
+
+static const struct kv *contender_kv(const struct lock_contender *contender)
+{
+    return contender->services->backend->ops->kv(contender->services->backend);
+}
+
+static void contender_unwatch(struct lock_contender *contender)
+{
+    if (contender->watching)
+        watch_stream_close(&contender->stream);
+    contender->watching = false;
+}
+
+static void contender_free(struct lock_contender *contender)
+{
+    assert(!contender->under_way);
+    contender_unwatch(contender);
+    task_cancel(&contender->task);
+    list_remove(&contender->link);
+    contender->services->contenders->joined_count -= contender->joined ? 1 : 0;
+    free(contender);
+}
+
+static void contender_drop(struct task *task)
+{
+    contender_free(list_owner(task, struct lock_contender, task));
+}
+
+enum etcd_error lock_contender_judge(const struct lock_contender *contender)
+{
+    const struct kv *kv = contender_kv(contender);
+    struct command_caller caller = caller_for_command(&contender->caller);
+    enum kv_error error = kv_permits_keys(kv, &caller, AUTH_WRITE, contender->key,
+                                          (struct kv_bytes){0});
+
+    if (error == KV_OK && !contender->entered)
+        error = kv_permits_lease(kv, &caller, AUTH_WRITE, contender->lease);
+    return error != KV_OK ? etcd_error_of_kv(error)
+                          : lock_prefix_judge(&contender->prefix, kv, &contender->caller);
+}
+
+/* ---- winning, losing, giving up ---- */
+
+/* Whether another call waits with the same key. Reads all contenders, so it is for tasks only,
+ * whose time is bounded. */
+static bool is_shared(const struct lock_contender *contender)
+{
+    const struct list_link *head = &contender->services->contenders->all;
+
+    if (contender->services->contenders->joined_count == 0)
+        return false;
+    for (const struct list_link *at = head->next; at != head; at = at->next) {
+        const struct lock_contender *other = list_owner(at, struct lock_contender, link);
+
+        if (other != contender && other->events != NULL && other->made == contender->made &&
+            other->key.size == contender->key.size &&
+            memcmp(other->key.data, contender->key.data, other->key.size) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void contender_schedule(struct lock_contender *contender, enum contender_state state)
+{
+    contender->state = state;
+    tasks_add(contender->services->tasks, &contender->task);
+}
+
+/* Deletes what the contender made, then frees it. */
+static void contender_give_up(struct lock_contender *contender)
+{
+    contender->events = NULL;
+    contender_unwatch(contender);
+    if (contender->granted || contender->entered)
+        contender_schedule(contender, LEAVING);
+    else
+        contender_free(contender);
+}
+
+static void contender_win(struct lock_contender *contender, int64_t revision)
+{
+    if (contender->events->won(contender->context, contender, revision))
+        contender_free(contender);
+    else
+        contender_give_up(contender);
+}
+
+static bool asks_for_login(enum etcd_error error)
+{
+    return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
+}
+
+/* A client repeats its call after a new login, so it is asked for one only if nothing was changed. */
+static void contender_lose(struct lock_contender *contender, enum etcd_error error)
+{
+    if (asks_for_login(error) && (contender->granted || contender->entered))
+        error = ETCD_PERMISSION_DENIED;
+    contender->events->lost(contender->context, error);
+    contender_give_up(contender);
+}
+
+/* Returns false if the contender has lost; it may be freed then. */
+static bool contender_keeps_rights(struct lock_contender *contender)
+{
+    enum etcd_error verdict = lock_contender_judge(contender);
+
+    if (verdict != ETCD_OK)
+        contender_lose(contender, verdict);
+    return verdict == ETCD_OK;
+}
+
+void lock_contender_leave(struct lock_contender *contender)
+{
+    assert(contender->events != NULL);
+    contender->events = NULL;
+    if (!contender->under_way)
+        contender_give_up(contender);
+}
+
+/* To be called first when an operation has completed. Returns false if the contender does not go
+ * on; it may be freed then. */
+static bool contender_completed(struct lock_contender *contender, int error)
+{
+    assert(contender->under_way);
+    contender->under_way = false;
+    if (contender->services->tasks->is_stopped)
+        contender_free(contender);
+    else if (contender->events == NULL)
+        contender_give_up(contender);
+    else if (error != 0)
+        contender_lose(contender, etcd_error_of_backend(error));
+    else
+        return true;
+    return false;
+}
+
+/* To be called with what the backend returned for an operation. */
+static void contender_offered(struct lock_contender *contender, int error)
+{
+    contender->under_way = error == 0;
+    if (error == DECREE_FULL)
+        tasks_add_later(contender->services->tasks, &contender->task);
+    else if (error != 0 && contender->events == NULL)
+        contender_free(contender);
+    else if (error != 0)
+        contender_lose(contender, etcd_error_of_backend(error));
+}
+
+static void contender_propose(struct lock_contender *contender, struct command *command,
+                              decree_done *done)
+{
+    if (contender->state == EVICTING)
+        command->caller = rights_server_caller(contender_kv(contender));
+    else if (kv_auth_is_enabled(contender_kv(contender)))
+        command->caller = caller_for_command(&contender->caller);
+    contender_offered(contender, kv_offer(contender->services->backend, command, done, contender));
+}
+
+/* ---- a lease ---- */
+
+static void contender_set_lease(struct lock_contender *contender, int64_t lease)
+{
+    uint8_t *digits = (uint8_t *)(uintptr_t)contender->key.data + contender->prefix.size;
+
+    contender->lease = lease;
+    contender->key.size = contender->prefix.size + lock_lease_write((char *)digits, lease);
+}
+
+static void on_granted(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lock_contender *contender = argument;
+    const struct kv_result *outcome = result;
+
+    (void)slot;
+    contender->granted = error == 0 && outcome->error == KV_OK;
+    if (!contender_completed(contender, error))
+        return;
+    if (contender->granted)
+        contender_schedule(contender, ENTERING);
+    else
+        contender_lose(contender, etcd_error_of_kv(outcome->error));
+}
+
+static void contender_grant(struct lock_contender *contender)
+{
+    struct command command = {.op = COMMAND_LEASE_GRANT};
+
+    command.u.lease_grant = (struct command_lease_grant){contender->lease, GRANTED_SECONDS};
+    contender_propose(contender, &command, on_granted);
+}
+
+/* ---- waiting ---- */
+
+/* Any event means that the key before its own was deleted. When the watch was cancelled the
+ * contender has to check for itself, too. */
+static int contender_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
+{
+    struct lock_contender *contender = list_owner(stream, struct lock_contender, stream);
+    struct reader reader;
+    struct wire_item item;
+    bool wake = false;
+
+    reader_init(&reader, response, size);
+    while (wire_next(&reader, &item))
+        wake = wake || item.field == WATCH_RESPONSE_CANCELLED ||
+               item.field == WATCH_RESPONSE_EVENTS;
+    if (wake && contender->state == WAITING)
+        contender_schedule(contender, WAITING);
+    return 0;
+}
+
+static void contender_on_watch_failed(struct watch_stream *stream, enum etcd_error error)
+{
+    struct lock_contender *contender = list_owner(stream, struct lock_contender, stream);
+
+    assert(error == ETCD_NO_MEMORY);
+    contender_schedule(contender, FAILING);
+}
+
+static const struct watch_sink SINK = {.send = contender_on_response,
+                                       .fail = contender_on_watch_failed};
+
+static void contender_watch(struct lock_contender *contender, struct kv_bytes key)
+{
+    const struct watch_request request = {.kind = WATCH_CREATE,
+                                          .key = key,
+                                          .start_revision = kv_revision(contender_kv(contender)) +
+                                                            1,
+                                          .no_put = true};
+
+    contender_unwatch(contender);
+    contender->watching = true;
+    watch_stream_open(&contender->stream, contender->services->watch_hub, &SINK);
+    (void)watch_stream_request(&contender->stream, &request);
+}
+
+/* Watches the last key that was made before its own. Returns false if there is none. */
+static bool contender_finds_other(struct lock_contender *contender)
+{
+    struct kv_pair before;
+
+    contender->state = WAITING;
+    if (!lock_before(contender_kv(contender), &contender->prefix, contender->made, &before))
+        return false;
+    contender_watch(contender, before.key);
+    return true;
+}
+
+static void on_confirmed(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lock_contender *contender = argument;
+
+    (void)slot;
+    (void)result;
+    if (!contender_completed(contender, error) || !contender_keeps_rights(contender))
+        return;
+    if (lock_is_there(contender_kv(contender), contender->key, contender->made)) {
+        contender_win(contender, kv_revision(contender_kv(contender)));
+        return;
+    }
+    contender->entered = false;
+    contender_lose(contender, ETCD_SESSION_EXPIRED);
+}
+
+static void contender_confirm(struct lock_contender *contender)
+{
+    struct backend *backend = contender->services->backend;
+
+    contender->state = CONFIRMING;
+    contender_unwatch(contender);
+    contender_offered(contender, backend->ops->read(backend, on_confirmed, contender));
+}
+
+/* ---- entering ---- */
+
+static void contender_note_entry(struct lock_contender *contender, const struct kv_result *outcome)
+{
+    bool made;
+
+    contender->made = lock_entered(outcome, &made);
+    contender->entry_revision = outcome->revision;
+    contender->entered = true;
+    contender->joined = !made;
+    contender->services->contenders->joined_count += made ? 0 : 1;
+}
+
+/* If no other key exists, the contender has won without another read: its key existed when the
+ * command was applied, just now. */
+static void on_entered(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lock_contender *contender = argument;
+    const struct kv_result *outcome = result;
+
+    (void)slot;
+    if (error == 0 && outcome->error == KV_OK)
+        contender_note_entry(contender, outcome);
+    if (!contender_completed(contender, error))
+        return;
+    if (outcome->error != KV_OK)
+        contender_lose(contender, etcd_error_of_kv(outcome->error));
+    else if (!lock_is_alone(contender_kv(contender), &contender->prefix))
+        contender_schedule(contender, WAITING);
+    else if (contender_keeps_rights(contender))
+        contender_win(contender, outcome->revision);
+}
+
+static void contender_enter(struct lock_contender *contender)
+{
+    const struct lock_entry entry = {contender->key, contender->value, contender->lease,
+                                     contender->sets_value};
+    struct lock_command parts;
+
+    contender_propose(contender, lock_enter(&parts, &entry), on_entered);
+}
+
+/* ---- leaving ---- */
+
+static void on_left(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lock_contender *contender = argument;
+    const struct kv_result *outcome = result;
+    enum etcd_error verdict = error == 0 ? etcd_error_of_kv(outcome->error) : ETCD_OK;
+    bool is_refused = asks_for_login(verdict) || verdict == ETCD_PERMISSION_DENIED;
+
+    (void)slot;
+    contender->under_way = false;
+    if (is_refused && contender->entered && !contender->joined)
+        contender_schedule(contender, EVICTING);
+    else
+        contender_free(contender);
+}
+
+/* Revoking a lease deletes its key too. */
+static void contender_take_back(struct lock_contender *contender)
+{
+    struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = contender->lease};
+    struct lock_command parts;
+
+    if (contender->granted && contender->state == LEAVING)
+        contender_propose(contender, &revoke, on_left);
+    else if (is_shared(contender))
+        contender_free(contender);
+    else
+        contender_propose(contender, lock_release(&parts, contender->key, contender->made),
+                          on_left);
+}
+
+/* ---- the task ---- */
+
+static void contender_run(struct task *task)
+{
+    struct lock_contender *contender = list_owner(task, struct lock_contender, task);
+
+    assert(!contender->under_way);
+    switch (contender->state) {
+    case GRANTING:
+        contender_grant(contender);
+        return;
+    case ENTERING:
+        contender_enter(contender);
+        return;
+    case WAITING:
+        if (contender_keeps_rights(contender) && !contender_finds_other(contender))
+            contender_confirm(contender);
+        return;
+    case CONFIRMING:
+        contender_confirm(contender);
+        return;
+    case FAILING:
+        contender_lose(contender, ETCD_NO_MEMORY);
+        return;
+    case LEAVING:
+    case EVICTING:
+        contender_take_back(contender);
+        return;
+    }
+}
+
+struct lock_contender *lock_contender_new(const struct services *services,
+                                          const struct lock_request *request,
+                                          const struct caller *caller,
+                                          const struct lock_contender_events *events, void *context)
+{
+    size_t prefix_bytes = 2 * (request->name.size + 1);
+    size_t key_bytes = request->name.size + 1 + LOCK_LEASE_DIGITS;
+    struct lock_contender *contender = calloc(1, sizeof(*contender) + prefix_bytes + key_bytes +
+                                                     request->value.size);
+    uint8_t *key;
+
+    if (contender == NULL)
+        return NULL;
+    contender->services = services;
+    contender->caller = *caller;
+    contender->events = events;
+    contender->context = context;
+    contender->sets_value = request->sets_value;
+    contender->prefix = lock_prefix_write(contender->bytes, request->name);
+    key = contender->bytes + prefix_bytes;
+    memcpy(key, contender->prefix.begin, contender->prefix.size);
+    contender->key.data = key;
+    contender->value = (struct kv_bytes){key + key_bytes, request->value.size};
+    if (request->value.size > 0)
+        memcpy(key + key_bytes, request->value.data, request->value.size);
+    contender_set_lease(contender, request->lease != 0
+                                       ? request->lease
+                                       : lease_id_choose(services->ports, contender_kv(contender)));
+    list_init(&contender->link);
+    list_append(&services->contenders->all, &contender->link);
+    task_init(&contender->task, contender_run, contender_drop);
+    contender_schedule(contender, request->lease != 0 ? ENTERING : GRANTING);
+    return contender;
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: MIT */
+/* lock_contender.h -- one call that wants a lock, or to lead an election: from its request until it
+ * has the lock, or gives up.
+ *
+ *     [GRANTING -->] ENTERING --> [WAITING -->] CONFIRMING --> won() or lost()
+ *          \-------------\------------\--------------\-------> LEAVING, when the caller leaves
+ *
+ * A contender enters with a key that is attached to its lease. If the request has no lease, it is
+ * granted one of a minute, as in etcd. If other keys were made before its own, it watches the last
+ * of them and no other, so a deleted key wakes one contender only. When no key is before its own, a
+ * linearizable read shows whether its key still exists.
+ *
+ * A completion of the backend, or a sink of the watch hub, must not ask either of them for anything new. So
+ * each step is a task. A step that finds the backend full waits for a round that has another reason.
+ *
+ * A contender that gives up deletes what it made: the lease that it was granted, or its key. The
+ * key stays if another call of this member waits with the same lease, and so with the same key.
+ *
+ * A contender acts as its user, whose rights are judged again whenever it wakes; the token may expire
+ * meanwhile. If the user may not clean up, the server deletes the key that the contender made, and
+ * nothing else: a lease may hold keys of other users.
+ */
+#ifndef DECREE_ETCD_LOCK_CONTENDER_H
+#define DECREE_ETCD_LOCK_CONTENDER_H
+
+#include "etcd_errors.h"
+#include "lock_keys.h"
+#include "services.h"
+
+struct lock_contender;
+
+struct lock_contenders { /* of a member */
+    struct list_link all;
+    uint32_t joined_count; /* those that share the key of another one */
+};
+
+/* One of them is called once, later, unless lock_contender_leave() was called before. The contender
+ * is freed after it. */
+struct lock_contender_events {
+    /* revision: that of the store when the contender was seen to have won. Returns false if no
+     * client got the answer; then the contender gives up the lock. */
+    bool (*won)(void *context, const struct lock_contender *contender, int64_t revision);
+    void (*lost)(void *context, enum etcd_error error);
+};
+
+struct lock_request { /* bytes are borrowed for the call */
+    struct kv_bytes name, value;
+    int64_t lease;   /* 0: the contender is granted one */
+    bool sets_value; /* see lock_entry */
+};
+
+/* Returns NULL when out of memory. */
+struct lock_contender *lock_contender_new(const struct services *services,
+                                          const struct lock_request *request,
+                                          const struct caller *caller,
+                                          const struct lock_contender_events *events,
+                                          void *context);
+
+/* Judges the user's rights on the prefix, on its own key and, before it enters, on its lease. */
+enum etcd_error lock_contender_judge(const struct lock_contender *contender);
+
+/* The caller needs the lock no more: won and lost are not called. */
+void lock_contender_leave(struct lock_contender *contender);
+
+/* For won(). */
+struct kv_bytes lock_contender_name(const struct lock_contender *contender);
+struct kv_bytes lock_contender_key(const struct lock_contender *contender);
+int64_t lock_contender_lease(const struct lock_contender *contender);
+/* The revision at which the key was made, and the store's revision when the contender entered. */
+int64_t lock_contender_made(const struct lock_contender *contender);
+int64_t lock_contender_entered(const struct lock_contender *contender);
+
+#endif

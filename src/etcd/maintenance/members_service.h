@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* members_service.h -- the clients that observe a change of members.
+ *
+ * Reports are pushed, because a change can end all members that a client knows between two of its questions.
+ */
+#ifndef DECREE_ETCD_MEMBERS_SERVICE_H
+#define DECREE_ETCD_MEMBERS_SERVICE_H
+
+#include "services.h"
+
+#define MEMBERS_OBSERVERS_MAX 64u
+
+struct members_observers { /* all zero: none */
+    struct grpc_call *calls[MEMBERS_OBSERVERS_MAX];
+    size_t count;
+    uint64_t epoch, sent_ns; /* of the last report */
+};
+
+/* Sends a report if one is due. To be called after each turn of the node. */
+void members_observers_turn(const struct services *services);
+
+#endif

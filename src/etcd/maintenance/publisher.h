@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* publisher.h -- publishes this member's name and client addresses to all members, through the log.
+ *
+ *     the store has other values for this member, or none --> COMMAND_MEMBER to the log --> checks again
+ *
+ * Once a second (more often until the member serves) it compares what the store has of this member
+ * with what it should have, and proposes a command only if they differ. So a restart with the same
+ * addresses adds nothing to the log, and commands that an earlier run had under way are corrected.
+ *
+ * The leader also has the store forget the addresses and alarms of members that were removed.
+ *
+ * It also logs when the member serves requests: the store has its values, and a linearizable read
+ * has returned.
+ */
+#ifndef DECREE_ETCD_PUBLISHER_H
+#define DECREE_ETCD_PUBLISHER_H
+
+#include "backend.h"
+#include "logger.h"
+#include "tasks.h"
+
+struct publisher {
+    struct tasks *tasks;
+    struct task check;
+    struct backend *backend;
+    const char *name, *urls;
+    size_t url_count;
+    const struct logger *logger;
+    bool is_open;
+    bool under_way;  /* the backend has a command or a read of it */
+    bool is_serving; /* ... was logged */
+};
+
+/* urls: url_count strings, one behind the other. All is borrowed until it is closed and the backend
+ * has completed all that it was asked. */
+void publisher_open(struct publisher *publisher, struct tasks *tasks, struct backend *backend,
+                    const char *name, const char *urls, size_t url_count,
+                    const struct logger *logger);
+
+/* Does nothing if it is not open. */
+void publisher_close(struct publisher *publisher);
+
+/* What the member has published; NULL: nothing so far. */
+const struct kv_member *publisher_find(const struct kv *kv, uint64_t member_id);
+
+#endif

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: MIT */
+/* memory_budget.c -- see memory_budget.h. */
+#include "memory_budget.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define KIB (UINT64_C(1) << 10)
+#define MIB (UINT64_C(1) << 20)
+#define PROGRAM_BYTES (16 * MIB) /* the cores' tables, the journal's buffers, a transfer, TLS */
+#define LIBRARY_BYTES (48 * MIB) /* of the address space: code, and mappings of the C library */
+#define SHARED_BYTES_MIN (32 * MIB)
+#define STREAM_BYTES 1280u
+#define STREAMS_MIN 8192u /* as many as one connection may open */
+#define STREAMS_MAX 262144u
+#define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the core */
+#define WHOLE_ANSWERS 4u  /* that are written at a time */
+
+static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
+{
+    bytes = bytes < most ? bytes : most;
+    return bytes > least ? bytes : least;
+}
+
+/* Half of an address space is left to the mapped files. */
+static uint64_t budget_limit(struct memory_supply supply)
+{
+    return budget_between(supply.limit_bytes, MEMORY_LIMIT_BYTES_MIN, supply.address_bytes / 2);
+}
+
+static void budget_for_node(struct memory_budget *budget, uint64_t shared)
+{
+    budget->proposals = budget_between(shared / 64, 0, 64 * MIB);
+    budget->votes = JOURNAL_FACTOR * budget->proposals;
+    budget->log = budget_between(shared / 64, 0, 16 * MIB);
+    budget->link = budget_between(shared / 16, 0, 64 * MIB);
+}
+
+static void budget_for_clients(struct memory_budget *budget, uint64_t shared, uint64_t message)
+{
+    budget->requests = budget_between(shared / 10, 2 * message, 512 * MIB);
+    budget->answers = budget_between(shared / 32, 0, 1024 * MIB);
+    budget->connection_answers = budget_between(shared / 128, 0, 16 * MIB);
+    budget->stream_answers = budget_between(shared / 2048, 32 * KIB, MIB);
+    budget->whole_answer = budget_between(shared / 256, 0, 64 * MIB);
+    budget->whole_event = budget_between(shared / 1024, 256 * KIB, 16 * MIB);
+    budget->streams = (uint32_t)budget_between(shared / 10 / STREAM_BYTES, STREAMS_MIN,
+                                               STREAMS_MAX);
+    budget->spools = budget_between(shared / 32, 0, 1024 * MIB);
+}
+
+/* The votes and the queues of links mostly refer to the values that wait for the journal, so these count
+ * once. */
+static uint64_t budget_of_buffers(const struct memory_budget *budget)
+{
+    return budget->slabs + budget->recalled + budget->proposals + budget->votes + budget->log +
+           budget->link + budget->requests +
+           2 * (budget->answers + WHOLE_ANSWERS * budget->whole_answer) + budget->spools;
+}
+
+struct memory_budget memory_budget_divide(struct memory_supply supply)
+{
+    uint64_t limit = budget_limit(supply), fixed = PROGRAM_BYTES + supply.stack_bytes;
+    uint64_t shared = limit > fixed + SHARED_BYTES_MIN ? limit - fixed : SHARED_BYTES_MIN, taken;
+    struct memory_budget budget = {.slabs = shared / 8,
+                                   .held = budget_between(shared / 32, 0, 512 * MIB),
+                                   .recalled = budget_between(shared / 32, 0, 256 * MIB),
+                                   .cached = budget_between(shared / 8, 16 * MIB, 64 * MIB),
+                                   .mapped = UINT64_MAX};
+
+    budget_for_node(&budget, shared);
+    budget_for_clients(&budget, shared, supply.message_bytes);
+    /* A tenth is left for the holes in the heap, for connections and for the kernel. */
+    taken = budget_of_buffers(&budget) + shared / 10;
+    budget.state = taken < shared - shared / 8 ? shared - taken : shared / 8;
+    budget.heap = budget.state + budget.slabs;
+    if (supply.address_bytes != UINT64_MAX)
+        budget.mapped = supply.address_bytes > limit + LIBRARY_BYTES
+                            ? supply.address_bytes - limit - LIBRARY_BYTES
+                            : 0;
+    assert(budget.held < budget.slabs);
+    return budget;
+}
+
+uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply)
+{
+    return PROGRAM_BYTES + supply.stack_bytes + budget_of_buffers(budget) + budget->state;
+}
+
+void *spool_heap_resize(const struct allocator *heap, void *block, size_t size)
+{
+    if (heap != NULL)
+        return heap->resize(heap->context, block, size);
+    if (size > 0)
+        return realloc(block, size);
+    free(block);
+    return NULL;
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: MIT */
+/* memory_budget.h -- divides a member's limit of memory among all that take memory; pure.
+ *
+ * Each buffer gets a part of the limit, up to a size from which more brings nothing. The state gets the
+ * rest: the index of the store, leases, users, registers and the ordered log. Some parts count twice,
+ * because a buffer that grows by doubling may be half empty.
+ *
+ * No command's result depends on these numbers, so members may have different limits.
+ */
+#ifndef DECREE_ETCD_MEMORY_BUDGET_H
+#define DECREE_ETCD_MEMORY_BUDGET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "allocator.h"
+
+#define MEMORY_LIMIT_BYTES_MIN (UINT64_C(64) << 20) /* a lower limit gets the budget of this one */
+
+struct memory_supply {
+    uint64_t limit_bytes;
+    uint64_t
+        address_bytes; /* limit of the address space, which mapped files take too; UINT64_MAX: none */
+    uint64_t stack_bytes;   /* of threads, if the limit counts their unused parts */
+    uint64_t message_bytes; /* the largest request of a client */
+};
+
+struct memory_budget { /* bytes */
+    /* The store: */
+    uint64_t state;    /* above it, writes are refused */
+    uint64_t mapped;   /* of files, likewise; UINT64_MAX: no bound */
+    uint64_t slabs;    /* in memory; above it, the store waits for their files */
+    uint64_t held;     /* of these, held back in a burst */
+    uint64_t recalled; /* slabs that leave a full disk */
+    uint64_t cached;   /* pages of files that stay mapped; the kernel can free them */
+    uint64_t heap;     /* of all stores; above it, they continue in files */
+    /* The node: */
+    uint64_t proposals; /* undecided; four times as much may wait for the journal */
+    uint64_t votes;     /* for slots that are not applied yet */
+    uint64_t log;       /* decided values that are kept for peers */
+    uint64_t link;      /* messages that wait for one peer */
+    /* Clients: */
+    uint64_t requests;                    /* that have come, and are not answered */
+    uint64_t answers, connection_answers; /* unsent */
+    uint64_t stream_answers;              /* unsent, of one stream */
+    uint64_t whole_answer;                /* a larger one is sent while it is read */
+    uint64_t whole_event;                 /* the same for a response of a watch */
+    uint32_t streams;                     /* a number: calls that are open */
+    uint64_t spools; /* answers that wait, and ranges being sorted; then files */
+};
+
+struct memory_budget memory_budget_divide(struct memory_supply supply);
+
+/* The most that the parts take together, with the program itself and the stacks. */
+uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply);
+
+struct logger;
+struct spill_heap;
+
+/* What a member knows of its memory; member_memory.h keeps it up to date. */
+struct member_memory {
+    struct {
+        uint64_t bytes, address_bytes;
+        const char *source; /* one word, for logs and labels */
+    } limit;
+    struct memory_budget budget;
+    struct spill_heap *stores, *spools;
+    struct allocator spool_heap; /* takes blocks from spools; it may fail */
+    const struct logger *logger;
+    uint64_t other_bytes; /* of the state beside the store; the owner sets it */
+    uint64_t state_bytes; /* as of the last member_memory_follow(), like the next two */
+    bool is_full, is_in_danger;
+};
+
+/* memory may be NULL. */
+static inline bool member_memory_is_full(const struct member_memory *memory)
+{
+    return memory != NULL && memory->is_full;
+}
+
+/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it is just these. */
+void *spool_heap_resize(const struct allocator *heap, void *block, size_t size);
+
+#endif

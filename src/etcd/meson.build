@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: MIT
+# etcd's services without I/O, for the server and for the simulator.
+etcd_rooms = include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'watch')
+etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
+etcd_lib = static_library('etcd',
+  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'learner_gate.c', 'memory_budget.c', 'spool.c',
+  'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
+  'keys/answer.c', 'keys/kv_checks.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
+  'keys/range_reader.c', 'keys/range_sort.c', 'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_response.c',
+  'keys/txn_service.c',
+  'lease/lease_list.c', 'lease/lease_service.c', 'lease/lease_stream.c', 'lease/lease_table.c', 'lease/lessor.c',
+  'lease/lessor_checkpoints.c', 'lease/lessor_deadlines.c', 'lease/lessor_lead.c', 'lease/lessor_questions.c',
+  'lease/lessor_renewals.c', 'lease/lessor_state.c',
+  'lock/election_observe.c', 'lock/election_service.c', 'lock/lock_call.c', 'lock/lock_contender.c', 'lock/lock_keys.c',
+  'lock/lock_service.c',
+  'login/auth_change.c', 'login/auth_listing.c', 'login/auth_login.c', 'login/auth_service.c', 'login/auth_task.c',
+  'maintenance/auto_compaction.c', 'maintenance/auto_compactor.c', 'maintenance/cluster_listing.c',
+  'maintenance/cluster_service.c', 'maintenance/maintenance_downgrade.c', 'maintenance/maintenance_hash.c',
+  'maintenance/maintenance_move.c', 'maintenance/maintenance_service.c', 'maintenance/members_report.c',
+  'maintenance/members_service.c', 'maintenance/peer_urls.c', 'maintenance/publisher.c', 'maintenance/snapshot_pump.c',
+  'maintenance/snapshot_service.c',
+  'registers/paxoskv_service.c', 'registers/register_delete.c', 'registers/register_errors.c', 'registers/register_load.c',
+  'registers/register_service.c',
+  'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
+  'rights/rights.c', 'rights/rights_barrier.c', 'rights/rights_table.c', 'rights/simple_token.c', 'rights/token_table.c',
+  'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_places.c',
+  'watch/watch_service.c', 'watch/watch_stats.c', 'watch/watch_stream.c', 'watch/watcher.c',
+  descriptor_set_c,
+  include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
+etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

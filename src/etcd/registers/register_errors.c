@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: MIT */
+/* register_errors.c -- see register_errors.h. */
+#include "register_errors.h"
+#include "kept_call.h"
+#include "memory_budget.h"
+
+#include <assert.h>
+
+#include <decree/error.h>
+
+static const struct register_error {
+    int error;
+    enum grpc_status status;
+    const char *text;
+} ERRORS[] = {
+    {DECREE_NOT_FOUND, GRPC_NOT_FOUND, "this version does not exist"},
+    {DECREE_COMPACTED, GRPC_OUT_OF_RANGE, "this version is compacted and cannot be read"},
+    {DECREE_CORRUPT, GRPC_DATA_LOSS,
+     "the value of this version was damaged at all members, and is lost; set a new version"},
+    {DECREE_VERSION, GRPC_FAILED_PRECONDITION,
+     "a member is not known to run release 0.3.0 or a later one; upgrade or start all members"},
+    {DECREE_CONFLICT, GRPC_ALREADY_EXISTS, "this version already has another value"},
+    {DECREE_INVALID, GRPC_INVALID_ARGUMENT,
+     "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
+    {DECREE_TOO_LARGE, GRPC_INVALID_ARGUMENT, "the value is too large"},
+    {DECREE_NOMEM, GRPC_RESOURCE_EXHAUSTED, "out of memory"},
+    {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
+    {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
+    {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
+    {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
+    {0, GRPC_UNKNOWN, "unexpected error"},
+};
+
+/* The other errors are decisions of the registers. */
+static bool leaves_outcome_unknown(int error)
+{
+    return error == DECREE_LOST || error == DECREE_CLOSED || error == DECREE_NOMEM ||
+           error == DECREE_FULL;
+}
+
+void register_fail(struct grpc_call *call, int error, bool may_be_done)
+{
+    const struct register_error *row = ERRORS;
+
+    assert(error < 0);
+    while (row->error != 0 && row->error != error)
+        row++;
+    if (error == DECREE_FULL && !may_be_done)
+        kept_call_refuse_flood(call);
+    else if (!may_be_done || !leaves_outcome_unknown(error))
+        grpc_fail(call, row->status, row->text);
+    else if (error == DECREE_LOST)
+        grpc_fail_unknown(call,
+                          KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
+    else
+        grpc_fail_unknown(call, row->text);
+}
+
+static bool has_no_space_alarm(const struct kv *kv)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (alarms[i].type == ALARM_NOSPACE)
+            return true;
+    return false;
+}
+
+bool register_has_space(struct grpc_call *call, size_t size)
+{
+    struct backend *backend = call_backend(call);
+
+    if (member_memory_is_full(backend->memory)) {
+        etcd_fail(call, ETCD_MEMORY_FULL);
+        return false;
+    }
+    if (!has_no_space_alarm(call_kv(call)) && backend->ops->room(backend, size))
+        return true;
+    etcd_fail(call, ETCD_NO_SPACE);
+    return false;
+}
+
+int register_offered(struct grpc_call *call, int error)
+{
+    switch (kept_call_settle(call, error)) {
+    case KEPT_CALL_WAITS:
+        return 0;
+    case KEPT_CALL_FULL:
+        if (kept_call_may_wait(call))
+            return DECREE_FULL;
+        break;
+    case KEPT_CALL_REFUSED:
+        break;
+    }
+    register_fail(call, error, false);
+    return 0;
+}
+
+bool register_resume(struct grpc_call *call, int error, bool may_be_done)
+{
+    if (!grpc_resume(call))
+        return false;
+    if (error == 0)
+        return true;
+    register_fail(call, error, may_be_done);
+    return false;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* auth_state.h -- the parts of authentication that belong to one member. Users and roles are in the store.
+ *
+ * It also performs --reset-root-password, once for each start. A person who can start a member can change its
+ * data anyway, so the change is made in the server's name.
+ */
+#ifndef DECREE_ETCD_AUTH_STATE_H
+#define DECREE_ETCD_AUTH_STATE_H
+
+#include "auth_tokens.h"
+#include "logger.h"
+#include "login_cache.h"
+
+struct auth_state {
+    struct backend *backend; /* the owner sets these five, and zeros the rest */
+    struct tasks *tasks;
+    const struct etcd_ports *ports;
+    const struct logger *logger;
+    const char *root_hash; /* NULL: root gets no new password, or that is proposed already */
+    struct task upkeep;
+    bool common_names;
+    uint32_t bcrypt_cost, user_requests_max;
+    uint64_t logins, logins_refused, logins_hashed, requests_over_limit;
+    struct auth_tokens tokens;
+    struct login_cache login_cache;
+};
+
+/* It is to be released after an error too, and after the tasks have stopped. Errors: NOMEM. */
+int auth_state_init(struct auth_state *auth, const struct auth_options *options);
+void auth_state_release(struct auth_state *auth);
+
+static inline void auth_audit(const struct auth_state *auth, const struct audit_entry *entry)
+{
+    auth->ports->audit(auth->ports->context, entry);
+}
+
+#endif

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/* auth_tokens.h -- verifies the kind of tokens that --auth-token names.
+ *
+ * Simple tokens exist only in the table. For JWTs the table is a cache, so a signature is checked once.
+ */
+#ifndef DECREE_ETCD_AUTH_TOKENS_H
+#define DECREE_ETCD_AUTH_TOKENS_H
+
+#include "auth_options.h"
+#include "backend.h"
+#include "caller.h"
+#include "etcd_ports.h"
+#include "token_table.h"
+
+struct auth_tokens {
+    struct token_table table;
+    const struct etcd_ports *ports;
+    struct backend *backend;
+    uint64_t life_ms; /* of simple tokens */
+    uint64_t started_ns;
+    uint64_t store_changes;            /* of the backend, when the table was last used */
+    uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
+};
+
+/* seconds: the life of a simple token; 0: the default. The table is to be released after an error too.
+ * Errors: NOMEM. */
+int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
+                     const struct etcd_ports *ports, uint32_t seconds);
+
+static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
+{
+    return tokens->ports->jwt.keys != NULL;
+}
+
+/* Errors: INVALID_AUTH_TOKEN; NO_MEMORY, also if invalid tokens take too much time. */
+enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
+                                   struct caller *ret_caller);
+
+/* See caller_token_may_be_new(). */
+bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes text);
+
+/* Caches a valid JWT. Returns NULL if out of memory. */
+struct known_token *auth_tokens_note_jwt(struct auth_tokens *tokens, struct kv_bytes text,
+                                         const struct jwt_claims *claims);
+
+/* For backend.on_auth_command; context is the tokens. */
+void auth_tokens_on_command(void *context, const struct command *command);
+
+void auth_tokens_sweep(struct auth_tokens *tokens);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* password_hash.h -- checks passwords and their bcrypt hashes. A port computes the hashes. */
+#ifndef DECREE_ETCD_PASSWORD_HASH_H
+#define DECREE_ETCD_PASSWORD_HASH_H
+
+#include "etcd_ports.h"
+
+#define PASSWORD_COST_MIN 4u
+#define PASSWORD_COST_MAX 31u
+
+/* Whether bcrypt takes all of the password into account. */
+bool password_is_usable(struct kv_bytes password);
+
+/* Returns 0 if this is no bcrypt hash. */
+uint32_t password_hash_cost(struct kv_bytes hash);
+
+/* The password is usable. A known hash that is malformed counts as none. */
+void password_work_init(struct password_work *work, struct kv_bytes password, struct kv_bytes known,
+                        uint32_t cost);
+
+/* Takes the same time wherever the bytes differ. */
+bool secrets_are_equal(const void *one, const void *other, size_t size);
+
+bool password_work_matches(const struct password_work *work);
+
+#endif

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* rights.h -- judges whether the caller of a call has the rights that the call needs.
+ *
+ *     rights_admit()     the method's row in rights_table.c: a user, or root
+ *     the handler        keys and leases, which only the request names
+ *     kv_apply()         commands once more, with the same verdict on all members
+ *
+ * The store of this member may lag. So a call waits for the cluster (rights_barrier.h) before it is
+ * refused, and before it does something that the log does not judge. Reads are judged at the state
+ * that they show.
+ */
+#ifndef DECREE_ETCD_RIGHTS_H
+#define DECREE_ETCD_RIGHTS_H
+
+#include "caller.h"
+#include "rights_barrier.h"
+#include "rights_table.h"
+
+struct rights { /* all zero before the barrier is started */
+    bool public_member_list;
+    bool is_built; /* this member was not rebuilding its store at the last check */
+    struct rights_table table;
+    struct rights_barrier barrier;
+};
+
+/* Returns false if the call was answered, or waits and is offered again. A stream with one request
+ * calls it again for that message, which may come much later, and returns FULL on false. */
+bool rights_admit(struct grpc_call *call);
+
+/* ---- verdicts, by the store as it is now; they judge the user, and not its token ---- */
+
+enum etcd_error rights_on_method(const struct grpc_call *call);
+enum etcd_error rights_on_user(const struct grpc_call *call);
+enum etcd_error rights_on_root(const struct grpc_call *call);
+enum etcd_error rights_on_keys(const struct grpc_call *call, enum auth_access access,
+                               struct kv_bytes key, struct kv_bytes range_end);
+enum etcd_error rights_on_lease(const struct grpc_call *call, enum auth_access access,
+                                int64_t lease);
+
+/* Checks the token again, for a new request on a stream. */
+enum etcd_error rights_on_proof(struct grpc_call *call);
+
+/* ---- acting on a verdict ---- */
+
+/* For handlers, before they have changed anything. Returns true if the verdict is a refusal that may
+ * come from lagging. The request is then offered again; the handler of a stream returns FULL. */
+bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
+
+/* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
+bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
+
+/* Both: returns true if the handler goes on. */
+bool rights_pass(struct grpc_call *call, enum etcd_error verdict);
+
+/* As kept_call_resume() after a linearizable read, and judges the method again. */
+bool rights_resume(struct grpc_call *call, int error);
+
+/* Ends a stream that has lost a right, with Unavailable. Its client then opens another one, and gets
+ * a refusal that it understands. */
+void rights_end_stream(struct grpc_call *call);
+
+/* ---- for work that outlives a call, or has none ---- */
+
+/* The caller of a command that the server makes for itself. */
+struct command_caller rights_server_caller(const struct kv *kv);
+
+/* A number that changes whenever a verdict on a user or on keys may change. */
+uint64_t rights_version(const struct kv *kv);
+
+#endif

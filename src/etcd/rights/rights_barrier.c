@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: MIT */
+/* rights_barrier.c -- see rights_barrier.h. */
+#include "rights_barrier.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "kept_call.h"
+#include "kv_auth.h"
+#include "services.h"
+
+#define BRIEF_MS 1000u
+#define REGISTER_WAITERS_MAX 4096u /* as many as the registers take; later ones are a flood */
+
+/* grpc_call.waits has a bit for each kind of wait that the request has passed, and this one. */
+#define IS_WAITING 1u
+#define PASSED_ALL 0xfeu
+
+struct rights_waiter {
+    struct list_link link;
+    struct grpc_call *call; /* kept */
+    enum rights_wait wait;
+    uint64_t read; /* the number of the first read that begins after the request came */
+    uint64_t since_ms;
+};
+
+/* ---- this member among the others, by their heartbeats ---- */
+
+struct barrier_view {
+    bool hears_quorum;
+    bool is_level; /* a quorum of voters is heard, and none of these has reported more slots */
+    bool may_lag;
+};
+
+/* A member that has joined has seen the log up to its first start once it has applied its own entry. */
+static bool barrier_has_arrived(const struct kv *kv, const struct roster_member *self)
+{
+    size_t count;
+    const struct kv_member *members = kv_members(kv, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (members[i].id == self->public_id)
+            return true;
+    return roster_added_in(self->id) == 0;
+}
+
+bool rights_barrier_is_rebuilding(struct backend *backend)
+{
+    const struct roster_member *self = backend_find_member(backend, backend->member_id);
+
+    return self == NULL || backend->ops->progress(backend, self->id).in_doubt ||
+           !barrier_has_arrived(backend->ops->kv(backend), self);
+}
+
+/* A prepare quorum has a member of every quorum that has decided a slot. */
+static struct barrier_view barrier_survey(struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    const struct roster_member *self = backend_find_member(backend, backend->member_id);
+    uint32_t voters = 0, heard = 0, level = 0, quorum;
+    struct engine_progress own;
+    bool may_lag;
+
+    if (self == NULL)
+        return (struct barrier_view){.may_lag = true};
+    own = backend->ops->progress(backend, self->id);
+    may_lag = rights_barrier_is_rebuilding(backend);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct engine_progress other = backend->ops->progress(backend, roster->members[i].id);
+        bool is_voter = (roster->members[i].flags & ROSTER_VOTER) != 0;
+
+        may_lag = may_lag || (other.heard && other.applied > own.applied);
+        voters += is_voter;
+        heard += is_voter && other.heard;
+        level += is_voter && other.heard && !other.in_doubt && other.applied <= own.applied;
+    }
+    quorum = roster_quorum_sizes(roster->quorums, voters).prepare;
+    return (struct barrier_view){heard >= quorum, level >= quorum, may_lag};
+}
+
+/* Each call of a register asks, so a good result is kept for the present millisecond. */
+static bool barrier_is_level(struct rights_barrier *barrier)
+{
+    uint64_t now_ms = tasks_now_ms(barrier->tasks);
+
+    if (barrier->level_ms != now_ms && barrier_survey(barrier->backend).is_level)
+        barrier->level_ms = now_ms;
+    return barrier->level_ms == now_ms;
+}
+
+/* Proposers of paxoskv gather their own quorums, so its acceptors need not hear each other. */
+static bool barrier_may_vote(struct rights_barrier *barrier)
+{
+    struct backend *backend = barrier->backend;
+
+    return barrier_is_level(barrier) ||
+           (kv_auth_revision(backend->ops->kv(backend)) == 1 && !barrier_survey(backend).may_lag);
+}
+
+static bool barrier_knows_leader(const struct rights_barrier *barrier)
+{
+    struct backend_status status;
+
+    barrier->backend->ops->status(barrier->backend, &status);
+    return status.leader_id != 0;
+}
+
+/* ---- the end of a wait ---- */
+
+/* Frees the waiter, and offers its request again unless the call has ended. */
+static void waiter_release(struct rights_waiter *waiter, unsigned passed)
+{
+    struct grpc_call *call = waiter->call;
+
+    list_remove(&waiter->link);
+    free(waiter);
+    call->waits = (uint8_t)((call->waits | passed) & ~IS_WAITING);
+    if (!grpc_resume(call))
+        return;
+    if (call->opened)
+        grpc_stream_resume(call);
+    else
+        grpc_offer_again(call);
+}
+
+/* A member that knows that authentication is on has seen root's proof, so it may serve an old state. */
+static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
+                             uint64_t waited_ms)
+{
+    if (waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE)
+        return view->is_level;
+    if (waited_ms < BRIEF_MS)
+        return false;
+    if (waiter->wait == RIGHTS_WAIT_OR_ALONE)
+        return !view->may_lag || kv_auth_is_enabled(call_kv(waiter->call));
+    return waiter->wait == RIGHTS_WAIT_BRIEFLY;
+}
+
+static void barrier_fail_unhealthy(struct grpc_call *call)
+{
+    if (strncmp(grpc_call_path(call), "/decree.", strlen("/decree.")) == 0)
+        grpc_fail(
+            call, GRPC_UNAVAILABLE,
+            "decree: this member hears no quorum, and a change needs one; start the missing members, or see `decree recover --help`");
+    else
+        etcd_fail(call, ETCD_UNHEALTHY);
+}
+
+static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct barrier_view *view,
+                                uint64_t waited_ms)
+{
+    struct grpc_call *call = waiter->call;
+
+    if (waiter->wait == RIGHTS_WAIT_QUORUM && kept_call_quorum_ms(call) == 0)
+        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT);
+    else if (waiter->wait == RIGHTS_WAIT_HEALTHY && waited_ms >= BRIEF_MS && !view->hears_quorum)
+        barrier_fail_unhealthy(call);
+    else if (waiter->wait == RIGHTS_WAIT_OR_ALONE && waited_ms >= 3 * BRIEF_MS)
+        grpc_fail(call, GRPC_UNAVAILABLE,
+                  "decree: this member has not caught up with the cluster; ask another member");
+    else if (waited_ms >= call_services(call)->request_timeout_ms)
+        etcd_fail(call, ETCD_TIMEOUT);
+}
+
+static void waiter_check(struct rights_waiter *waiter, const struct barrier_view *view,
+                         uint64_t waited_ms)
+{
+    bool goes_on = waiter_may_go_on(waiter, view, waited_ms);
+
+    if (!goes_on && grpc_is_awaited(waiter->call))
+        waiter_fail_if_late(waiter, view, waited_ms);
+    if (goes_on || !grpc_is_awaited(waiter->call))
+        waiter_release(waiter, 1u << waiter->wait);
+}
+
+static void barrier_check_waiters(struct task *task)
+{
+    struct rights_barrier *barrier = list_owner(task, struct rights_barrier, check);
+    struct barrier_view view = barrier_survey(barrier->backend);
+    uint32_t registers = 0;
+
+    for (struct list_link *at = barrier->waiters.next, *next; at != &barrier->waiters; at = next) {
+        struct rights_waiter *waiter = list_owner(at, struct rights_waiter, link);
+
+        next = at->next;
+        if ((waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE) &&
+            ++registers > REGISTER_WAITERS_MAX && grpc_is_awaited(waiter->call) &&
+            !kept_call_may_wait(waiter->call))
+            kept_call_refuse_flood(waiter->call);
+        if (waiter->read > barrier->read_done)
+            waiter_check(waiter, &view, tasks_now_ms(barrier->tasks) - waiter->since_ms);
+    }
+    if (list_alone(&barrier->waiters))
+        return;
+    tasks_poll(barrier->tasks, task);
+    tasks_add(barrier->tasks, &barrier->turn);
+}
+
+/* ---- reads ---- */
+
+static struct rights_waiter *barrier_oldest(const struct rights_barrier *barrier)
+{
+    return list_owner(barrier->waiters.next, struct rights_waiter, link);
+}
+
+static void barrier_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct rights_barrier *barrier = argument;
+
+    (void)slot;
+    (void)result;
+    assert(barrier->is_reading);
+    barrier->is_reading = false;
+    if (error != 0 || list_alone(&barrier->waiters))
+        return;
+    barrier->read_done = barrier->reads_begun;
+    tasks_add(barrier->tasks, &barrier->turn);
+}
+
+/* If the backend takes no read now, the next check brings another turn. */
+static void barrier_turn(struct task *task)
+{
+    struct rights_barrier *barrier = list_owner(task, struct rights_barrier, turn);
+    struct backend *backend = barrier->backend;
+
+    while (!list_alone(&barrier->waiters) && barrier_oldest(barrier)->read <= barrier->read_done)
+        waiter_release(barrier_oldest(barrier), PASSED_ALL);
+    if (list_alone(&barrier->waiters) || barrier->is_reading)
+        return;
+    barrier->reads_begun++;
+    barrier->is_reading = backend->ops->read(backend, barrier_on_read, barrier) == 0;
+}
+
+/* ---- the barrier ---- */
+
+static void barrier_add(struct rights_barrier *barrier, struct grpc_call *call,
+                        enum rights_wait wait)
+{
+    struct rights_waiter *waiter = malloc(sizeof(*waiter));
+
+    if (waiter == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    *waiter = (struct rights_waiter){.call = call,
+                                     .wait = wait,
+                                     .read = barrier->reads_begun + 1,
+                                     .since_ms = tasks_now_ms(barrier->tasks)};
+    list_init(&waiter->link);
+    list_append(&barrier->waiters, &waiter->link);
+    grpc_keep(call);
+    call->waits |= IS_WAITING;
+    tasks_add(barrier->tasks, &barrier->turn);
+    if (!task_is_queued(&barrier->check))
+        tasks_poll(barrier->tasks, &barrier->check);
+}
+
+bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
+                          enum rights_wait wait)
+{
+    assert(wait != RIGHTS_WAIT_NEVER);
+    if ((call->waits & 1u << wait) != 0 ||
+        (wait == RIGHTS_WAIT_QUORUM && barrier_is_level(barrier)) ||
+        (wait == RIGHTS_WAIT_VOTE && barrier_may_vote(barrier)) ||
+        (wait == RIGHTS_WAIT_BRIEFLY && !barrier_knows_leader(barrier)))
+        return false;
+    if (!rights_barrier_has(call))
+        barrier_add(barrier, call, wait);
+    return true;
+}
+
+bool rights_barrier_has(const struct grpc_call *call)
+{
+    return (call->waits & IS_WAITING) != 0;
+}
+
+void rights_barrier_reset(struct grpc_call *call)
+{
+    call->waits &= IS_WAITING;
+}
+
+void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
+                         struct backend *backend)
+{
+    *barrier = (struct rights_barrier){.tasks = tasks, .backend = backend};
+    list_init(&barrier->waiters);
+    task_init(&barrier->turn, barrier_turn, NULL);
+    task_init(&barrier->check, barrier_check_waiters, NULL);
+}
+
+void rights_barrier_close(struct rights_barrier *barrier)
+{
+    while (!list_alone(&barrier->waiters))
+        waiter_release(barrier_oldest(barrier), 0);
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* rights_barrier.h -- holds a request until this member knows the cluster's users and roles.
+ *
+ * A linearizable read ends every wait. The calls share one read at a time, so refused calls take no
+ * room in the node. A read needs a leader, so the kinds of waits differ in what else ends them.
+ */
+#ifndef DECREE_ETCD_RIGHTS_BARRIER_H
+#define DECREE_ETCD_RIGHTS_BARRIER_H
+
+#include "backend.h"
+#include "grpc.h"
+#include "tasks.h"
+
+enum rights_wait {
+    RIGHTS_WAIT_NEVER = 1,
+    RIGHTS_WAIT_BRIEFLY,  /* goes on after a second, and at once if no leader is known */
+    RIGHTS_WAIT_READ,     /* fails when the request times out */
+    RIGHTS_WAIT_HEALTHY,  /* fails after a second if this member hears no quorum */
+    RIGHTS_WAIT_QUORUM,   /* goes on if this member has applied all that a quorum has reported */
+    RIGHTS_WAIT_VOTE,     /* likewise, or if it has never had users and shows no sign of lagging */
+    RIGHTS_WAIT_OR_ALONE, /* goes on after a second, unless there are signs that this member lags */
+};
+
+struct rights_barrier {
+    struct tasks *tasks;
+    struct task turn, check; /* the second polls while calls wait */
+    struct backend *backend;
+    struct list_link waiters; /* oldest first */
+    uint64_t reads_begun, read_done;
+    bool is_reading;
+    uint64_t level_ms; /* when this member was last seen level with a quorum */
+};
+
+/* The barrier's memory must stay until the backend has completed all operations. */
+void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
+                         struct backend *backend);
+
+/* Returns false if the request has waited already, or need not wait. Otherwise the call is offered
+ * again later, or fails. */
+bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
+                          enum rights_wait wait);
+
+/* Whether this member is being repaired, or has not caught up since it joined. */
+bool rights_barrier_is_rebuilding(struct backend *backend);
+
+/* Whether the call waits now. A stream that resumes for another reason takes no request meanwhile. */
+bool rights_barrier_has(const struct grpc_call *call);
+
+/* For a stream that has taken a request: the next one has not waited yet. */
+void rights_barrier_reset(struct grpc_call *call);
+
+/* To be called when all calls have ended. */
+void rights_barrier_close(struct rights_barrier *barrier);
+
+#endif

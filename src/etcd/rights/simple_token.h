@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* simple_token.h -- random tokens, which all members learn from the log.
+ *
+ *   token    48 hex digits: random;  ".";  16 hex digits: the key, the first 8 bytes of the digest
+ *   record   32 bytes digest: SHA-256 of the 48 digits;  8 bytes time of issue, in ms since 1970
+ *
+ * Numbers in bytes are little-endian. The record is the secret of an AUTH_LOGIN command. The key lets a member
+ * find a token without hashing it for each call. The time keeps a member that replays its journal, or
+ * catches up, from reviving old tokens; so the clocks of members must differ by less than a token's life.
+ */
+#ifndef DECREE_ETCD_SIMPLE_TOKEN_H
+#define DECREE_ETCD_SIMPLE_TOKEN_H
+
+#include "etcd_ports.h"
+#include "token_table.h"
+
+#define SIMPLE_TOKEN_BYTES 65u
+#define SIMPLE_TOKEN_RECORD_BYTES (TOKEN_DIGEST_BYTES + 8u)
+
+struct simple_token {
+    char text[SIMPLE_TOKEN_BYTES + 1];
+    uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
+};
+
+/* Errors: NOMEM. */
+int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_token);
+
+bool simple_token_has_form(struct kv_bytes text);
+
+/* For an AUTH_LOGIN that was applied. Does nothing if the token is older than its life or this process. */
+void simple_token_note(struct token_table *table, const struct command *login, uint64_t wall_ms,
+                       uint64_t uptime_ms, uint64_t life_ms);
+
+/* Returns NULL if the token is unknown or has expired. Otherwise its life begins anew. */
+struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
+                                     struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
+
+#endif

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+/* token_table.h -- the tokens that a member knows, and an account for each user that is active there.
+ *
+ * The number of tokens is bounded. In a full table, a new token replaces the least recently used one of the
+ * same user, or of a user that has more tokens. So a user that logs in without end harms only itself.
+ */
+#ifndef DECREE_ETCD_TOKEN_TABLE_H
+#define DECREE_ETCD_TOKEN_TABLE_H
+
+#include "command.h"
+#include "linked_list.h"
+
+#define TOKEN_DIGEST_BYTES 32u
+
+struct user_account {
+    struct user_account *next; /* in its bucket */
+    struct list_link tokens;   /* the least recently used one is first */
+    uint32_t token_count;
+    uint32_t open_calls; /* counted by the table's owner; they keep the account alive */
+    size_t name_size;
+    uint8_t name[];
+};
+
+struct known_token {
+    struct known_token *next; /* in its bucket */
+    struct list_link link;
+    struct user_account *account;
+    uint64_t key;        /* evenly spread, and not chosen by clients */
+    uint64_t revision;   /* of the users, at the login */
+    uint64_t expires_ms; /* by the clock that token_table_sweep() is given */
+    uint8_t digest[TOKEN_DIGEST_BYTES];
+    size_t text_size; /* 0 until the token was verified here */
+    uint8_t text[];
+};
+
+struct token_table {
+    struct known_token **tokens;
+    struct user_account **accounts;
+    struct user_account *largest; /* had the most tokens lately; may be NULL */
+    uint64_t seed;
+    uint32_t count, count_max, account_count;
+};
+
+/* Errors: NOMEM. A table that is all zero, or has failed, may be released too. */
+int token_table_init(struct token_table *table, uint32_t count_max, uint64_t seed);
+void token_table_release(struct token_table *table);
+
+/* Finds or makes the account of a name, which is not empty. Returns NULL if out of memory. */
+struct user_account *token_table_account(struct token_table *table, struct kv_bytes user);
+
+/* The caller sets the fields from revision on. Returns NULL if out of memory. */
+struct known_token *token_table_add(struct token_table *table, uint64_t key, struct kv_bytes user,
+                                    size_t text_room);
+
+/* Returns NULL if there is none. The token may have expired. */
+struct known_token *token_table_find(const struct token_table *table, uint64_t key);
+
+void token_table_forget_tokens(struct token_table *table);
+
+/* Frees idle accounts, and expired tokens in the order of their use. */
+void token_table_sweep(struct token_table *table, uint64_t now_ms);
+
+/* Compares in constant time. */
+bool known_token_has_text(const struct known_token *token, struct kv_bytes text);
+void known_token_note_use(struct known_token *token);
+
+#endif

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: MIT */
+/* services.h -- the context that the handlers of all services share. */
+#ifndef DECREE_ETCD_SERVICES_H
+#define DECREE_ETCD_SERVICES_H
+
+#include "backend.h"
+#include "etcd_errors.h"
+#include "etcd_ports.h"
+#include "grpc.h"
+
+struct auth_state;
+struct rights;
+struct watch_hub;
+struct lessor;
+struct snapshot_pump;
+struct lock_contenders;
+struct large_answers;
+struct members_observers;
+
+struct services {
+    struct backend *backend;
+    struct tasks *tasks;
+    const struct etcd_ports *ports;
+    struct auth_state *auth;
+    struct rights *rights;
+    struct watch_hub *watch_hub;
+    struct lessor *lessor;
+    struct snapshot_pump *snapshots;
+    struct lock_contenders *contenders;
+    struct large_answers *large_answers;
+    struct members_observers *members_observers;
+    const char *shared_flags; /* see etcd.h */
+    int64_t lease_seconds_min;
+    struct register_load *register_load;
+    size_t request_bytes_max; /* of a request that goes into the log */
+    size_t txn_ops_max;
+    uint32_t request_timeout_ms;
+};
+
+static inline const struct services *call_services(const struct grpc_call *call)
+{
+    return grpc_context(call);
+}
+
+static inline struct backend *call_backend(const struct grpc_call *call)
+{
+    return call_services(call)->backend;
+}
+
+static inline struct tasks *call_tasks(const struct grpc_call *call)
+{
+    return call_services(call)->tasks;
+}
+
+static inline const struct kv *call_kv(const struct grpc_call *call)
+{
+    struct backend *backend = call_backend(call);
+
+    return backend->ops->kv(backend);
+}
+
+#endif

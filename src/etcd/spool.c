@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: MIT */
+/* spool.c -- see spool.h. */
+#include "spool.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include <decree/error.h>
+
+#define BLOCK_BYTES (((size_t)16 << 10) - sizeof(struct spool_block))
+#define BLOCKS_PER_CALL 32u
+
+static struct spool_block *spool_add_block(struct spool *spool)
+{
+    struct spool_block *block = spool_heap_resize(spool->heap, NULL, sizeof(*block) + BLOCK_BYTES);
+
+    spool->failed = block == NULL;
+    if (block == NULL)
+        return NULL;
+    block->next = NULL;
+    block->size = 0;
+    if (spool->last != NULL)
+        spool->last->next = block;
+    else
+        spool->first = block;
+    spool->last = block;
+    return block;
+}
+
+void spool_append(struct spool *spool, const uint8_t *data, size_t size)
+{
+    while (size > 0 && !spool->failed) {
+        struct spool_block *block = spool->last;
+        size_t part;
+
+        if (block == NULL || block->size == BLOCK_BYTES)
+            block = spool_add_block(spool);
+        if (block == NULL)
+            return;
+        part = size < BLOCK_BYTES - block->size ? size : BLOCK_BYTES - block->size;
+        memcpy(block->bytes + block->size, data, part);
+        block->size += part;
+        spool->size += part;
+        data += part;
+        size -= part;
+    }
+}
+
+static void spool_drop_first(struct spool *spool)
+{
+    struct spool_block *block = spool->first;
+
+    spool->first = block->next;
+    if (spool->first == NULL)
+        spool->last = NULL;
+    (void)spool_heap_resize(spool->heap, block, 0);
+}
+
+int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes)
+{
+    if (spool->failed)
+        return DECREE_NOMEM;
+    assert(spool->size <= message_bytes);
+    for (unsigned i = 0; i < BLOCKS_PER_CALL && spool->first != NULL; i++) {
+        const struct grpc_piece piece = {spool->first->bytes, spool->first->size, spool->sent,
+                                         message_bytes};
+        int error = grpc_send_piece(call, &piece);
+
+        if (error != 0)
+            return error;
+        spool->sent += piece.size;
+        spool_drop_first(spool);
+    }
+    return spool->first != NULL;
+}
+
+void spool_release(struct spool *spool)
+{
+    while (spool->first != NULL)
+        spool_drop_first(spool);
+    *spool = (struct spool){.heap = spool->heap};
+}

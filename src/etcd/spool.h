@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* spool.h -- bytes of a large answer that wait for their client, in blocks of a heap that continues in files
+ * (spill_heap.h). So a client that reads slowly, or not at all, takes next to no memory.
+ *
+ * Running out of memory and disk makes the spool failed: later bytes are dropped, and the owner asks once.
+ */
+#ifndef DECREE_ETCD_SPOOL_H
+#define DECREE_ETCD_SPOOL_H
+
+#include "grpc.h"
+#include "memory_budget.h"
+
+#define SPOOL_WORTH_BYTES ((size_t)32 << 10) /* a smaller answer never waits in a spool */
+
+struct spool_block {
+    struct spool_block *next;
+    size_t size;
+    uint8_t bytes[];
+};
+
+struct spool { /* the owner sets heap, and zeros the rest */
+    const struct allocator *heap;
+    struct spool_block *first, *last;
+    size_t size; /* of all that was appended */
+    size_t sent;
+    bool failed;
+};
+
+void spool_append(struct spool *spool, const uint8_t *data, size_t size);
+
+/* Sends and frees some blocks, as the next pieces of a message of message_bytes. Returns 0 if the spool is
+ * empty then, and 1 if more can be sent at once. Errors: as grpc_send_piece(). */
+int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes);
+
+/* Frees all blocks; the spool can be used again. */
+void spool_release(struct spool *spool);
+
+#endif

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_hub.c -- see watch_hub.h. */
+#include "watch_hub.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "memory_budget.h"
+#include "rights.h"
+#include "watch_hub_inside.h"
+
+#define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
+#define KEPT_BYTES (2u * 1024 * 1024)     /* of the response buffer, between two responses */
+
+static const struct kv *hub_kv(struct watch_hub *hub)
+{
+    return hub->backend->ops->kv(hub->backend);
+}
+
+/* ---- events to one watcher ---- */
+
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool)
+{
+    const struct member_memory *memory = stream->hub->backend->memory;
+
+    if (memory == NULL || stream->sink->send_spool == NULL ||
+        (spool->size == 0 && out->size <= memory->budget.whole_event))
+        return;
+    spool->heap = &memory->spool_heap;
+    spool->failed = spool->failed || out->failed;
+    if (out->size > from)
+        spool_append(spool, out->data + from, out->size - from);
+    out->size = from;
+}
+
+/* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment; 0: all
+ * are appended. */
+static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
+                              struct spool *spool)
+{
+    struct watch_batch *batch = &hub->batch;
+    struct byte_buffer *out = &hub->out;
+
+    for (size_t count = 0; hit != 0; hit = batch->hits[hit].next, count++) {
+        struct kv_bytes event = watch_batch_event(batch, batch->hits[hit].event, watcher->prev_kv);
+
+        if (watcher->fragment && count > 0 &&
+            spool->size + out->size + event.size >= FRAGMENT_BYTES)
+            return hit;
+        out->failed = out->failed || event.size == 0;
+        byte_buffer_append(out, event.data, event.size);
+        if (out->size >= SPOOL_WORTH_BYTES)
+            hub_spool_response(watcher->stream, out, 0, spool);
+    }
+    return 0;
+}
+
+static void continue_at(struct watcher *watcher, const struct kv_change *change)
+{
+    watcher->next = change->pair.mod_revision;
+    watcher->next_sub = change->sub;
+}
+
+static int send_written(struct watch_hub *hub, struct watch_stream *stream, struct spool *spool)
+{
+    int error;
+
+    if (spool->size == 0 && !spool->failed)
+        return hub->out.failed ? DECREE_NOMEM
+                               : stream->sink->send(stream, hub->out.data, hub->out.size);
+    hub_spool_response(stream, &hub->out, 0, spool);
+    error = stream->sink->send_spool(stream, spool);
+    spool_release(spool);
+    return error;
+}
+
+/* After an error the watcher continues at the first event that was not sent. */
+static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
+{
+    const struct watch_batch *batch = &hub->batch;
+    struct watch_stream *stream = watcher->stream;
+    uint32_t hit = watcher->first_hit;
+
+    while (hit != 0) {
+        struct spool spool = {0};
+        uint32_t first = hit;
+        int error;
+
+        byte_buffer_reset(&hub->out, KEPT_BYTES);
+        watch_events_begin(&hub->out, &hub->head, watcher->id);
+        hit = append_events(hub, watcher, hit, &spool);
+        if (hit != 0)
+            watch_response_fragment(&hub->out);
+        error = send_written(hub, stream, &spool);
+        if (error != 0) {
+            continue_at(watcher, &batch->events[batch->hits[first].event].change);
+            return error;
+        }
+    }
+    watcher->had_events = true;
+    return 0;
+}
+
+/* Lets the watcher get the revisions of this batch later, from history. */
+static void postpone_batch(struct watch_hub *hub, struct watcher *watcher)
+{
+    if (watcher->next < hub->batch.first) {
+        watcher->next = hub->batch.first;
+        watcher->next_sub = 0;
+    }
+    hub_wait(hub, watcher);
+}
+
+static void send_batch(struct watch_hub *hub, struct watcher *watcher)
+{
+    int error = send_watcher_events(hub, watcher);
+
+    if (error == DECREE_FULL)
+        hub_block(watcher);
+    else if (error != 0)
+        hub_fail_stream(watcher->stream, error);
+}
+
+/* A watcher has missed events when the batch had no memory for all of them. Other watchers may have
+ * taken the memory, so it tries again later. The first watcher of a batch took its memory before
+ * all others: if that is not enough, it will never be. */
+static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
+{
+    bool is_first = watcher == hub->batch.touched;
+
+    if (!watcher->missed)
+        send_batch(hub, watcher);
+    else if (is_first)
+        hub_fail_stream(watcher->stream, DECREE_NOMEM);
+    else
+        postpone_batch(hub, watcher);
+}
+
+/* ---- changes to all watchers of a group ---- */
+
+/* The header is the same in all responses of the batch. */
+static void write_head(struct watch_hub *hub)
+{
+    struct response_header header = hub_header(hub, hub->batch.last);
+
+    byte_buffer_reset(&hub->head, SIZE_MAX);
+    response_header_write(&hub->head, &header);
+}
+
+/* Sends some revisions, at least one, to the watchers that they concern. */
+static void serve_batch(struct watch_hub *hub, struct watch_group *group)
+{
+    int64_t last = kv_settled(hub_kv(hub));
+    int64_t large = kv_next_large(hub_kv(hub), group->next, last);
+    struct watcher *watcher, *next;
+
+    watch_batch_collect(&hub->batch, hub_kv(hub), &group->set, group->next,
+                        large != 0 ? large - 1 : last);
+    hub->events += hub->batch.hit_count - 1;
+    if (hub->batch.touched != NULL)
+        write_head(hub);
+    for (watcher = hub->batch.touched; watcher != NULL; watcher = next) {
+        next = watcher->touched_next;
+        serve_watcher(hub, watcher);
+        watcher->touched = watcher->missed = false;
+    }
+    assert(hub->batch.last >= group->next);
+    group->next = hub->batch.last + 1;
+}
+
+/* Every path that sends events passes here first, with no command applied in between. */
+static void hub_follow_rights(struct watch_hub *hub)
+{
+    uint64_t version = rights_version(hub_kv(hub));
+
+    if (hub->rights_version == version)
+        return;
+    hub->rights_version = version;
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        if (stream->sink->rights_changed != NULL)
+            stream->sink->rights_changed(stream);
+    }
+}
+
+void watch_hub_turn(struct watch_hub *hub)
+{
+    int64_t revision = kv_settled(hub_kv(hub));
+
+    hub_follow_rights(hub);
+    if (hub->store_changes != hub->backend->store_changes)
+        hub_change_store(hub);
+    if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision)
+        hub->synced.next = revision + 1;
+    while (hub->synced.next <= revision && !hub_meets_large(hub, &hub->synced))
+        serve_batch(hub, &hub->synced);
+}
+
+/* ---- history to the watchers behind ---- */
+
+static void cancel_compacted(struct watcher *watcher, int64_t compacted)
+{
+    struct watch_response response = {
+        .id = watcher->id, .cancelled = true, .compact_revision = compacted};
+    int error;
+
+    response.header = hub_header(watcher->stream->hub, 0);
+    error = hub_respond(watcher->stream, &response);
+    if (error == 0) {
+        hub_free_watcher(watcher);
+        return;
+    }
+    hub_block(watcher);
+    if (error != DECREE_FULL)
+        hub_fail_stream(watcher->stream, error);
+}
+
+/* The revisions that come next may have been compacted. */
+static void skip_compacted(struct watch_hub *hub)
+{
+    struct watch_group *group = &hub->behind;
+    int64_t compacted = kv_compacted(hub_kv(hub));
+    struct list_link *next;
+
+    if (group->next >= compacted)
+        return;
+    for (struct list_link *at = group->members.next; at != &group->members; at = next) {
+        struct watcher *watcher = list_owner(at, struct watcher, place_link);
+
+        next = at->next;
+        if (watcher->next < group->next)
+            watcher->next = group->next;
+        if (watcher->next < compacted)
+            cancel_compacted(watcher, compacted);
+    }
+    group->next = compacted;
+}
+
+static void read_history(struct watch_hub *hub)
+{
+    if (hub->large.group == &hub->behind)
+        return;
+    if (list_alone(&hub->behind.members) && !list_alone(&hub->waiting))
+        hub_begin_sweep(hub);
+    if (!list_alone(&hub->behind.members))
+        skip_compacted(hub);
+    if (!list_alone(&hub->behind.members) && !hub_meets_large(hub, &hub->behind))
+        serve_batch(hub, &hub->behind);
+    if (hub->behind.next == hub->synced.next)
+        hub_promote(hub, &hub->behind);
+}
+
+static void continue_history(struct task *task)
+{
+    struct watch_hub *hub = list_owner(task, struct watch_hub, history);
+
+    watch_hub_turn(hub);
+    hub_large_turn(hub);
+    read_history(hub);
+    if (!list_alone(&hub->behind.members) || !list_alone(&hub->waiting) || hub_has_large(hub))
+        tasks_add(hub->tasks, task);
+}
+
+/* ---- progress ---- */
+
+static void send_progress(struct watch_hub *hub, struct watcher *watcher)
+{
+    struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
+                                      .id = watcher->id};
+    int error = 0;
+
+    if (!watcher->had_events && hub_is_current(hub, watcher))
+        error = hub_respond(watcher->stream, &response);
+    watcher->had_events = false;
+    if (error != 0 && error != DECREE_FULL)
+        hub_fail_stream(watcher->stream, error);
+}
+
+static void notify_progress(struct task *task)
+{
+    struct watch_hub *hub = list_owner(task, struct watch_hub, progress);
+
+    tasks_add_in(hub->tasks, task, hub->progress_ms);
+    watch_hub_turn(hub);
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        for (struct list_link *of = stream->watchers.next; of != &stream->watchers; of = of->next) {
+            struct watcher *watcher = list_owner(of, struct watcher, stream_link);
+
+            if (watcher->progress_notify)
+                send_progress(hub, watcher);
+        }
+    }
+}
+
+/* ---- the hub ---- */
+
+struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
+                                uint32_t progress_ms)
+{
+    struct watch_hub *hub = calloc(1, sizeof(*hub));
+
+    if (hub == NULL)
+        return NULL;
+    assert(progress_ms > 0);
+    hub->backend = backend;
+    hub->tasks = tasks;
+    hub->progress_ms = progress_ms;
+    task_init(&hub->history, continue_history, NULL);
+    task_init(&hub->progress, notify_progress, NULL);
+    tasks_add_in(tasks, &hub->progress, progress_ms);
+    hub->batch.bytes_max = backend->memory != NULL ? (size_t)backend->memory->budget.whole_event / 4
+                                                   : SIZE_MAX / 16;
+    list_init(&hub->streams);
+    hub_places_init(hub, seed);
+    return hub;
+}
+
+void watch_hub_stop(struct watch_hub *hub)
+{
+    hub_stop_large(hub);
+}
+
+void watch_hub_free(struct watch_hub *hub)
+{
+    if (hub == NULL)
+        return;
+    assert(list_alone(&hub->streams));
+    assert(!task_is_queued(&hub->history) && !task_is_queued(&hub->progress));
+    assert(hub->synced.set.watch_count == 0);
+    assert(hub->behind.set.watch_count == 0);
+    watch_batch_release(&hub->batch);
+    byte_buffer_release(&hub->out);
+    byte_buffer_release(&hub->head);
+    free(hub->spare);
+    free(hub);
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_hub_inside.h -- what the files of the watch hub share. Only they include it. */
+#ifndef DECREE_ETCD_WATCH_HUB_INSIDE_H
+#define DECREE_ETCD_WATCH_HUB_INSIDE_H
+
+#include "spool.h"
+#include "watch_batch.h"
+#include "watch_hub.h"
+
+/* Watchers that get the same revisions at the same time. */
+struct watch_group {
+    struct watch_set set;
+    struct list_link members; /* by place_link */
+    int64_t next;             /* the next revision that they get */
+};
+
+/* Revisions with very many changes; see watch_large.c. */
+struct watch_large {
+    struct watch_group *group; /* whose watchers are looked for; NULL: none */
+    int64_t revision;          /* in which the group waits */
+    uint64_t place;            /* in its changes, as for kv_changes_some() */
+    uint64_t slice_place;      /* where the present slice began */
+    struct list_link watchers; /* found, by place_link; next is the revision of each */
+    struct watcher *served;    /* the first of them, if its response has been begun */
+    uint64_t served_place;
+    bool served_all; /* it gets no further event of this revision */
+    struct byte_buffer out;
+    struct spool spool;  /* the bytes of a very large response before those in out */
+    size_t event_count;  /* in out */
+    int64_t first_sub;   /* of the first of them */
+    const struct kv *kv; /* that they are read from, pinned; NULL: none */
+};
+
+struct watch_hub {
+    struct tasks *tasks;
+    struct task history; /* queued while a watcher is behind, waits or is large */
+    struct task progress;
+    uint32_t progress_ms;
+    struct backend *backend;
+    struct allocator allocator; /* of the sets: hands out the spare block */
+    void *spare;                /* allocated before a set may need it, since a set cannot fail */
+    size_t spare_size;
+    struct watch_group synced, behind;
+    struct list_link waiting; /* by place_link */
+    struct watch_large large;
+    struct list_link streams; /* by hub_link */
+    uint64_t store_changes;   /* of the backend, that the hub has seen */
+    uint64_t rights_version;  /* at which the streams were last judged */
+    struct watch_batch batch;
+    struct byte_buffer out;  /* the response that is being written */
+    struct byte_buffer head; /* the header of all responses of the batch, as bytes */
+    uint64_t events;         /* sent so far, counted once for each watcher */
+};
+
+/* The last revision that the synced watches have. */
+static inline int64_t hub_revision(const struct watch_hub *hub)
+{
+    return hub->synced.next - 1;
+}
+
+/* watch_places.c: a watcher is in one place; a new one, and one that is about to be freed, is in
+ * none. */
+void hub_places_init(struct watch_hub *hub, uint64_t seed);
+void hub_leave(struct watcher *watcher);
+
+/* Moves it to the place that follows from the next revision that it gets. */
+void hub_place(struct watch_hub *hub, struct watcher *watcher);
+void hub_block(struct watcher *watcher);
+void hub_wait(struct watch_hub *hub, struct watcher *watcher);
+
+/* Another store has taken the place of the one that the watches know. What the synced watches lack
+ * may be much, or compacted, so they read it from history like all others that are behind. */
+void hub_change_store(struct watch_hub *hub);
+
+/* Moves the members of the group to the synced ones. */
+void hub_promote(struct watch_hub *hub, struct watch_group *group);
+
+/* Moves all that wait to those behind, of which there are none. */
+void hub_begin_sweep(struct watch_hub *hub);
+
+/* watch_large.c: returns true if the next revision of the group has very many changes. The group waits
+ * there until hub_large_turn() has moved it on. */
+bool hub_meets_large(struct watch_hub *hub, struct watch_group *group);
+bool hub_has_large(const struct watch_hub *hub);
+void hub_large_turn(struct watch_hub *hub);
+
+/* Gives up what it has begun; the watchers go on with the history of the present store. */
+void hub_stop_large(struct watch_hub *hub);
+
+/* Moves the watcher to those that get the changes of such a revision. */
+void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
+
+/* watch_hub.c: if the response for this stream is too large for the memory, moves the bytes of out from
+ * `from` on to the spool. Once the spool has some, it takes all. */
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool);
+
+/* watch_stream.c: a response without events. Errors as watch_sink.send. */
+int hub_respond(struct watch_stream *stream, const struct watch_response *response);
+void hub_free_watcher(struct watcher *watcher);
+struct response_header hub_header(const struct watch_hub *hub, int64_t revision);
+
+/* Ends the stream after an error of send(), which is not FULL. */
+void hub_fail_stream(struct watch_stream *stream, int error);
+
+/* Whether the watcher is synced and has got all from the revision that it asked to begin at. That
+ * holds for one that begins at the very next revision, and Kubernetes expects progress
+ * notifications there. One that begins later gets none, because its revisions would be older than
+ * the one that it asked for. */
+static inline bool hub_is_current(const struct watch_hub *hub, const struct watcher *watcher)
+{
+    return watcher->place == WATCHER_SYNCED && watcher->next <= hub_revision(hub) + 1;
+}
+
+#endif

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_service.c -- etcdserverpb.Watch: a gRPC stream as a stream of the hub.
+ *
+ * A stream goes on when its client has closed its side, because its watches still get events.
+ *
+ * A new watch needs a valid token and READ on its range. An open watch needs only the right: when its
+ * user loses that, the whole stream ends.
+ *
+ * A large response waits in a spool if the memory has no room for it, and the stream is full until then.
+ */
+#include "services.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "memory_budget.h"
+#include "rights.h"
+#include "service_routes.h"
+#include "spool.h"
+#include "watch_hub.h"
+
+#define REFUSAL_BYTES 160u
+
+struct watch_call {
+    struct watch_stream stream; /* first */
+    struct spool waiting;       /* a response that is being sent in pieces */
+};
+
+_Static_assert(sizeof(struct watch_call) <= GRPC_STATE_BYTES, "a call has room for its stream");
+
+static struct spool *watch_spool_of(struct watch_stream *stream)
+{
+    return &list_owner(stream, struct watch_call, stream)->waiting;
+}
+
+static struct watch_stream *watch_stream_of(struct grpc_call *call)
+{
+    return (struct watch_stream *)(void *)call->state;
+}
+
+static struct grpc_call *watch_call_of(struct watch_stream *stream)
+{
+    return list_owner(stream, struct grpc_call, state);
+}
+
+/* Returns 0 if nothing waits any more. */
+static int send_waiting(struct watch_stream *stream)
+{
+    struct spool *spool = watch_spool_of(stream);
+    int result;
+
+    do
+        result = spool_send(spool, watch_call_of(stream), spool->size);
+    while (result > 0);
+    if (result != DECREE_FULL)
+        spool_release(spool);
+    return result;
+}
+
+static int send_spool(struct watch_stream *stream, struct spool *spool)
+{
+    int error;
+
+    if (watch_spool_of(stream)->size > 0)
+        return DECREE_FULL;
+    *watch_spool_of(stream) = *spool;
+    *spool = (struct spool){.heap = spool->heap};
+    error = send_waiting(stream);
+    return error == DECREE_FULL ? 0 : error;
+}
+
+static bool has_no_room(struct watch_stream *stream, size_t size)
+{
+    const struct grpc_call *call = watch_call_of(stream);
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    return memory != NULL && !call->is_local &&
+           grpc_unsent_bytes(call) + size > memory->budget.answers / 2;
+}
+
+static int send_response(struct watch_stream *stream, const uint8_t *response, size_t size)
+{
+    struct grpc_call *call = watch_call_of(stream);
+    struct spool spool = {0};
+
+    if (watch_spool_of(stream)->size > 0)
+        return DECREE_FULL;
+    if (size < SPOOL_WORTH_BYTES || !has_no_room(stream, size))
+        return grpc_stream_send(call, response, size);
+    spool.heap = &call_backend(call)->memory->spool_heap;
+    spool_append(&spool, response, size);
+    return send_spool(stream, &spool);
+}
+
+static int send_whole_response(struct watch_stream *stream, struct byte_buffer *buffer)
+{
+    if (watch_spool_of(stream)->size > 0 || has_no_room(stream, buffer->size))
+        return send_response(stream, buffer->data + GRPC_ROOM_BYTES,
+                             buffer->size - GRPC_ROOM_BYTES);
+    return grpc_stream_send_whole(watch_call_of(stream), buffer);
+}
+
+static void watch_call_fail(struct watch_stream *stream, enum etcd_error error)
+{
+    etcd_fail(watch_call_of(stream), error);
+}
+
+static void watch_call_judge(struct watch_stream *stream)
+{
+    struct grpc_call *call = watch_call_of(stream);
+    enum etcd_error verdict = rights_on_user(call);
+
+    for (struct list_link *at = stream->watchers.next;
+         verdict == ETCD_OK && at != &stream->watchers; at = at->next) {
+        const struct watcher *watcher = list_owner(at, struct watcher, stream_link);
+
+        verdict = rights_on_keys(call, AUTH_READ, watcher_key(watcher), watcher_range_end(watcher));
+    }
+    if (verdict != ETCD_OK)
+        rights_end_stream(call);
+}
+
+static const struct watch_sink SINK = {send_response, watch_call_fail, send_whole_response,
+                                       watch_call_judge, send_spool};
+
+static void watch_call_open(struct grpc_call *call)
+{
+    const struct services *services = grpc_context(call);
+
+    *watch_spool_of(watch_stream_of(call)) = (struct spool){0};
+    watch_stream_open(watch_stream_of(call), services->watch_hub, &SINK);
+}
+
+static enum etcd_error watch_call_verdict(struct grpc_call *call,
+                                          const struct watch_request *request)
+{
+    enum etcd_error verdict;
+
+    if (request->kind != WATCH_CREATE)
+        return ETCD_OK;
+    verdict = rights_on_proof(call);
+    if (verdict != ETCD_OK)
+        return verdict;
+    return rights_on_keys(call, AUTH_READ, watch_request_key(request), request->range_end);
+}
+
+static int watch_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct watch_request request;
+    char refusal[REFUSAL_BYTES];
+    enum etcd_error verdict;
+
+    if (!watch_request_read(message, size, &request)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    verdict = watch_call_verdict(call, &request);
+    if (rights_barrier_has(call) || rights_postpone(call, verdict))
+        return DECREE_FULL;
+    rights_barrier_reset(call);
+    if (verdict != ETCD_OK) { /* clients match the whole text, as Go prints a status */
+        (void)snprintf(refusal, sizeof(refusal), "rpc error: code = %s desc = %s",
+                       grpc_status_name(etcd_error_status(verdict)), etcd_error_text(verdict));
+        request.refusal = refusal;
+    }
+    return watch_stream_request(watch_stream_of(call), &request);
+}
+
+static void watch_call_half_close(struct grpc_call *call)
+{
+    assert(watch_stream_of(call)->hub != NULL);
+}
+
+static void watch_call_writable(struct grpc_call *call)
+{
+    struct watch_stream *stream = watch_stream_of(call);
+    int error = send_waiting(stream);
+
+    if (error != 0 && error != DECREE_FULL)
+        etcd_fail(call, ETCD_ANSWER_NO_ROOM);
+    if (error != 0)
+        return;
+    watch_stream_writable(stream);
+    if (stream->request_waits)
+        grpc_stream_resume(call);
+}
+
+static void watch_call_gone(struct grpc_call *call)
+{
+    spool_release(watch_spool_of(watch_stream_of(call)));
+    watch_stream_close(watch_stream_of(call));
+}
+
+static const struct grpc_stream_handler WATCH = {
+    .open = watch_call_open,
+    .message = watch_call_message,
+    .half_close = watch_call_half_close,
+    .writable = watch_call_writable,
+    .gone = watch_call_gone,
+};
+
+const struct grpc_stream_route watch_routes[] = {
+    {"/etcdserverpb.Watch/Watch", &WATCH},
+    {NULL, NULL},
+};

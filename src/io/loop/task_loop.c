@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: MIT */
+/* task_loop.c -- see task_loop.h. */
+#include "task_loop.h"
+
+static uint64_t task_loop_now_ms(void *context)
+{
+    return uv_now(((const struct task_loop *)context)->loop);
+}
+
+static uint64_t task_loop_now_ns(void *context)
+{
+    (void)context;
+    return uv_hrtime();
+}
+
+/* A timer that is too early only causes an empty turn, so it is left as it is. */
+static void task_loop_schedule(void *context)
+{
+    struct task_loop *task_loop = context;
+    uint64_t at_ms, now_ms;
+
+    if (task_loop->tasks == NULL)
+        return;
+    at_ms = tasks_next_ms(task_loop->tasks);
+    if (task_loop->is_awake != (at_ms == 0)) {
+        task_loop->is_awake = at_ms == 0;
+        loop_part_stay_awake(&task_loop->part, task_loop->is_awake);
+    }
+    if (at_ms == 0 || at_ms >= task_loop->timer_ms)
+        return;
+    now_ms = uv_now(task_loop->loop);
+    task_loop->timer_ms = at_ms;
+    loop_part_set_timer(&task_loop->part, at_ms > now_ms ? at_ms - now_ms : 0, 0);
+}
+
+static void task_loop_on_turn(void *context)
+{
+    struct task_loop *task_loop = context;
+
+    task_loop->turn(task_loop->context);
+    task_loop_schedule(task_loop);
+}
+
+/* A turn follows before the loop waits again. */
+static void task_loop_on_timer(void *context)
+{
+    ((struct task_loop *)context)->timer_ms = TASKS_NEVER;
+}
+
+struct task_clock task_loop_init(struct task_loop *task_loop, uv_loop_t *loop)
+{
+    *task_loop = (struct task_loop){.loop = loop, .timer_ms = TASKS_NEVER};
+    return (struct task_clock){task_loop, task_loop_now_ms, task_loop_now_ns, task_loop_schedule};
+}
+
+void task_loop_start(struct task_loop *task_loop, struct tasks *tasks, void (*turn)(void *context),
+                     void *context)
+{
+    static const struct loop_part_calls calls = {task_loop_on_turn, task_loop_on_timer};
+
+    task_loop->tasks = tasks;
+    task_loop->turn = turn;
+    task_loop->context = context;
+    loop_part_start(&task_loop->part, task_loop->loop, &calls, task_loop);
+    task_loop_schedule(task_loop);
+}

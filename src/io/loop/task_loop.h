@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* task_loop.h -- gives a queue of tasks (tasks.h) the clock and the turns of a libuv loop. */
+#ifndef DECREE_LOOP_TASK_LOOP_H
+#define DECREE_LOOP_TASK_LOOP_H
+
+#include "loop_part.h"
+#include "tasks.h"
+
+struct task_loop {
+    struct loop_part part; /* the owner closes it, if the task loop was started */
+    uv_loop_t *loop;
+    struct tasks *tasks; /* NULL: not started */
+    void (*turn)(void *context);
+    void *context;
+    uint64_t timer_ms; /* when the timer runs out */
+    bool is_awake;
+};
+
+/* Returns the clock for tasks_init(). */
+struct task_clock task_loop_init(struct task_loop *task_loop, uv_loop_t *loop);
+
+/* turn is called before the loop waits for events, and has to call tasks_turn(). libuv gives the part
+ * that started last its turn first. */
+void task_loop_start(struct task_loop *task_loop, struct tasks *tasks, void (*turn)(void *context),
+                     void *context);
+
+#endif

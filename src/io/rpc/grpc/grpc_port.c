@@ -1,0 +1,793 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc_port.c -- see grpc_port.h. The order of the checks is that of grpc-go. */
+#include "grpc_port.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include <decree/error.h>
+
+#include "grpc_wire.h"
+#include "task_loop.h"
+#include "utf8.h"
+
+#define GRPC_CONSTANT_NV(name, value)                                                       \
+    {                                                                                       \
+        (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), sizeof(name) - 1,      \
+            sizeof(value) - 1, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE \
+    }
+
+static const nghttp2_nv REPLY_HEADERS[] = {
+    GRPC_CONSTANT_NV(":status", "200"),
+    GRPC_CONSTANT_NV("content-type", "application/grpc"),
+};
+static const nghttp2_nv REPLY_TRAILERS[] = {GRPC_CONSTANT_NV("grpc-status", "0")};
+static const nghttp2_nv NO_MEMORY_TRAILERS[] = {GRPC_CONSTANT_NV("grpc-status", "8")};
+
+enum grpc_encoding {
+    GRPC_ENCODING_IDENTITY = 1,
+    GRPC_ENCODING_DEFLATED,
+    GRPC_ENCODING_UNSUPPORTED
+};
+
+/* Trailers that say what went wrong. */
+struct grpc_ending {
+    nghttp2_nv trailers[2];
+    char number[4];
+    char text[GRPC_ERROR_TEXT_BYTES_MAX];
+};
+
+struct carried_call {
+    struct http2_stream stream;  /* first */
+    struct grpc_ending *ending;  /* a stream's trailers, if they are not the usual ones */
+    enum grpc_encoding encoding; /* of those messages that are compressed */
+    bool is_post, is_grpc, bad_timeout;
+    struct grpc_call call;
+};
+
+struct grpc_port {
+    struct http2_server *http2;
+    struct http2_handler handler;
+    struct grpc_server *server;
+    int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
+    /* Only for a server of the port's own: */
+    struct tasks tasks;
+    struct task_loop task_loop;
+    void (*closed)(void *context);
+    void *closed_context;
+};
+
+static struct grpc_call *call_of(struct http2_stream *stream)
+{
+    return &list_owner(stream, struct carried_call, stream)->call;
+}
+
+static struct carried_call *carried(const struct grpc_call *call)
+{
+    return list_owner(call, struct carried_call, call);
+}
+
+static struct http2_stream *stream_of(const struct grpc_call *call)
+{
+    return &carried(call)->stream;
+}
+
+static struct grpc_port *port_of(const struct grpc_call *call)
+{
+    return call->server->port;
+}
+
+/* ---- answers ---- */
+
+/* The whole answer is one set of headers, with an HTTP status and a gRPC status. */
+static void answer_error(struct grpc_call *call, const char *http_status, enum grpc_status status,
+                         const char *text)
+{
+    static const char TYPE[] = "application/grpc";
+    char number[4], escaped[GRPC_ERROR_TEXT_BYTES_MAX];
+    int number_size = snprintf(number, sizeof(number), "%d", (int)status);
+    size_t escaped_size = grpc_escape(text, escaped, sizeof(escaped));
+    nghttp2_nv headers[] = {
+        GRPC_CONSTANT_NV(":status", "200"),
+        GRPC_CONSTANT_NV("content-type", ""),
+        GRPC_CONSTANT_NV("grpc-status", ""),
+        GRPC_CONSTANT_NV("grpc-message", ""),
+        GRPC_CONSTANT_NV("grpc-accept-encoding", "identity,deflate,gzip"),
+    };
+    size_t count = carried(call)->encoding == GRPC_ENCODING_UNSUPPORTED ? 5 : 4;
+
+    assert(status != GRPC_OK);
+    headers[0].value = (uint8_t *)(uintptr_t)http_status;
+    headers[1].value = (uint8_t *)(uintptr_t)TYPE;
+    headers[1].valuelen = sizeof(TYPE) - 1;
+    headers[2].value = (uint8_t *)number;
+    headers[2].valuelen = (size_t)number_size;
+    headers[2].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
+    headers[3].value = (uint8_t *)escaped;
+    headers[3].valuelen = escaped_size;
+    headers[3].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
+    if (port_of(call)->inflate == NULL)
+        headers[4].valuelen = strlen("identity");
+    byte_buffer_reset(&stream_of(call)->out, 0);
+    http2_answer(stream_of(call), headers, count, NULL, 0);
+}
+
+static void fail_as(struct grpc_call *call, const char *http_status, enum grpc_status status,
+                    const char *text)
+{
+    grpc_call_finish(call, status);
+    answer_error(call, http_status, status, text);
+}
+
+static void wire_reply(struct grpc_call *call)
+{
+    http2_answer(stream_of(call), REPLY_HEADERS, 2, REPLY_TRAILERS, 1);
+}
+
+static void begin_answer(struct http2_stream *stream)
+{
+    if (!stream->begun)
+        http2_answer_begin(stream, REPLY_HEADERS, 2);
+}
+
+/* NULL: no memory. */
+static struct grpc_ending *new_ending(enum grpc_status status, const char *text)
+{
+    static const char NUMBER[] = "grpc-status", TEXT[] = "grpc-message";
+    struct grpc_ending *ending = malloc(sizeof(*ending));
+    size_t size;
+
+    if (ending == NULL)
+        return NULL;
+    snprintf(ending->number, sizeof(ending->number), "%d", (int)status);
+    size = grpc_escape(text, ending->text, sizeof(ending->text));
+    ending->trailers[0] = (nghttp2_nv){(uint8_t *)(uintptr_t)NUMBER, (uint8_t *)ending->number,
+                                       sizeof(NUMBER) - 1, strlen(ending->number), 0};
+    ending->trailers[1] = (nghttp2_nv){(uint8_t *)(uintptr_t)TEXT, (uint8_t *)ending->text,
+                                       sizeof(TEXT) - 1, size, 0};
+    return ending;
+}
+
+static void wire_end(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    struct http2_stream *stream = stream_of(call);
+
+    if (!stream->begun && status != GRPC_OK) {
+        answer_error(call, "200", status, text);
+        return;
+    }
+    begin_answer(stream);
+    if (status == GRPC_OK) {
+        http2_answer_end(stream, REPLY_TRAILERS, 1);
+        return;
+    }
+    carried(call)->ending = new_ending(status, text);
+    if (carried(call)->ending != NULL)
+        http2_answer_end(stream, carried(call)->ending->trailers, 2);
+    else
+        http2_answer_end(stream, NO_MEMORY_TRAILERS, 1);
+}
+
+static int wire_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
+{
+    return http2_answer_room(stream_of(call), size, call->server->options.stream_unsent_bytes_max,
+                             ret_room);
+}
+
+static void wire_more(struct grpc_call *call, size_t size)
+{
+    begin_answer(stream_of(call));
+    http2_answer_more(stream_of(call), size);
+}
+
+static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
+{
+    struct http2_stream *stream = stream_of(call);
+    size_t size = buffer->size;
+
+    if (stream->out.size > stream->out_sent)
+        return false;
+    byte_buffer_release(&stream->out);
+    stream->out = *buffer;
+    stream->out.size = stream->out_sent = 0; /* it grows by the message */
+    *buffer = (struct byte_buffer){0};
+    wire_more(call, size);
+    return true;
+}
+
+static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
+{
+    size_t prefix_bytes = piece->at == 0 ? GRPC_PREFIX_BYTES : 0;
+    uint8_t *room;
+    int error = wire_room(call, prefix_bytes + piece->size, &room);
+
+    if (error != 0)
+        return error;
+    if (!call->opened && piece->at == 0) /* a client that does not read keeps none of the budget */
+        http2_forget_request(stream_of(call));
+    if (prefix_bytes > 0)
+        grpc_prefix_write(room, (uint32_t)piece->message_bytes);
+    memcpy(room + prefix_bytes, piece->data, piece->size);
+    wire_more(call, prefix_bytes + piece->size);
+    return 0;
+}
+
+static void wire_keep(struct grpc_call *call)
+{
+    http2_stream_ref(stream_of(call));
+}
+
+static void wire_let_go(struct grpc_call *call)
+{
+    http2_stream_unref(stream_of(call), port_of(call)->http2);
+}
+
+static const struct channel_peer *wire_peer(const struct grpc_call *call)
+{
+    return http2_stream_peer(stream_of(call));
+}
+
+static bool wire_may_answer(const struct grpc_call *call)
+{
+    return http2_may_answer(stream_of(call));
+}
+
+static void wire_offer(struct grpc_call *call)
+{
+    stream_of(call)->paused = false;
+    http2_offer(stream_of(call));
+}
+
+static const struct grpc_wire WIRE = {.keep = wire_keep,
+                                      .let_go = wire_let_go,
+                                      .peer = wire_peer,
+                                      .may_answer = wire_may_answer,
+                                      .reply = wire_reply,
+                                      .end = wire_end,
+                                      .offer = wire_offer,
+                                      .room = wire_room,
+                                      .more = wire_more,
+                                      .take = wire_take,
+                                      .piece = wire_piece};
+
+/* ---- headers ---- */
+
+static void grpc_on_begin(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+
+    if (call->server == NULL)
+        grpc_call_init(call, list_owner(stream->handler, struct grpc_port, handler)->server, &WIRE,
+                       &stream->in, &stream->out);
+    grpc_call_begin(call);
+    carried(call)->encoding = GRPC_ENCODING_IDENTITY;
+    carried(call)->is_post = carried(call)->is_grpc = carried(call)->bad_timeout = false;
+}
+
+static bool is_word(const uint8_t *text, size_t size, const char *word)
+{
+    return size == strlen(word) && memcmp(text, word, size) == 0;
+}
+
+static void set_path(struct grpc_call *call, const uint8_t *path, size_t size)
+{
+    call->method = grpc_methods_find(&call->server->methods, path, size);
+    if (call->method != NULL) {
+        stream_of(call)->claimed = true;
+        return;
+    }
+    if (size > GRPC_PATH_BYTES_MAX)
+        size = GRPC_PATH_BYTES_MAX;
+    memcpy(call->path, path, size);
+    call->path[size] = '\0';
+}
+
+static void set_version(struct grpc_call *call, const uint8_t *version, size_t size)
+{
+    call->bad_version = !utf8_is_text(version, size);
+    if (!call->bad_version)
+        call->version = grpc_count_version(&call->server->counters, version, size);
+}
+
+static void set_encoding(struct grpc_call *call, const uint8_t *name, size_t size)
+{
+    if (port_of(call)->inflate != NULL &&
+        (is_word(name, size, "gzip") || is_word(name, size, "deflate")))
+        carried(call)->encoding = GRPC_ENCODING_DEFLATED;
+    else if (size > 0 && !is_word(name, size, "identity"))
+        carried(call)->encoding = GRPC_ENCODING_UNSUPPORTED;
+}
+
+static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, size_t name_size,
+                           const uint8_t *value, size_t value_size)
+{
+    struct grpc_call *call = call_of(stream);
+
+    switch (name_size) {
+    case 5:
+        if (memcmp(name, ":path", 5) == 0)
+            set_path(call, value, value_size);
+        else if (memcmp(name, "token", 5) == 0)
+            grpc_token_set(call, value, value_size);
+        break;
+    case 7:
+        if (memcmp(name, ":method", 7) == 0)
+            carried(call)->is_post = is_word(value, value_size, "POST");
+        break;
+    case 9:
+        if (memcmp(name, "hasleader", 9) == 0)
+            call->requires_leader = is_word(value, value_size, "true");
+        break;
+    case 12:
+        if (memcmp(name, "content-type", 12) == 0) {
+            carried(call)->is_grpc = grpc_is_content_type(value, value_size);
+            stream->claimed |= carried(call)->is_grpc;
+        } else if (memcmp(name, "grpc-timeout", 12) == 0) {
+            call->has_timeout = grpc_parse_timeout(value, value_size, &call->timeout_ms);
+            carried(call)->bad_timeout = !call->has_timeout;
+        }
+        break;
+    case 13:
+        if (memcmp(name, "authorization", 13) == 0 && !call->has_token)
+            grpc_token_set(call, value, value_size);
+        else if (memcmp(name, "grpc-encoding", 13) == 0)
+            set_encoding(call, value, value_size);
+        break;
+    case 18:
+        if (memcmp(name, "client-api-version", 18) == 0)
+            set_version(call, value, value_size);
+        break;
+    default:
+        break;
+    }
+}
+
+static void fail_unknown_path(struct grpc_call *call)
+{
+    char text[2 * GRPC_PATH_BYTES_MAX + 64];
+    const char *slash = call->path[0] == '/' ? strrchr(call->path + 1, '/') : NULL;
+
+    if (slash == NULL)
+        snprintf(text, sizeof(text), "malformed method name: \"%s\"", call->path);
+    else
+        snprintf(text, sizeof(text), "unknown method %s for service %.*s", slash + 1,
+                 (int)(slash - call->path - 1), call->path + 1);
+    grpc_fail(call, GRPC_UNIMPLEMENTED, text);
+}
+
+/* Checks a call by its headers, before its message comes. */
+static void grpc_on_head(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+
+    grpc_count_started(call);
+    if (!carried(call)->is_post)
+        fail_as(call, "405", GRPC_INTERNAL, "gRPC takes POST only");
+    else if (!carried(call)->is_grpc)
+        fail_as(call, "415", GRPC_INVALID_ARGUMENT, "invalid gRPC request content-type");
+    else if (carried(call)->bad_timeout)
+        fail_as(call, "400", GRPC_INTERNAL, "malformed grpc-timeout");
+    else if (call->method == NULL)
+        fail_unknown_path(call);
+    else if (call->method->handle == NULL && call->method->stream == NULL)
+        grpc_fail_not_implemented(call);
+    else if (call->has_timeout && call->timeout_ms == 0)
+        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+    else if (call->has_timeout)
+        grpc_deadline_arm_for_client(call);
+    if (call->method != NULL && call->method->stream != NULL && !stream->answered)
+        http2_take_parts(stream);
+}
+
+/* ---- compressed requests; answers are never compressed ----
+ *
+ * A message may grow a thousandfold. So it is inflated only when its call is admitted and has its turn, and the
+ * limits of size, memory and work in a turn apply to the inflated bytes. False means that the call was answered.
+ */
+
+static bool grpc_encoding_check(struct grpc_call *call)
+{
+    if (carried(call)->encoding == GRPC_ENCODING_IDENTITY)
+        grpc_fail(call, GRPC_INTERNAL, "grpc: compressed flag set with identity or empty encoding");
+    else if (carried(call)->encoding == GRPC_ENCODING_UNSUPPORTED)
+        grpc_fail(call, GRPC_UNIMPLEMENTED, "grpc: this grpc-encoding is not supported");
+    return carried(call)->encoding == GRPC_ENCODING_DEFLATED;
+}
+
+static void grpc_fail_inflating(struct grpc_call *call, int error)
+{
+    char text[96];
+
+    if (error == DECREE_TOO_LARGE) {
+        (void)snprintf(text, sizeof(text),
+                       "grpc: received message after decompression larger than max %u",
+                       call->server->options.message_bytes_max);
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, text);
+    } else if (error == DECREE_NOMEM) {
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request of this size");
+    } else {
+        grpc_fail(call, GRPC_INTERNAL, "grpc: failed to decompress the received message");
+    }
+}
+
+/* Writes the message at this place of the request to an empty buffer, with a prefix. */
+static bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *plain)
+{
+    const struct grpc_options *options = &call->server->options;
+    const uint8_t *prefix = stream_of(call)->in.data + at;
+    uint32_t size = grpc_prefix_length(prefix);
+    int error;
+
+    assert(carried(call)->encoding == GRPC_ENCODING_DEFLATED);
+    assert(plain->size == 0);
+    byte_buffer_append(plain, prefix, GRPC_PREFIX_BYTES);
+    error = port_of(call)->inflate(plain, prefix + GRPC_PREFIX_BYTES, size,
+                                   options->message_bytes_max);
+    http2_charge(stream_of(call), size + plain->size);
+    if (error != 0) {
+        byte_buffer_release(plain);
+        grpc_fail_inflating(call, error);
+        return false;
+    }
+    grpc_prefix_write(plain->data, (uint32_t)(plain->size - GRPC_PREFIX_BYTES));
+    return true;
+}
+
+/* Replaces the one message of the request. Also false if the call waits for room, and is offered again. */
+static bool grpc_inflate_request(struct grpc_call *call)
+{
+    struct byte_buffer plain = {0};
+    bool has_room;
+
+    if (!http2_may_inflate(stream_of(call))) {
+        call->was_full = true;
+        return false;
+    }
+    if (!grpc_inflate(call, 0, &plain))
+        return false;
+    grpc_wipe_request(call); /* both forms may hold a password */
+    has_room = http2_replace_request(stream_of(call), plain.data, plain.size);
+    explicit_bzero(plain.data, plain.size);
+    byte_buffer_release(&plain);
+    if (!has_room)
+        grpc_fail_inflating(call, DECREE_NOMEM);
+    return has_room;
+}
+
+/* Refuses a message by its prefix, before the rest has come. Returns false if the call was answered. */
+static bool grpc_check_prefix(struct grpc_call *call, size_t at)
+{
+    const uint8_t *prefix = stream_of(call)->in.data + at;
+    uint32_t length = grpc_prefix_length(prefix);
+
+    if (prefix[0] == 1 && !grpc_encoding_check(call))
+        return false;
+    if (prefix[0] > 1)
+        grpc_fail(call, GRPC_INTERNAL, "grpc: received unexpected payload format");
+    else if (length > call->server->options.message_bytes_max)
+        grpc_fail_too_large(call, length);
+    return !call->is_over;
+}
+
+/* ---- streams ----
+ *
+ * A stream gets a turn when it opens, when a whole message has come, when the client has said all, and when
+ * there is room for answers again. A turn hands on all messages that are whole. What the handler does not take
+ * stays, and holds the client's window back, so that it sends no more.
+ */
+
+static bool has_message(const struct grpc_call *call, size_t at)
+{
+    const struct byte_buffer *in = call->in;
+
+    return in->size - at >= GRPC_PREFIX_BYTES &&
+           in->size - at - GRPC_PREFIX_BYTES >= grpc_prefix_length(in->data + at);
+}
+
+/* Returns FULL if the handler has not taken the message. */
+static int hand_on_message(struct grpc_call *call, size_t at)
+{
+    const uint8_t *prefix = stream_of(call)->in.data + at;
+    struct byte_buffer plain = {0};
+    int error;
+
+    if (prefix[0] == 1) {
+        if (!grpc_inflate(call, at, &plain))
+            return 0;
+        prefix = plain.data;
+    }
+    error = call->method->stream->message(call, prefix + GRPC_PREFIX_BYTES,
+                                          grpc_prefix_length(prefix));
+    byte_buffer_release(&plain);
+    return error;
+}
+
+/* Hands on what is whole; the rest moves to the front. */
+static void hand_on_messages(struct grpc_call *call)
+{
+    struct http2_stream *stream = stream_of(call);
+    bool full = false;
+    size_t at = 0;
+
+    while (!stream->answered && !full && has_message(call, at) && grpc_check_prefix(call, at)) {
+        uint32_t size = grpc_prefix_length(stream->in.data + at);
+
+        if (http2_turn_is_spent(stream)) {
+            http2_offer(stream);
+            break;
+        }
+        full = hand_on_message(call, at) == DECREE_FULL;
+        if (!full)
+            grpc_count_received(call, size);
+        at += full ? 0 : GRPC_PREFIX_BYTES + size;
+    }
+    if (stream->answered)
+        return;
+    http2_drop_part(stream, at);
+    if (stream->in.size >= GRPC_PREFIX_BYTES && !full && !has_message(call, 0)) {
+        if (!grpc_check_prefix(call, 0))
+            return;
+        stream->expected_bytes = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(stream->in.data);
+    }
+    http2_pause(stream, full);
+}
+
+static void half_close(struct grpc_call *call)
+{
+    if (stream_of(call)->in.size > 0) {
+        grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
+        return;
+    }
+    call->half_closed = true;
+    call->method->stream->half_close(call);
+}
+
+static void grpc_stream_turn(struct grpc_call *call)
+{
+    struct http2_stream *stream = stream_of(call);
+
+    if (!call->opened && (stream->paused || !grpc_stream_admit(call))) {
+        if (!stream->answered)
+            http2_pause(stream, true); /* until grpc_offer_again() */
+        return;
+    }
+    if (!stream->answered && call->wants_writable && !stream->wants_room) {
+        call->wants_writable = false;
+        if (call->method->stream->writable != NULL)
+            call->method->stream->writable(call);
+    }
+    if (!stream->answered && !stream->paused)
+        hand_on_messages(call);
+    if (!stream->answered && !stream->paused && stream->complete && !call->half_closed &&
+        !has_message(call, 0))
+        half_close(call);
+    arena_reset(&call->server->arena);
+}
+
+/* ---- requests ---- */
+
+static void grpc_on_body(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+
+    if (stream->in.size < GRPC_PREFIX_BYTES || !grpc_check_prefix(call, 0))
+        return;
+    stream->expected_bytes = GRPC_PREFIX_BYTES + (size_t)grpc_prefix_length(stream->in.data);
+    if (stream->in_parts && has_message(call, 0))
+        http2_offer(stream);
+    else if (!stream->in_parts && stream->in.size > stream->expected_bytes)
+        grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
+}
+
+/* The server's own time limit begins when the whole request has come. */
+static void grpc_on_whole(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+
+    if (stream->in_parts)
+        return;
+    if (stream->in.size >= GRPC_PREFIX_BYTES)
+        grpc_count_received(call, stream->in.size - GRPC_PREFIX_BYTES);
+    grpc_deadline_arm_own(call);
+}
+
+static void grpc_on_late(struct http2_stream *stream, uint32_t limit_ms)
+{
+    char text[80];
+
+    snprintf(text, sizeof(text), "decree: the request was not complete within %u ms", limit_ms);
+    grpc_fail(call_of(stream), GRPC_DEADLINE_EXCEEDED, text);
+}
+
+/* The callee may set call->answer again, for another turn. */
+static void answer_now(struct grpc_call *call)
+{
+    void (*answer)(struct grpc_call * call) = call->answer;
+
+    call->answer = NULL;
+    answer(call);
+    arena_reset(&call->server->arena);
+}
+
+static int grpc_on_request(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+    struct grpc_server *server = call->server;
+    size_t size = stream->in.size;
+
+    assert(!stream->answered);
+    if (stream->in_parts) {
+        grpc_stream_turn(call);
+        return 0;
+    }
+    if (call->answer != NULL) {
+        answer_now(call);
+        return 0;
+    }
+    if (size < GRPC_PREFIX_BYTES ||
+        size - GRPC_PREFIX_BYTES < grpc_prefix_length(stream->in.data)) {
+        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
+        return 0;
+    }
+    if (!server->options.admit(call) || (stream->in.data[0] == 1 && !grpc_inflate_request(call)))
+        return 0;
+    return grpc_handle_message(call, stream->in.data + GRPC_PREFIX_BYTES,
+                               stream->in.size - GRPC_PREFIX_BYTES);
+}
+
+static void grpc_on_refused(struct http2_stream *stream)
+{
+    if (!call_of(stream)->is_over)
+        grpc_call_finish(call_of(stream), GRPC_CANCELLED);
+}
+
+static void grpc_on_stream_closed(struct http2_stream *stream)
+{
+    struct grpc_call *call = call_of(stream);
+
+    if (carried(call)->ending != NULL) {
+        free(carried(call)->ending);
+        carried(call)->ending = NULL;
+    }
+    grpc_call_close(call);
+}
+
+/* ---- opening and closing ---- */
+
+static const struct http2_handler HANDLER = {
+    .stream_bytes = sizeof(struct carried_call),
+    .begin = grpc_on_begin,
+    .header = grpc_on_header,
+    .head = grpc_on_head,
+    .body = grpc_on_body,
+    .whole = grpc_on_whole,
+    .late = grpc_on_late,
+    .request = grpc_on_request,
+    .refused = grpc_on_refused,
+    .closed = grpc_on_stream_closed,
+};
+
+static size_t port_unsent_bytes(void *port)
+{
+    struct http2_counters counters;
+
+    grpc_counters(port, &counters);
+    return counters.answer_bytes;
+}
+
+static void port_log_refused(void *port, const struct channel_peer *peer, const char *reason)
+{
+    http2_log_refused(((struct grpc_port *)port)->http2, peer, reason);
+}
+
+static int port_open(struct grpc_port *port, uv_loop_t *loop,
+                     const struct grpc_port_options *options)
+{
+    int error;
+
+    port->handler = HANDLER;
+    port->inflate = options->inflate;
+    error = http2_open(&port->http2, loop, &port->handler, options->http1, options->limits,
+                       options->logger);
+    if (error != 0)
+        return error;
+    port->server->port = port;
+    port->server->unsent_bytes = port_unsent_bytes;
+    port->server->log_refused = port_log_refused;
+    return 0;
+}
+
+int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_server *server,
+                  const struct grpc_port_options *options)
+{
+    struct grpc_port *port = calloc(1, sizeof(*port));
+    int error;
+
+    if (port == NULL)
+        return DECREE_NOMEM;
+    port->server = server;
+    error = port_open(port, loop, options);
+    if (error != 0)
+        free(port);
+    else
+        *ret_port = port;
+    return error;
+}
+
+static void port_turn(void *tasks)
+{
+    tasks_turn(tasks);
+}
+
+int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop, const struct grpc_options *calls,
+              const struct grpc_port_options *options)
+{
+    struct grpc_port *port = calloc(1, sizeof(*port));
+    struct task_clock clock;
+    int error;
+
+    if (port == NULL)
+        return DECREE_NOMEM;
+    clock = task_loop_init(&port->task_loop, loop);
+    tasks_init(&port->tasks, &clock, 0);
+    error = grpc_server_new(&port->server, &port->tasks, calls);
+    if (error == 0)
+        error = port_open(port, loop, options);
+    if (error != 0) {
+        grpc_server_free(port->server);
+        free(port);
+        return error;
+    }
+    task_loop_start(&port->task_loop, &port->tasks, port_turn, &port->tasks);
+    *ret_port = port;
+    return 0;
+}
+
+static bool port_owns_server(const struct grpc_port *port)
+{
+    return port->task_loop.tasks != NULL;
+}
+
+int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
+                const struct tls_policy *tls, uint16_t *ret_number)
+{
+    return http2_listen(port->http2, host, number, tls, ret_number);
+}
+
+void grpc_flush(struct grpc_port *port)
+{
+    http2_flush(port->http2);
+}
+
+void grpc_counters(const struct grpc_port *port, struct http2_counters *ret_counters)
+{
+    http2_counters(port->http2, ret_counters);
+}
+
+static void grpc_on_http2_closed(void *context)
+{
+    struct grpc_port *port = context;
+
+    if (port_owns_server(port))
+        loop_part_close(&port->task_loop.part, port->closed, port->closed_context);
+    else
+        port->closed(port->closed_context);
+}
+
+void grpc_close(struct grpc_port *port, uint32_t grace_ms, void (*closed)(void *context),
+                void *context)
+{
+    port->closed = closed;
+    port->closed_context = context;
+    grpc_end_streams(port->server);
+    http2_close(port->http2, grace_ms, grpc_on_http2_closed, port);
+}
+
+void grpc_free(struct grpc_port *port)
+{
+    http2_free(port->http2);
+    port->server->port = NULL;
+    if (port_owns_server(port))
+        grpc_server_free(port->server);
+    free(port);
+}

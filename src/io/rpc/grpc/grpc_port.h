@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* grpc_port.h -- carries the calls of grpc.h over http2.h.
+ *
+ *     POST /package.Service/Method      content-type application/grpc, grpc-timeout ...
+ *     DATA    0 | length, 4 bytes, big-endian | message          one, or many if it is a stream
+ *     END_STREAM
+ *
+ *     :status 200, content-type application/grpc
+ *     DATA    0 | length | message
+ *     grpc-status 0                                              trailers
+ *
+ * An error is headers alone: :status 200, grpc-status, grpc-message percent-encoded.
+ */
+#ifndef DECREE_RPC_GRPC_PORT_H
+#define DECREE_RPC_GRPC_PORT_H
+
+#include "grpc.h"
+#include "http2.h"
+
+struct grpc_port;
+
+struct grpc_port_options { /* limits is copied, the rest borrowed until grpc_free() */
+    /* Appends the contents of a message in the format of gzip or zlib. Errors: TOO_LARGE (more than
+     * bytes_max), INVALID, NOMEM. NULL: compressed messages are refused. */
+    int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
+    const struct http2_limits *limits; /* NULL: the defaults */
+    struct http1_server *http1; /* gets who speaks HTTP/1 on this port, and is closed with it, to be
+                                   freed by its owner after that; NULL: nobody */
+    const struct logger *logger;
+};
+
+/* Opens a port for a server, which is borrowed, and whose owner runs its tasks. Errors: NOMEM. */
+int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_server *server,
+                  const struct grpc_port_options *options);
+
+/* Opens a port with a server and tasks of its own. Errors: as grpc_server_new(). */
+int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop, const struct grpc_options *calls,
+              const struct grpc_port_options *options);
+
+/* See http2.h for these five. Closing ends the open streams at once. */
+int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
+                const struct tls_policy *tls, uint16_t *ret_number);
+void grpc_flush(struct grpc_port *port);
+void grpc_counters(const struct grpc_port *port, struct http2_counters *ret_counters);
+void grpc_close(struct grpc_port *port, uint32_t grace_ms, void (*closed)(void *context),
+                void *context);
+void grpc_free(struct grpc_port *port);
+
+#endif

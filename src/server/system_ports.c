@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: MIT */
+/* system_ports.c -- see system_ports.h. */
+#include "system_ports.h"
+
+#include <crypt.h>
+#include <time.h>
+
+#include <openssl/hmac.h>
+
+#include "jwt_token.h"
+#include "password_hash.h"
+#include "secret_file.h"
+#include "sentence.h"
+#include "sha256.h"
+#include "text_decoder.h"
+#include "utf8.h"
+
+#define FLAG "--reset-root-password"
+
+_Static_assert(JWT_TOKEN_BYTES <= GRPC_TOKEN_BYTES_MAX, "a call can carry each token");
+
+/* ---- the ports ---- */
+
+static bool system_mac(const uint8_t key[SHA256_BYTES], const void *data, size_t size,
+                       uint8_t ret_mac[SHA256_BYTES])
+{
+    return HMAC(EVP_sha256(), key, SHA256_BYTES, data, size, ret_mac, NULL) != NULL;
+}
+
+/* Takes about 60 ms at cost 10, and twice as long for each further step. */
+static void password_work_run(void *argument)
+{
+    struct password_work *work = argument;
+    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    const char *setting = work->known, *hash = NULL;
+    struct crypt_data scratch;
+
+    memset(&scratch, 0, sizeof(scratch));
+    if (setting[0] == '\0')
+        setting = crypt_gensalt_rn("$2a$", work->cost, NULL, 0, salt, sizeof(salt));
+    if (setting != NULL)
+        hash = crypt_rn(work->password, setting, &scratch, sizeof(scratch));
+    if (hash != NULL && strlen(hash) == PASSWORD_HASH_BYTES)
+        memcpy(work->hash, hash, sizeof(work->hash));
+    explicit_bzero(&scratch, sizeof(scratch));
+}
+
+const struct etcd_crypto system_crypto = {sha256_new,  sha256_add, sha256_end,
+                                          sha256_free, system_mac, password_work_run};
+
+static uint64_t system_wall_ms(void *context)
+{
+    struct timespec now;
+
+    (void)context;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static bool system_random(void *context, void *bytes, size_t size)
+{
+    (void)context;
+    return uv_random(NULL, NULL, bytes, size, 0, NULL) == 0;
+}
+
+static void system_add_job(void *context, enum auth_job_kind kind, struct auth_job *job)
+{
+    struct system_ports *system = context;
+
+    auth_workers_add(kind == AUTH_JOB_HASH ? &system->hashers : &system->signers, job);
+}
+
+static void system_audit(void *context, const struct audit_entry *entry)
+{
+    audit_log_add(&((struct system_ports *)context)->audit, entry);
+}
+
+/* ---- options ---- */
+
+/* Returns the options after the kind, or NULL if the text names another kind. */
+static const char *tokens_options_of(const char *text, const char *kind)
+{
+    size_t size = strlen(kind);
+
+    if (strncmp(text, kind, size) != 0 || strcspn(text, ",") != size)
+        return NULL;
+    return text[size] == ',' ? text + size + 1 : "";
+}
+
+static int read_token_option(struct jwt_keys *keys, const char *text, const struct logger *logger,
+                             char *error_text)
+{
+    if (text == NULL || text[0] == '\0' || tokens_options_of(text, "simple") != NULL)
+        return 0;
+    if (tokens_options_of(text, "jwt") != NULL)
+        return jwt_keys_init(keys, tokens_options_of(text, "jwt"), logger, error_text);
+    return sentence_fail(
+        error_text, DECREE_INVALID,
+        "--auth-token: invalid auth options: give simple, or a list such as jwt,sign-method=ES256,priv-key=FILE");
+}
+
+static int hash_root_password(struct kv_bytes password, uint32_t cost, char *ret_hash)
+{
+    struct password_work work;
+
+    password_work_init(&work, password, (struct kv_bytes){NULL, 0}, cost);
+    password_work_run(&work);
+    memcpy(ret_hash, work.hash, sizeof(work.hash));
+    explicit_bzero(&work, sizeof(work));
+    return ret_hash[0] != '\0' ? 0 : DECREE_NOMEM;
+}
+
+/* Hashes the file's first line on this thread, before the loop runs. */
+static int read_root_password(const char *path, uint32_t cost, char *ret_hash, char *error_text)
+{
+    struct secret_file file;
+    struct kv_bytes line = {file.bytes, 0};
+    int error = secret_file_read_text(&file, path, FLAG, error_text);
+
+    while (line.size < file.size && line.data[line.size] != '\n')
+        line.size++;
+    if (error == 0 && !utf8_is_text(line.data, line.size))
+        error = sentence_fail(error_text, DECREE_INVALID, FLAG ": %s: " TEXT_NOT_UTF8, path);
+    if (error == 0 && (line.size == 0 || !password_is_usable(line)))
+        error = sentence_fail(error_text, DECREE_INVALID,
+                              FLAG ": the first line of %s must be a password of 1 to 72 bytes",
+                              path);
+    if (error == 0)
+        error = sentence_explain(error_text, hash_root_password(line, cost, ret_hash));
+    explicit_bzero(&file, sizeof(file));
+    return error;
+}
+
+int auth_options_check(const struct auth_options *options, char *error_text)
+{
+    struct jwt_keys keys = {0};
+    char hash[PASSWORD_HASH_BYTES + 1];
+    int error = read_token_option(&keys, options->token, NULL, error_text);
+
+    jwt_keys_release(&keys);
+    if (error != 0 || options->root_password_file == NULL)
+        return error;
+    return read_root_password(options->root_password_file, PASSWORD_COST_MIN, hash, error_text);
+}
+
+static uint32_t auth_bcrypt_cost(uint32_t given, const struct logger *logger)
+{
+    if (given >= PASSWORD_COST_MIN && given <= PASSWORD_COST_MAX)
+        return given;
+    if (given != 0)
+        log_warn(logger, "bcrypt_cost_ignored", "given=%u used=%u reason=\"the range is %u to %u\"",
+                 given, BCRYPT_COST_DEFAULT, PASSWORD_COST_MIN, PASSWORD_COST_MAX);
+    return BCRYPT_COST_DEFAULT;
+}
+
+/* ---- opening and closing ---- */
+
+int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
+                      char *error_text)
+{
+    struct auth_options *auth = &options->auth;
+    struct etcd_ports *ports = &options->ports;
+    int error = read_token_option(&system->jwt, auth->token, options->logger, error_text);
+
+    *ports = (struct etcd_ports){.clock = ports->clock,
+                                 .context = system,
+                                 .wall_ms = system_wall_ms,
+                                 .random = system_random,
+                                 .add_job = system_add_job,
+                                 .audit = system_audit,
+                                 .crypto = &system_crypto};
+    if (system->jwt.method != NULL)
+        ports->jwt = (struct etcd_jwt){
+            &system->jwt,   system->jwt.can_sign, system->jwt.life_seconds,
+            jwt_token_make, jwt_token_has_form,   jwt_token_verify};
+    auth->bcrypt_cost = auth_bcrypt_cost(auth->bcrypt_cost, options->logger);
+    if (error == 0 && auth->root_password_file != NULL) {
+        options->root_hash = system->root_hash;
+        error = read_root_password(auth->root_password_file, auth->bcrypt_cost, system->root_hash,
+                                   error_text);
+    }
+    if (error != 0)
+        return error;
+    return audit_log_init(&system->audit, loop, auth->audit_file, options->logger, error_text);
+}
+
+void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner)
+{
+    uint32_t half = (uv_available_parallelism() + 1) / 2;
+
+    auth_workers_start(&system->hashers, loop, owner,
+                       half < AUTH_WORKERS_MAX ? half : AUTH_WORKERS_MAX);
+    auth_workers_start(&system->signers, loop, owner, 1);
+}
+
+void system_ports_close(struct system_ports *system)
+{
+    auth_workers_close(&system->hashers);
+    auth_workers_close(&system->signers);
+}
+
+void system_ports_release(struct system_ports *system)
+{
+    jwt_keys_release(&system->jwt);
+    audit_log_release(&system->audit);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* system_ports.h -- fills the ports of etcd's services (etcd_ports.h) with the system's time and randomness,
+ * OpenSSL, libcrypt, threads and the audit file. */
+#ifndef DECREE_SERVER_SYSTEM_PORTS_H
+#define DECREE_SERVER_SYSTEM_PORTS_H
+
+#include "audit_log.h"
+#include "auth_workers.h"
+#include "etcd.h"
+#include "jwt_keys.h"
+
+struct system_ports {
+    struct auth_workers hashers, signers; /* apart, so that wrong passwords delay no signature */
+    struct audit_log audit;
+    struct jwt_keys jwt; /* all zero for simple tokens */
+    char root_hash[PASSWORD_HASH_BYTES + 1];
+};
+
+extern const struct etcd_crypto system_crypto;
+
+/* Checks the token option, its keys and the password file, and changes nothing. Errors, with a sentence:
+ * INVALID, IO, NOMEM. */
+int auth_options_check(const struct auth_options *options, char *error_text);
+
+/* Reads the files that options->auth names. Sets root_hash and all ports but the clock, and corrects the
+ * cost of bcrypt. system is all zero, and is to be released after an error too. Errors: as above. */
+int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
+                      char *error_text);
+
+/* The workers hold the owner until they are closed. */
+void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner);
+
+/* Ends all jobs; after the services have stopped. */
+void system_ports_close(struct system_ports *system);
+
+/* After the loop has ended. */
+void system_ports_release(struct system_ports *system);
+
+#endif
