@@ -160,11 +160,6 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call)
     return call->wire->peer(call);
 }
 
-const char *grpc_call_path(const struct grpc_call *call)
-{
-    return call->method->path;
-}
-
 const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call)
 {
     return call->server->options.services;

@@ -137,9 +137,6 @@ void grpc_server_free(struct grpc_server *server);
 /* Ends all open streams, because the server stops. */
 void grpc_end_streams(struct grpc_server *server);
 
-/* "/package.Service/Method", of a call that has reached admit(). */
-const char *grpc_call_path(const struct grpc_call *call);
-
 /* The place of the call's method among all methods of the port, from 0. */
 size_t grpc_method_index(const struct grpc_call *call);
 

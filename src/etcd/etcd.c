@@ -7,23 +7,14 @@
 #include "answer.h"
 #include "auth_state.h"
 #include "auto_compactor.h"
-#include "election.pb-c.h"
-#include "health.pb-c.h"
+#include "grpc_counters.h"
 #include "learner_gate.h"
 #include "lessor.h"
-#include "lock.pb-c.h"
 #include "lock_contender.h"
-#include "members.pb-c.h"
 #include "members_service.h"
-#include "paxoskv.pb-c.h"
 #include "publisher.h"
-#include "reflection.pb-c.h"
-#include "reflection_v1alpha.pb-c.h"
-#include "register.pb-c.h"
 #include "register_load.h"
 #include "rights.h"
-#include "rpc.pb-c.h"
-#include "service_routes.h"
 #include "services.h"
 #include "snapshot_pump.h"
 #include "txn_request.h"
@@ -60,44 +51,12 @@ struct etcd {
     bool is_draining;
 };
 
-static const ProtobufCServiceDescriptor *const SERVICES[] = {
-    &etcdserverpb__kv__descriptor,
-    &etcdserverpb__watch__descriptor,
-    &etcdserverpb__lease__descriptor,
-    &etcdserverpb__cluster__descriptor,
-    &etcdserverpb__maintenance__descriptor,
-    &etcdserverpb__auth__descriptor,
-    &v3lockpb__lock__descriptor,
-    &v3electionpb__election__descriptor,
-    &decree__v1__members__descriptor,
-    &decree__v1__register__descriptor,
-    &paxoskv__paxos_kv__descriptor,
-    &grpc__health__v1__health__descriptor,
-    &grpc__reflection__v1__server_reflection__descriptor,
-    &grpc__reflection__v1alpha__server_reflection__descriptor,
-    NULL,
-};
-
-static const struct grpc_route *const ROUTES[] = {kv_routes,
-                                                  txn_routes,
-                                                  lease_routes,
-                                                  maintenance_routes,
-                                                  cluster_routes,
-                                                  members_routes,
-                                                  register_routes,
-                                                  paxoskv_routes,
-                                                  health_routes,
-                                                  lock_routes,
-                                                  election_routes,
-                                                  auth_routes,
-                                                  NULL};
-
-static const struct grpc_stream_route *const STREAM_ROUTES[] = {
-    watch_routes,           snapshot_routes,
-    lease_stream_routes,    health_stream_routes,
-    reflection_routes,      lock_stream_routes,
-    election_stream_routes, observe_routes,
-    members_stream_routes,  NULL};
+#define ROUTE(path, name, ...) {path, &name},
+static const struct grpc_route UNARY[] = {METHOD_TABLE(ROUTE, METHOD_SKIP, METHOD_SKIP){0}};
+static const struct grpc_stream_route STREAMS[] = {
+    METHOD_TABLE(METHOD_SKIP, ROUTE, METHOD_SKIP){0}};
+static const struct grpc_route *const ROUTES[] = {UNARY, NULL};
+static const struct grpc_stream_route *const STREAM_ROUTES[] = {STREAMS, NULL};
 
 /* ---- times without a leader ---- */
 
@@ -168,7 +127,7 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_API_VERSION);
         return false;
     }
-    if (learner_gate_refuses_method(call))
+    if (!call_method(call)->on_learner && learner_gate_refuses(call))
         return false;
     if (call->requires_leader && !finds_leader(call)) {
         etcd_fail(call, ETCD_NO_LEADER);
@@ -231,11 +190,22 @@ static int make_parts(struct etcd *etcd)
     return services->watch_hub == NULL || services->lessor == NULL ? DECREE_NOMEM : error;
 }
 
+/* A call with another method's row would need that method's right. */
+static bool has_rows_in_order(const struct grpc_server *grpc)
+{
+    const struct grpc_method_counters *method;
+
+    for (size_t i = 0; (method = grpc_method_counters(grpc, i)) != NULL; i++)
+        if (method_table[i].path == NULL || strcmp(method_table[i].path, method->path) != 0)
+            return false;
+    return true;
+}
+
 static int make_calls(struct etcd *etcd)
 {
     const struct grpc_options options = {
         .context = &etcd->services,
-        .services = SERVICES,
+        .services = method_services,
         .routes = ROUTES,
         .stream_routes = STREAM_ROUTES,
         .admit = admit,
@@ -266,6 +236,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
         etcd_free(etcd);
         return error;
     }
+    assert(has_rows_in_order(etcd->calls));
     etcd->leaderless_ms = LEADERLESS_ELECTIONS *
                           (options->election_ms > 0 ? options->election_ms : ELECTION_MS);
     task_init(&etcd->leader_check, check_for_leader, NULL);

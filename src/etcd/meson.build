@@ -3,7 +3,7 @@
 etcd_rooms = include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'watch')
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
-  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'learner_gate.c', 'memory_budget.c', 'spool.c',
+  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'learner_gate.c', 'memory_budget.c', 'method_table.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
   'keys/answer.c', 'keys/kv_checks.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_response.c',
@@ -22,7 +22,7 @@ etcd_lib = static_library('etcd',
   'registers/paxoskv_service.c', 'registers/register_delete.c', 'registers/register_errors.c', 'registers/register_load.c',
   'registers/register_service.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
-  'rights/rights.c', 'rights/rights_barrier.c', 'rights/rights_table.c', 'rights/simple_token.c', 'rights/token_table.c',
+  'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
   'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_places.c',
   'watch/watch_service.c', 'watch/watch_stats.c', 'watch/watch_stream.c', 'watch/watcher.c',
   descriptor_set_c,
