@@ -165,11 +165,6 @@ const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *c
     return call->server->options.services;
 }
 
-size_t grpc_method_index(const struct grpc_call *call)
-{
-    return (size_t)(call->method - call->server->methods.methods);
-}
-
 uint64_t grpc_age_ms(const struct grpc_call *call)
 {
     return tasks_now_ms(call->server->tasks) - call->started_ms;

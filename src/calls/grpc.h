@@ -46,6 +46,7 @@ struct grpc_call {
     void *context;                    /* of the services */
     struct byte_buffer *in, *out;     /* the wire's: the request, and the answer */
     const struct grpc_method *method; /* NULL: there is none of this path */
+    size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
     void (*answer)(struct grpc_call *call); /* waits for the client to read; NULL: nothing does */
     bool is_local;                          /* it comes from inside the process */
@@ -138,7 +139,10 @@ void grpc_server_free(struct grpc_server *server);
 void grpc_end_streams(struct grpc_server *server);
 
 /* The place of the call's method among all methods of the port, from 0. */
-size_t grpc_method_index(const struct grpc_call *call);
+static inline size_t grpc_method_index(const struct grpc_call *call)
+{
+    return call->method_index;
+}
 
 /* Whether the call has a stream handler, which has not got it yet. */
 bool grpc_is_unopened_stream(const struct grpc_call *call);

@@ -24,7 +24,6 @@ int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods
     counters->methods = calloc(methods->count > 0 ? methods->count : 1, sizeof(*counters->methods));
     if (counters->methods == NULL)
         return DECREE_NOMEM;
-    counters->first = methods->methods;
     counters->count = methods->count;
     for (size_t i = 0; i < methods->count; i++) {
         const struct grpc_method *method = &methods->methods[i];
@@ -43,13 +42,9 @@ void grpc_counters_release(struct grpc_counters *counters)
     counters->methods = NULL;
 }
 
-static struct grpc_method_counters *counters_of(struct grpc_call *call)
+static struct grpc_method_counters *counters_of(const struct grpc_call *call)
 {
-    struct grpc_counters *counters = &call->server->counters;
-
-    assert(call->method >= counters->first);
-    assert(call->method < counters->first + counters->count);
-    return &counters->methods[call->method - counters->first];
+    return &call->server->counters.methods[call->method_index];
 }
 
 uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size)
@@ -76,6 +71,8 @@ void grpc_count_started(struct grpc_call *call)
 
     if (call->method == NULL || call->counted)
         return;
+    call->method_index = (size_t)(call->method - call->server->methods.methods);
+    assert(call->method_index < call->server->counters.count);
     counters = counters_of(call);
     counters->started++;
     call->counted = true;

@@ -36,7 +36,6 @@ struct grpc_wire {
 
 struct grpc_counters {
     struct grpc_method_counters *methods; /* by the place of the method in the table */
-    const struct grpc_method *first;
     size_t count;
     struct grpc_version_counters versions[GRPC_VERSIONS_MAX];
     uint32_t version_count;

@@ -8,7 +8,6 @@
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "grpc_counters.h"
-#include "learner_gate.h"
 #include "lessor.h"
 #include "lock_contender.h"
 #include "members_service.h"

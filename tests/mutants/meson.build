@@ -27,7 +27,7 @@ test('mutants-settings', import('python').find_installation(), suite: 'mutants',
   depends: [simulate, simulate_main])
 test('mutants-leases', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('leases.txt'),
-    'tests/server/test_lessor_pair'],
+    'tests/etcd/test_lessor_pair'],
   depends: lessor_pair)
 test('mutants-users', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/machines/kv/auth_test'],

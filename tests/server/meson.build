@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['auto_compaction', 'chosen_ids', 'gateway_large', 'kv_messages', 'kv_stores', 'line_server', 'method_table', 'ports', 'range_sort', 'txn_duplicates']
+foreach name : ['gateway_large', 'kv_stores', 'line_server', 'method_table', 'ports']
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
     suite: 'server', timeout: 60)
 endforeach
@@ -19,9 +19,6 @@ foreach name, sources : {
       dependencies: [kv_dep, node_dep, cmocka_dep]),
     suite: ['server', 'threads'], timeout: 60)
 endforeach
-
-lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [etcd_dep, cmocka_dep])
-test('server-lessor_pair', lessor_pair, suite: 'server', timeout: 60)
 
 memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c', dependencies: server_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])

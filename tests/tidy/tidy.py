@@ -18,7 +18,7 @@ EVENTS_PAGE = "docs/running/monitoring.md"
 
 # Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
-WIRES = {"io/loop", "io/tls", "io/rpc"}
+WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
 HOSTS = {"io/host", "io/synod", "io/members", "io/system", "io/failpoints"}
 CORES = {"base", "base/port", "paxos", "register"}
 LAYERS = {
@@ -31,6 +31,8 @@ LAYERS = {
     "machines/log": {"base"},
     "machines/kv": {"base"},
     "member": CORES,
+    "calls": {"base"},
+    "etcd": {"base", "calls", "proto", "machines/kv", "member"},
     "journal": {"base", "base/port"},
     "io/loop": {"base"},
     "io/tls": {"base", "io/loop"},
@@ -39,19 +41,20 @@ LAYERS = {
     **dict.fromkeys(HOSTS, {*CORES, "member", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
     "api": {*CORES, "machines/broadcast", "machines/log", "member", "journal", "io/loop", "io/tls", "io/net", *HOSTS},
     "proto": set(),
-    "server": {"base", "proto", "machines/kv", "machines/log", "member", *WIRES, *HOSTS, "api"},
+    "server": {"base", "etcd", "proto", "machines/kv", "machines/log", "member", *WIRES, *HOSTS, "api"},
     "client": {"base", "proto", *WIRES},
-    "sim": {"base", "base/port", "proto", "paxos", "machines/broadcast", "machines/kv", "member", "journal", "io/rpc", "io/net"},
+    "sim": {"base", "base/port", "proto", "paxos", "machines/broadcast", "machines/kv", "member", "journal", "io/rpc", "io/net",
+            "calls", "etcd"},
     "web/lab": {*CORES, "machines/broadcast", "machines/kv", "member", "journal", "io/net", "sim"},
     "examples": set(),
 }
 # Folders with rooms: each room is in the map of ARCHITECTURE.md, and rooms have an order too.
-WITH_ROOMS = ("src/cmd/", "src/io/", "src/member/", "src/server/", "src/sim/", "web/lab/")
-PURE = ("base", "paxos", "register", "machines/broadcast", "machines/log", "machines/kv")
+WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/io/", "src/member/", "src/server/", "src/sim/", "web/lab/")
+PURE = ("base", "paxos", "register", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
 PURE_SYSTEM = {"assert.h", "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
-               "stdlib.h", "string.h", "xxhash.h"}
+               "stdlib.h", "string.h", "strings.h", "xxhash.h", "protobuf-c/protobuf-c.h"}
 
 # What the pure libraries may ask of the C library: memory, strings, asserts, and printing into memory.
 PURE_SYMBOLS = re.compile(

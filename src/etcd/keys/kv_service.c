@@ -16,7 +16,6 @@
 #include "kv_checks.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
-#include "learner_gate.h"
 #include "rights.h"
 
 /* ---- Put and DeleteRange ---- */

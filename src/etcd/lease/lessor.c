@@ -1,12 +1,311 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor.c -- see lessor.h; lessor_inside.h has the map of the lessor's files. Here it is opened,
- * closed, and gets its turns. */
+/* lessor.c -- see lessor.h; lessor_inside.h has the map of the lessor's files. */
 #include "lessor.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
+#include "kv_propose.h"
 #include "lessor_inside.h"
+
+/* ---- the state ----
+ *
+ * Whether this member decides about leases. All steps from one state to another
+ * are here.
+ *
+ *     FOLLOWS   another member decides, or none
+ *        |      the backend reports that this member leads: it proposes lease_renew 0
+ *     BEGINS    waits for that command
+ *        |      it is applied: commands that earlier leaders have under way are void from now on
+ *     ARMS      gives each lease a deadline, a slice of the table in each turn
+ *        |      all leases have one
+ *     LEADS     renews leases, lets them expire, and writes checkpoints
+ *
+ *     BEGINS, ARMS, LEADS --> FOLLOWS   has_ended(): it leads no more, or has to begin again
+ */
+
+static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
+{
+    struct backend_status status;
+
+    lessor->backend->ops->status(lessor->backend, &status);
+    *ret_term = status.term;
+    return status.leader_id == lessor->backend->member_id;
+}
+
+/* Whether another member has begun to lead after this one did. Then it leads, though this member
+ * may not have heard of it yet. */
+static bool lessor_is_overtaken(const struct lessor *lessor)
+{
+    return lessor_has_begun(lessor) && kv_leases_begun(lessor_kv(lessor)) != lessor->stamp;
+}
+
+static bool has_ended(const struct lessor *lessor, bool leads, uint64_t term)
+{
+    return !leads || term != lessor->term || lessor->must_begin_again ||
+           lessor_is_overtaken(lessor);
+}
+
+/* ---- FOLLOWS to BEGINS, BEGINS to ARMS ---- */
+
+/* Returns false when out of memory. */
+static bool add_missing_entries(struct lessor *lessor)
+{
+    struct kv_lease lease;
+    size_t at = 0;
+
+    while (kv_next_lease(lessor_kv(lessor), &at, &lease))
+        if (lease_table_find(&lessor->table, lease.id) == NULL &&
+            lease_table_add(&lessor->table, lease.id) == NULL)
+            return false;
+    return true;
+}
+
+/* The command may belong to an earlier beginning of this member. That makes no difference: what
+ * counts is that the store shows all that was in the log before it. */
+static void on_begun(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lessor *lessor = argument;
+
+    (void)slot;
+    (void)result;
+    if (lessor->state != LESSOR_BEGINS)
+        return;
+    if (error != 0) {
+        lessor->state = LESSOR_FOLLOWS;
+        return;
+    }
+    lessor->state = LESSOR_ARMS;
+    lessor_advance_clock(lessor);
+    lessor->stamp = kv_leases_begun(lessor_kv(lessor));
+    lessor->led_since_ms = lessor->now_ms;
+    lessor->next_bucket = 0;
+    lessor->entries_missing = lessor->entries_missing && !add_missing_entries(lessor);
+    lessor->must_begin_again = lessor->entries_missing;
+    lessor->proven_ms = 0;
+    lessor->checkpointing_all = false;
+    lessor_wake(lessor);
+}
+
+static void begin_to_lead(struct lessor *lessor, uint64_t term)
+{
+    const struct command begin = {.op = COMMAND_LEASE_RENEW, .u.lease_renew = 0};
+
+    lessor->term = term;
+    if (kv_offer(lessor->backend, &begin, on_begun, lessor) == 0)
+        lessor->state = LESSOR_BEGINS;
+}
+
+/* ---- ARMS to LEADS ---- */
+
+/* An earlier leader may have renewed leases by a proof that it had got before this member began. So
+ * they get as much more time as such a proof may be old. The first checks are spread, so that no
+ * tick has more checkpoints to write than it may. */
+static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
+{
+    struct kv_lease lease;
+
+    if (kv_lease(lessor_kv(lessor), entry->id, &lease)) {
+        lessor_set_deadline(lessor, entry, &lease, LESSOR_PROOF_MS_MAX,
+                            lessor_first_check_ms(lessor) +
+                                lessor_checkpoint_delay_ms(lessor->next_bucket));
+        return;
+    }
+    lessor_clear_deadline(lessor, entry);
+    lease_table_remove(&lessor->table, entry);
+}
+
+static void arm_some_leases(struct lessor *lessor)
+{
+    size_t end = lessor->next_bucket + LESSOR_BUCKETS_PER_TURN;
+
+    for (; lessor->next_bucket < lessor->table.bucket_count && lessor->next_bucket < end;
+         lessor->next_bucket++)
+        for (struct lease_entry *entry = lessor->table.buckets[lessor->next_bucket], *next;
+             entry != NULL; entry = next) {
+            next = entry->next;
+            arm_lease(lessor, entry);
+        }
+    if (lessor->next_bucket < lessor->table.bucket_count)
+        lessor_wake(lessor);
+    else
+        lessor->state = LESSOR_LEADS;
+}
+
+/* Another store may have other leases. Leases that it lacks lose their entries when this member
+ * arms all. */
+static void check_store(struct lessor *lessor)
+{
+    if (lessor->store_changes == lessor->backend->store_changes)
+        return;
+    lessor->store_changes = lessor->backend->store_changes;
+    lessor->entries_missing = lessor->must_begin_again = true;
+}
+
+/* Takes the steps from one state to another that are due. */
+static void lessor_update_state(struct lessor *lessor)
+{
+    uint64_t term;
+    bool leads = is_leader(lessor, &term);
+
+    check_store(lessor);
+    if (has_ended(lessor, leads, term))
+        lessor->state = LESSOR_FOLLOWS;
+    lessor->must_begin_again = false;
+    if (leads && lessor->state == LESSOR_FOLLOWS)
+        begin_to_lead(lessor, term);
+    if (lessor->state == LESSOR_ARMS)
+        arm_some_leases(lessor);
+}
+
+/* ---- leading ----
+ *
+ * What a leader does in each turn.
+ *
+ *     the wheel --> leases to check --> half of the time has passed: a checkpoint
+ *                                  \--> it has ended ----,
+ *     new renewals --------------------------------------+--> a proof is asked for
+ *
+ *     the proof arrives --> renewals are done, ended leases are revoked by the log
+ */
+
+#define PROOF_SHARED_MS 50u    /* how long a proof serves later renewals */
+#define EXPIRIES_OPEN_MAX 256u /* so that turns stay short, and writes of clients come between */
+
+/* ---- the wheel ---- */
+
+/* The lease may need a checkpoint. Then it is checked again. */
+static void checkpoint_lease(struct lessor *lessor, struct lease_entry *entry)
+{
+    uint64_t check_ms;
+
+    if (lessor_want_checkpoint(lessor, entry->id))
+        check_ms = lessor_next_check_ms(lessor, entry->ends_ms, lessor_first_check_ms(lessor));
+    else
+        check_ms = lessor->now_ms + LESSOR_TICK_MS +
+                   lessor_checkpoint_delay_ms(lessor->postponed_count++);
+    if (check_ms > entry->ends_ms)
+        check_ms = entry->ends_ms;
+    deadline_arm(&lessor->wheel, &entry->deadline, check_ms);
+}
+
+static void check_lease(void *context, struct deadline *deadline)
+{
+    struct lessor *lessor = context;
+    struct lease_entry *entry = list_owner(deadline, struct lease_entry, deadline);
+
+    if (entry->ends_ms > lessor->now_ms) {
+        checkpoint_lease(lessor, entry);
+        return;
+    }
+    entry->has_ended = true;
+    list_append(&lessor->ended, &deadline->link);
+}
+
+/* ---- expiries ---- */
+
+/* If the store refuses the command, the lessor knows something that is not so, and begins again. */
+static void on_expired(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lessor *lessor = argument;
+    const struct kv_result *outcome = result;
+
+    (void)slot;
+    assert(lessor->expiries_open > 0);
+    lessor->expiries_open--;
+    if (error == 0 && !list_alone(&lessor->ended))
+        lessor_wake(lessor);
+    if (error != 0 || (outcome->error != KV_OK && outcome->error != KV_LEASE_NOT_FOUND))
+        lessor->must_begin_again = true;
+}
+
+static bool can_expire(const struct lessor *lessor)
+{
+    return lessor->expiries_open < EXPIRIES_OPEN_MAX && !list_alone(&lessor->ended);
+}
+
+static void expire_ended(struct lessor *lessor)
+{
+    while (can_expire(lessor)) {
+        struct lease_entry *entry = list_owner(lessor->ended.next, struct lease_entry,
+                                               deadline.link);
+        const struct command command = {
+            .op = COMMAND_LEASE_EXPIRE,
+            .u.lease_expire = {entry->id, kv_lease_stamp(lessor_kv(lessor))}};
+
+        if (kv_offer(lessor->backend, &command, on_expired, lessor) != 0)
+            return;
+        lessor->expiries_open++;
+        lessor_clear_deadline(lessor, entry);
+        entry->is_revoked = true;
+    }
+}
+
+/* ---- proofs ---- */
+
+/* The error is LOST: the member stops. */
+static void on_proof(void *argument, int error, decree_slot slot, void *result)
+{
+    struct lessor *lessor = argument;
+
+    (void)error;
+    (void)slot;
+    (void)result;
+    lessor->proof = LESSOR_PROOF_ARRIVED;
+    lessor_wake(lessor);
+}
+
+static void ask_for_proof(struct lessor *lessor)
+{
+    if (lessor->proof != LESSOR_PROOF_NONE ||
+        (list_alone(&lessor->new_renewals) && !can_expire(lessor)))
+        return;
+    if (lessor->backend->ops->read(lessor->backend, on_proof, lessor) != 0)
+        return;
+    lessor->proof = LESSOR_PROOF_ASKED;
+    lessor->proof_asked_ms = lessor->clock_ms;
+    list_move_all(&lessor->unproven_renewals, &lessor->new_renewals);
+}
+
+/* This member led when the proof was asked for. If that is long ago another one may lead by now,
+ * and may have counted the leases' time without these renewals; so they go through the log. */
+static void use_proof(struct lessor *lessor)
+{
+    lessor->proof = LESSOR_PROOF_NONE;
+    lessor->proven_ms = lessor->proof_asked_ms;
+    if (lessor->clock_ms - lessor->proof_asked_ms <= LESSOR_PROOF_MS_MAX)
+        lessor_renew_here(lessor, &lessor->unproven_renewals);
+    else
+        lessor_renew_by_log(lessor, &lessor->unproven_renewals);
+    expire_ended(lessor);
+}
+
+/* For a member that does not lead: drops a proof that has arrived; renewals wait for another. */
+static void lessor_drop_proof(struct lessor *lessor)
+{
+    if (lessor->proof == LESSOR_PROOF_ARRIVED)
+        lessor->proof = LESSOR_PROOF_NONE;
+    list_move_all(&lessor->new_renewals, &lessor->unproven_renewals);
+}
+
+static bool has_recent_proof(const struct lessor *lessor)
+{
+    return lessor->proven_ms > 0 && lessor->clock_ms - lessor->proven_ms <= PROOF_SHARED_MS;
+}
+
+/* A turn of a member that leads. */
+static void lessor_lead(struct lessor *lessor)
+{
+    assert(lessor->state == LESSOR_LEADS);
+    if (lessor->proof == LESSOR_PROOF_ARRIVED)
+        use_proof(lessor);
+    lessor->postponed_count = 0;
+    deadline_wheel_turn(&lessor->wheel, lessor->now_ms, check_lease, lessor);
+    lessor_propose_checkpoints(lessor);
+    if (has_recent_proof(lessor))
+        lessor_renew_here(lessor, &lessor->new_renewals);
+    ask_for_proof(lessor);
+}
 
 #define CLOSE_MS_MAX 500u
 
@@ -71,7 +370,7 @@ static bool has_work(const struct lessor *lessor)
            !list_alone(&lessor->log_renewals);
 }
 
-/* What a lessor does in each state; lessor_state.c has the steps between them. */
+/* What a lessor does in each state. */
 static void act_by_state(struct lessor *lessor)
 {
     switch (lessor->state) {

@@ -2,15 +2,11 @@
 /* lessor_inside.h -- the lessor's state, and what its files have for each other. Only they include
  * it.
  *
- *     lessor.c                    opening, turns, closing
- *       lessor_state.c            whether this member decides about leases
- *       lessor_lead.c             what a leader does in a turn: proofs, expiries
- *         lessor_renewals.c       renewals: here, or through the log
- *         lessor_checkpoints.c    the remaining time of leases, written into the log
- *       lessor_questions.c        calls that ask for the remaining time
- *           lessor_deadlines.c    the clock, and when each lease ends
+ *     lessor.c              whether this member decides about leases; what a leader does; turns
+ *     lessor_requests.c     renewals, and questions for the remaining time
+ *     lessor_deadlines.c    the clock, when each lease ends, and checkpoints of that in the log
  *
- * Each file calls only files that are indented further than it.
+ * Each file calls only those below it.
  */
 #ifndef DECREE_ETCD_LESSOR_INSIDE_H
 #define DECREE_ETCD_LESSOR_INSIDE_H
@@ -30,7 +26,7 @@
 #define LESSOR_CHECKPOINTS_PER_TICK 8u    /* commands */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u /* at least, of a lease that nobody renews */
 
-/* See lessor_state.c. */
+/* See lessor.c. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
 /* Of the proof that this member leads: not asked for; the read is under way; it has completed since
@@ -119,24 +115,7 @@ static inline void lessor_wake(struct lessor *lessor)
 /* Called every LESSOR_TICK_MS. */
 void lessor_tick(struct lessor *lessor);
 
-/* ---- lessor_state.c ---- */
-
-/* Takes the steps from one state to another that are due. */
-void lessor_update_state(struct lessor *lessor);
-
-/* Whether another member has begun to lead after this one did. Then it leads, though this member
- * may not have heard of it yet. */
-bool lessor_is_overtaken(const struct lessor *lessor);
-
-/* ---- lessor_lead.c ---- */
-
-/* A turn of a member that leads. */
-void lessor_lead(struct lessor *lessor);
-
-/* For a member that does not lead: drops a proof that has arrived; renewals wait for another. */
-void lessor_drop_proof(struct lessor *lessor);
-
-/* ---- lessor_renewals.c ---- */
+/* ---- lessor_requests.c ---- */
 
 /* Renews all in the list: by their deadlines, now that this member is proven to lead; or later, by
  * the log. */
@@ -150,7 +129,11 @@ void lessor_propose_renewals(struct lessor *lessor);
 void lessor_report_late_renewals(struct lessor *lessor);
 void lessor_drop_renewals(struct lessor *lessor); /* with LOST */
 
-/* ---- lessor_checkpoints.c ---- */
+/* Answers the questions that it can, and puts others into the log. */
+void lessor_answer_questions(struct lessor *lessor);
+void lessor_drop_questions(struct lessor *lessor); /* with LOST */
+
+/* ---- lessor_deadlines.c ---- */
 
 /* Adds the lease to the next command. Returns false if that is full. */
 bool lessor_add_checkpoint(struct lessor *lessor, int64_t id);
@@ -166,14 +149,6 @@ static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
 {
     return count / (LESSOR_CHECKPOINTS_PER_TICK * LESSOR_CHECKPOINTS_MAX) * LESSOR_TICK_MS;
 }
-
-/* ---- lessor_questions.c ---- */
-
-/* Answers the questions that it can, and puts others into the log. */
-void lessor_answer_questions(struct lessor *lessor);
-void lessor_drop_questions(struct lessor *lessor); /* with LOST */
-
-/* ---- lessor_deadlines.c ---- */
 
 /* Advances the clock of leases, by half a second at most. */
 void lessor_advance_clock(struct lessor *lessor);

@@ -17,7 +17,7 @@
 
 #include "kept_call.h"
 #include "kv_propose.h"
-#include "lock_call.h"
+#include "lock_keys.h"
 #include "method_table.h"
 #include "rights.h"
 #include "watch_hub.h"

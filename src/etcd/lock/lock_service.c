@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_service.c -- v3lockpb.Lock.
+/* lock_service.c -- v3lockpb.Lock and v3electionpb.Election.
  *
  * Lock waits as long as its client does, and gives up when the client ends the call. So it is
  * served as a stream of one message (grpc_stream_handler.answers_once). In etcd this service is a
@@ -7,11 +7,123 @@
  */
 #include <assert.h>
 
+#include "election.pb-c.h"
+#include "kept_call.h"
 #include "kv_checks.h"
+#include "kv_messages.h"
 #include "kv_propose.h"
 #include "lock.pb-c.h"
-#include "lock_call.h"
+#include "lock_contender.h"
 #include "method_table.h"
+#include "rights.h"
+#include "rpc.pb-c.h"
+#include "services.h"
+
+/* ---- a call that has a contender: what Lock and Campaign share ---- */
+
+struct lock_call {                    /* in the state of the call */
+    struct lock_contender *contender; /* NULL: not made yet, or freed */
+    bool begun;
+};
+
+_Static_assert(sizeof(struct lock_call) <= GRPC_STATE_BYTES, "a call has room for it");
+
+static struct lock_call *lock_call_of(struct grpc_call *call)
+{
+    return (struct lock_call *)(void *)call->state;
+}
+
+/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
+ * there. */
+static void lock_call_open(struct grpc_call *call)
+{
+    *lock_call_of(call) = (struct lock_call){0};
+}
+
+/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
+ * there. */
+static void lock_call_half_close(struct grpc_call *call)
+{
+    if (!lock_call_of(call)->begun)
+        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
+}
+
+/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
+ * there. */
+static void lock_call_gone(struct grpc_call *call)
+{
+    struct lock_call *state = lock_call_of(call);
+
+    if (state->contender != NULL)
+        lock_contender_leave(state->contender);
+    state->contender = NULL;
+}
+
+/* Makes the contender. Its events get the call as context. A second message of one call is ignored,
+ * as in etcd. Returns what the handler has to return: 0, or FULL. */
+static int lock_call_begin(struct grpc_call *call, size_t size, const struct lock_request *request,
+                           const struct lock_contender_events *events)
+{
+    const struct services *services = call_services(call);
+    struct lock_call *state = lock_call_of(call);
+    enum etcd_error verdict;
+
+    if (state->begun)
+        return 0;
+    if (size > services->request_bytes_max) {
+        etcd_fail_bare(call, ETCD_TOO_LARGE);
+        return 0;
+    }
+    state->contender = lock_contender_new(services, request, call_caller(call), events, call);
+    if (state->contender == NULL) {
+        etcd_fail_bare(call, ETCD_NO_MEMORY);
+        return 0;
+    }
+    verdict = lock_contender_judge(state->contender);
+    state->begun = verdict == ETCD_OK;
+    if (!state->begun) /* the contender has taken no step yet */
+        lock_call_gone(call);
+    return rights_pass(call, verdict) ? 0 : DECREE_FULL;
+}
+
+/* For won(). Returns false if the call has ended, or there is no memory for the response. */
+static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *response)
+{
+    int error;
+
+    assert(lock_call_of(call)->contender != NULL);
+    lock_call_of(call)->contender = NULL;
+    error = grpc_stream_send_message(call, response);
+    assert(error != DECREE_FULL);
+    if (error == 0)
+        grpc_stream_end(call, GRPC_OK, "");
+    else
+        etcd_fail_bare(call, ETCD_NO_MEMORY);
+    return error == 0;
+}
+
+/* For lost(). */
+static void lock_call_lost(struct grpc_call *call, enum etcd_error error)
+{
+    assert(lock_call_of(call)->contender != NULL);
+    lock_call_of(call)->contender = NULL;
+    etcd_fail_bare(call, error);
+}
+
+/* Does what kv_proposed() does, with errors as bare texts. */
+static const struct kv_result *lock_call_outcome(struct grpc_call *call, int error, void *result)
+{
+    const struct kv_result *outcome = result;
+
+    if (!kept_call_resume(call, error))
+        return NULL;
+    if (outcome->error == KV_OK)
+        return outcome;
+    etcd_fail_bare(call, etcd_error_of_kv(outcome->error));
+    return NULL;
+}
+
+/* ---- Lock ---- */
 
 /* ---- Lock ---- */
 
@@ -78,4 +190,208 @@ int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size
     }
     command.u.delete_range.key = (struct kv_bytes){request->key.data, request->key.len};
     return kv_propose(call, &command, unlock_done);
+}
+
+/* ---- Election ----
+ *
+ * All methods but Observe, which election_observe.c has.
+ *
+ * An election is a lock whose keys have values (lock_keys.h). Campaign waits as Lock does. Proclaim
+ * and Resign carry the leader's key, and change nothing if another key leads.
+ *
+ * Two things differ from etcd. A candidate whose key was deleted while it waited gets an error; in
+ * etcd it is told that it leads. A Proclaim without a lease leaves the key its lease; etcd attaches
+ * the key to a new lease that no client keeps alive.
+ */
+
+static struct kv_bytes bytes_of_message(ProtobufCBinaryData data)
+{
+    return (struct kv_bytes){data.data, data.len};
+}
+
+static ProtobufCBinaryData data_of(struct kv_bytes bytes)
+{
+    return (ProtobufCBinaryData){bytes.size, (uint8_t *)(uintptr_t)bytes.data};
+}
+
+/* ---- Campaign ---- */
+
+static bool campaign_won(void *context, const struct lock_contender *contender, int64_t revision)
+{
+    Etcdserverpb__ResponseHeader header = kv_header_message(context,
+                                                            lock_contender_entered(contender));
+    V3electionpb__LeaderKey leader = V3ELECTIONPB__LEADER_KEY__INIT;
+    V3electionpb__CampaignResponse response = V3ELECTIONPB__CAMPAIGN_RESPONSE__INIT;
+
+    assert(revision >= lock_contender_entered(contender));
+    leader.name = data_of(lock_contender_name(contender));
+    leader.key = data_of(lock_contender_key(contender));
+    leader.rev = lock_contender_made(contender);
+    leader.lease = lock_contender_lease(contender);
+    response.header = &header;
+    response.leader = &leader;
+    return lock_call_answer(context, &response.base);
+}
+
+static void campaign_lost(void *context, enum etcd_error error)
+{
+    lock_call_lost(context, error == ETCD_SESSION_EXPIRED ? ETCD_NOT_LEADER : error);
+}
+
+static int campaign(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    static const struct lock_contender_events events = {campaign_won, campaign_lost};
+    const V3electionpb__CampaignRequest *request = grpc_decode(
+        call, &v3electionpb__campaign_request__descriptor, message, size);
+    struct lock_request wanted = {.sets_value = true};
+
+    if (request == NULL)
+        return 0;
+    wanted.name = bytes_of_message(request->name);
+    wanted.value = bytes_of_message(request->value);
+    wanted.lease = request->lease;
+    return lock_call_begin(call, size, &wanted, &events);
+}
+
+const struct grpc_stream_handler election_campaign_handler = {
+    .answers_once = true,
+    .open = lock_call_open,
+    .message = campaign,
+    .half_close = lock_call_half_close,
+    .gone = lock_call_gone,
+};
+
+/* ---- Proclaim and Resign ---- */
+
+/* Checks the leader in a request of Proclaim or Resign. */
+static enum etcd_error check_leader_key(const struct grpc_call *call,
+                                        const V3electionpb__LeaderKey *leader, size_t size)
+{
+    if (leader == NULL)
+        return ETCD_LEADER_MISSING;
+    if (leader->key.len == 0)
+        return ETCD_EMPTY_KEY;
+    return size > call_services(call)->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
+}
+
+static void proclaim_done(void *argument, int error, decree_slot slot, void *result)
+{
+    const struct kv_result *outcome = lock_call_outcome(argument, error, result);
+
+    (void)slot;
+    if (outcome == NULL)
+        return;
+    if (outcome->succeeded)
+        kv_reply(argument, outcome->revision);
+    else
+        etcd_fail_bare(argument, ETCD_NOT_LEADER);
+}
+
+int election_proclaim_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const V3electionpb__ProclaimRequest *request = grpc_decode(
+        call, &v3electionpb__proclaim_request__descriptor, message, size);
+    struct lock_entry entry = {0};
+    struct lock_command parts;
+    enum etcd_error error;
+
+    if (request == NULL)
+        return 0;
+    error = check_leader_key(call, request->leader, size);
+    if (error != ETCD_OK) {
+        etcd_fail_bare(call, error);
+        return 0;
+    }
+    entry.key = bytes_of_message(request->leader->key);
+    entry.value = bytes_of_message(request->value);
+    entry.lease = request->leader->lease;
+    return kv_propose(call, lock_proclaim(&parts, &entry, request->leader->rev), proclaim_done);
+}
+
+static void resign_done(void *argument, int error, decree_slot slot, void *result)
+{
+    const struct kv_result *outcome = lock_call_outcome(argument, error, result);
+
+    (void)slot;
+    if (outcome != NULL)
+        kv_reply(argument, outcome->revision);
+}
+
+int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const V3electionpb__ResignRequest *request = grpc_decode(
+        call, &v3electionpb__resign_request__descriptor, message, size);
+    struct lock_command parts;
+    enum etcd_error error;
+
+    if (request == NULL)
+        return 0;
+    error = check_leader_key(call, request->leader, size);
+    if (error != ETCD_OK) {
+        etcd_fail_bare(call, error);
+        return 0;
+    }
+    return kv_propose(
+        call, lock_release(&parts, bytes_of_message(request->leader->key), request->leader->rev),
+        resign_done);
+}
+
+/* ---- Leader ---- */
+
+struct question { /* in the state of the call; the name is borrowed from the request */
+    struct kv_bytes name;
+};
+
+static struct question *leader_question_of(struct grpc_call *call)
+{
+    _Static_assert(sizeof(struct question) <= GRPC_STATE_BYTES, "a call has room for it");
+    return (struct question *)(void *)call->state;
+}
+
+static void answer_leader(struct grpc_call *call, const struct lock_prefix *prefix)
+{
+    const struct kv *kv = call_kv(call);
+    struct kv_pair pair;
+
+    if (!rights_enforce(call, lock_prefix_judge(prefix, kv, call_caller(call))))
+        return;
+    if (!lock_first(kv, prefix, &pair)) {
+        etcd_fail_bare(call, ETCD_ELECTION_NO_LEADER);
+        return;
+    }
+    pair_write(kv_reply_begin(call, kv_revision(kv)), 2, &pair, false);
+    grpc_reply_end(call);
+}
+
+static void leader_done(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+    struct kv_bytes name = leader_question_of(call)->name;
+    struct lock_prefix prefix;
+    uint8_t *bytes;
+
+    (void)slot;
+    (void)result;
+    if (!kept_call_resume(call, error))
+        return;
+    bytes = malloc(2 * (name.size + 1));
+    if (bytes == NULL) {
+        etcd_fail_bare(call, ETCD_NO_MEMORY);
+        return;
+    }
+    prefix = lock_prefix_write(bytes, name);
+    answer_leader(call, &prefix);
+    free(bytes);
+}
+
+int election_leader_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    static const struct wire_field fields[] = {{WIRE_BYTES, offsetof(struct question, name)}};
+
+    *leader_question_of(call) = (struct question){{NULL, 0}};
+    if (!wire_read(message, size, fields, 1, leader_question_of(call))) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    return kept_call_read(call, leader_done);
 }

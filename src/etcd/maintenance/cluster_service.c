@@ -9,13 +9,177 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "cluster_listing.h"
+#include "backend.h"
+#include "cluster_spec.h"
 #include "kept_call.h"
 #include "kv_propose.h"
-#include "learner_gate.h"
 #include "method_table.h"
+#include "publisher.h"
 #include "rights.h"
+#include "roster.h"
+#include "rpc.pb-c.h"
+
+/* ---- peer URLs ----
+ *
+ * Between the peer URLs of etcd's API and the contact of a member. Members connect to
+ * the first URL; the others are only listed.
+ */
+
+#define PEER_URLS_MAX 16u
+
+enum peer_urls_verdict {
+    PEER_URLS_VALID = 1,
+    PEER_URLS_INVALID,
+    PEER_URLS_UNSUPPORTED /* a unix socket */
+};
+
+struct peer_urls { /* points into itself */
+    size_t count;
+    char *list[PEER_URLS_MAX];
+    char text[ROSTER_URLS_BYTES];
+};
+
+#define HTTP "http://"
+
+static bool url_has_scheme(const char *url, const char *scheme)
+{
+    return strncmp(url, scheme, strlen(scheme)) == 0;
+}
+
+static enum peer_urls_verdict peer_urls_append(struct roster_contact *contact, const char *url)
+{
+    char error_text[SENTENCE_BYTES];
+    size_t used = strlen(contact->urls);
+    struct cluster_member entry;
+
+    _Static_assert(sizeof(entry.host) == sizeof(contact->host), "a contact has room for any host");
+    if (url_has_scheme(url, "unix:") || url_has_scheme(url, "unixs:"))
+        return PEER_URLS_UNSUPPORTED;
+    if (used + 1 + strlen(url) >= sizeof(contact->urls) ||
+        cluster_member_parse_address(&entry, url, error_text) != 0 ||
+        !(entry.is_https || url_has_scheme(url, HTTP)))
+        return PEER_URLS_INVALID;
+    if (used == 0) {
+        memcpy(contact->host, entry.host, strlen(entry.host) + 1);
+        contact->port = entry.port;
+    } else {
+        contact->urls[used++] = ',';
+    }
+    memcpy(contact->urls + used, url, strlen(url) + 1);
+    return PEER_URLS_VALID;
+}
+
+/* Input is untrusted. The contact gets no name; it is undefined unless the URLs are valid. */
+static enum peer_urls_verdict peer_urls_parse(char *const *urls, size_t count,
+                                              struct roster_contact *contact)
+{
+    enum peer_urls_verdict verdict = PEER_URLS_VALID;
+
+    if (count == 0 || count > PEER_URLS_MAX)
+        return PEER_URLS_INVALID;
+    *contact = (struct roster_contact){.port = 0};
+    for (size_t i = 0; i < count && verdict == PEER_URLS_VALID; i++)
+        verdict = peer_urls_append(contact, urls[i]);
+    return verdict;
+}
+
+static void peer_urls_init(struct peer_urls *urls, const struct roster_contact *contact)
+{
+    char *rest = contact->port == 0 ? NULL : urls->text;
+
+    if (contact->urls[0] != '\0')
+        memcpy(urls->text, contact->urls, sizeof(urls->text));
+    else
+        (void)snprintf(urls->text, sizeof(urls->text),
+                       strchr(contact->host, ':') == NULL ? HTTP "%s:%u" : HTTP "[%s]:%u",
+                       contact->host, (unsigned)contact->port);
+    for (urls->count = 0; rest != NULL && urls->count < PEER_URLS_MAX; urls->count++)
+        urls->list[urls->count] = strsep(&rest, ",");
+}
+
+/* ---- the listing ----
+ *
+ * The members as etcd's API lists them.
+ *
+ * The roster has the members. Their addresses for clients come from what they have published
+ * (publisher.h); until a member has done so, only the member itself knows them.
+ */
+
+#define LISTED_CLIENT_URLS_MAX 16u
+
+struct listed_member {
+    Etcdserverpb__Member message;
+    struct peer_urls peer_urls;
+    char *client_urls[LISTED_CLIENT_URLS_MAX];
+};
+
+struct cluster_listing {
+    size_t count;
+    Etcdserverpb__Member *messages[DECREE_MEMBERS_MAX];
+    struct listed_member members[DECREE_MEMBERS_MAX];
+};
+
+static void listed_member_add_client_url(struct listed_member *listed, const void *url)
+{
+    if (url != NULL && listed->message.n_clienturls < LISTED_CLIENT_URLS_MAX)
+        listed->client_urls[listed->message.n_clienturls++] = (char *)(uintptr_t)url;
+}
+
+/* Both results point into themselves, and borrow from the arguments until the next turn.
+ * Clients take a member without a name for one that has not started. */
+static void listed_member_init(struct listed_member *listed, struct backend *backend,
+                               const struct roster_member *member)
+{
+    const struct kv_member *published = publisher_find(backend->ops->kv(backend),
+                                                       member->public_id);
+    Etcdserverpb__Member *message = &listed->message;
+
+    etcdserverpb__member__init(message);
+    peer_urls_init(&listed->peer_urls, &member->contact);
+    message->id = member->public_id;
+    message->islearner = backend_role_is_learner(backend_role_of(backend, member));
+    message->peerurls = listed->peer_urls.list;
+    message->n_peerurls = listed->peer_urls.count;
+    message->clienturls = listed->client_urls;
+    if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
+        message->name = (char *)(uintptr_t)member->contact.name;
+    else if (published != NULL)
+        message->name = (char *)(uintptr_t)published->name.data;
+    if (published == NULL && member->public_id == backend->member_id)
+        listed_member_add_client_url(listed, backend->client_url);
+    for (size_t i = 0; published != NULL && i < published->url_count; i++)
+        listed_member_add_client_url(listed, published->urls[i].data);
+}
+
+static int cluster_listing_compare(const void *left, const void *right)
+{
+    uint64_t a = (*(Etcdserverpb__Member *const *)left)->id;
+    uint64_t b = (*(Etcdserverpb__Member *const *)right)->id;
+
+    return (a > b) - (a < b);
+}
+
+/* Both results point into themselves, and borrow from the arguments until the next turn.
+ * Founders stay in the order of their settings until the members change. */
+static void cluster_listing_init(struct cluster_listing *listing, struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+
+    listing->count = 0;
+    if (roster == NULL)
+        return;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if ((roster->members[i].flags & ROSTER_REMOVED) != 0)
+            continue;
+        listed_member_init(&listing->members[i], backend, &roster->members[i]);
+        listing->messages[listing->count++] = &listing->members[i].message;
+    }
+    if ((roster->flags & ROSTER_CHANGED) != 0)
+        qsort(listing->messages, listing->count, sizeof(Etcdserverpb__Member *),
+              cluster_listing_compare);
+}
 
 #define LEADER_STEPS_MAX 30u  /* of 10 ms */
 #define ANSWER_MARGIN_MS 100u /* a change ends so long before its call, for the reason to arrive */

@@ -2,19 +2,22 @@
 /* maintenance_service.c -- etcdserverpb.Maintenance: the status of this member, and its alarms.
  *
  *     Alarm       GET: backend.read -> the alarms of the store; else: command -> backend.propose
- *     Hash(KV), MoveLeader, Downgrade    in files of their own
  *     Defragment  does nothing: the store frees what compaction leaves by itself
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "etcd_version.h"
 #include "kept_call.h"
 #include "kv_checks.h"
 #include "kv_propose.h"
-#include "maintenance_inside.h"
+#include "lessor.h"
 #include "method_table.h"
 #include "rights.h"
+#include "rpc.pb-c.h"
+#include "services.h"
 
 /* Reported as the version of the stored data. */
 #define STORAGE_VERSION "3.6.0"
@@ -22,7 +25,7 @@
 #define STATUS_ALARMS_MAX 16u /* in the response of Status */
 #define ALARMS_MAX 1024u      /* that clients can raise */
 
-Etcdserverpb__ResponseHeader maintenance_header(struct grpc_call *call)
+static Etcdserverpb__ResponseHeader maintenance_header(struct grpc_call *call)
 {
     return kv_header_message(call, kv_revision(call_kv(call)));
 }
@@ -208,5 +211,244 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
     if (grpc_decode(call, &etcdserverpb__defragment_request__descriptor, message, size) == NULL)
         return 0;
     grpc_reply(call, &response.base);
+    return 0;
+}
+
+/* ---- Hash and HashKV ----
+ *
+ * They hash this member's own store, as it
+ * is at one moment, read in slices while the store goes on.
+ *
+ * The hashes are decree's own function over the changes in the store, cut to 32 bits. They are
+ * equal on members that hold the same, and have nothing to do with the hashes of an etcd.
+ */
+
+struct hashing {
+    struct deferred_call deferred;
+    struct kv_hasher *hasher;
+    int64_t revision, compacted; /* of the store that is hashed */
+    bool all;                    /* Hash, not HashKV */
+};
+
+static void hash_reply(const struct hashing *hashing)
+{
+    struct grpc_call *call = hashing->deferred.call;
+    Etcdserverpb__ResponseHeader header = maintenance_header(call);
+    Etcdserverpb__HashResponse all = ETCDSERVERPB__HASH_RESPONSE__INIT;
+    Etcdserverpb__HashKVResponse response = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
+
+    all.header = response.header = &header;
+    all.hash = response.hash = (uint32_t)kv_hasher_sum(hashing->hasher);
+    response.compact_revision = hashing->compacted;
+    response.hash_revision = hashing->revision;
+    grpc_reply(call, hashing->all ? &all.base : &response.base);
+}
+
+static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
+{
+    struct hashing *hashing = list_owner(deferred, struct hashing, deferred);
+
+    if (!stop && kv_hasher_step(hashing->hasher))
+        return DEFERRED_WORKS;
+    if (deferred_call_resume(deferred, stop))
+        hash_reply(hashing);
+    kv_hasher_free(hashing->hasher);
+    free(hashing);
+    return DEFERRED_DONE;
+}
+
+/* Revision 0: the newest. */
+static void hash_begin(struct grpc_call *call, int64_t revision, bool all)
+{
+    const struct kv *kv = call_kv(call);
+    struct hashing *hashing = calloc(1, sizeof(*hashing));
+    struct kv_hasher *hasher = NULL;
+    enum kv_error error = hashing == NULL ? KV_OK : kv_hasher_new(kv, revision, &hasher);
+
+    if (hasher == NULL) {
+        etcd_fail(call, error == KV_OK ? ETCD_NO_MEMORY : etcd_error_of_kv(error));
+        free(hashing);
+        return;
+    }
+    *hashing = (struct hashing){.deferred = {.call = call, .step = hash_step},
+                                .hasher = hasher,
+                                .revision = revision > 0 ? revision : kv_revision(kv),
+                                .compacted = kv_compacted(kv),
+                                .all = all};
+    grpc_keep(call);
+    grpc_lift_own_deadline(call);
+    deferred_call_add(&hashing->deferred);
+}
+
+int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    if (grpc_decode(call, &etcdserverpb__hash_request__descriptor, message, size) != NULL)
+        hash_begin(call, 0, true);
+    return 0;
+}
+
+/* Hashes of two members can be compared only if revision and compact_revision are equal: compacted
+ * revisions are not hashed. */
+int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__HashKVRequest *request = grpc_decode(
+        call, &etcdserverpb__hash_kvrequest__descriptor, message, size);
+
+    if (request != NULL)
+        hash_begin(call, request->revision, false);
+    return 0;
+}
+
+/* ---- MoveLeader ----
+ *
+ * Only the leader performs it. First it writes checkpoints of all leases, since no other member
+ * knows how much time they have left, and waits up to a second for these. Then it asks the other
+ * member to begin phase 1, and repeats that twice a second, because the message may be lost. The
+ * call is answered when this member sees the other one lead.
+ */
+
+#define WRITE_STEPS_MAX 100u /* of 10 ms */
+#define ASK_AGAIN_STEPS 50u
+
+struct move {
+    struct deferred_call deferred;
+    struct backend *backend;
+    struct lessor *lessor;
+    uint64_t target;
+    bool has_checkpoints; /* of all leases */
+    unsigned steps;       /* until has_checkpoints, and then since that */
+};
+
+static uint64_t leader_of(struct backend *backend)
+{
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    return status.leader_id;
+}
+
+static void move_reply(struct grpc_call *call)
+{
+    Etcdserverpb__MoveLeaderResponse response = ETCDSERVERPB__MOVE_LEADER_RESPONSE__INIT;
+
+    grpc_reply(call, &response.base);
+}
+
+static void move_advance(struct move *move)
+{
+    if (!move->has_checkpoints) {
+        move->has_checkpoints = lessor_has_checkpointed_all(move->lessor) ||
+                                move->steps++ >= WRITE_STEPS_MAX;
+        if (!move->has_checkpoints)
+            return;
+        move->steps = 0;
+    }
+    if (move->steps++ % ASK_AGAIN_STEPS == 0)
+        move->backend->ops->hand_over(move->backend, move->target);
+}
+
+static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
+{
+    struct move *move = list_owner(deferred, struct move, deferred);
+    bool moved = leader_of(move->backend) == move->target;
+
+    if (!moved && !stop) {
+        move_advance(move);
+        return DEFERRED_WAITS;
+    }
+    if (deferred_call_resume(deferred, !moved))
+        move_reply(deferred->call);
+    free(move);
+    return DEFERRED_DONE;
+}
+
+static bool is_voter(struct backend *backend, uint64_t id)
+{
+    const struct roster_member *member = backend_find_member(backend, id);
+
+    return member != NULL && backend_role_of(backend, member) == BACKEND_VOTER;
+}
+
+static void move_begin(struct grpc_call *call, uint64_t target)
+{
+    struct move *move = calloc(1, sizeof(*move));
+
+    if (move == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    grpc_keep(call);
+    *move = (struct move){.deferred = {.call = call, .step = move_step},
+                          .backend = call_backend(call),
+                          .lessor = call_services(call)->lessor,
+                          .target = target};
+    lessor_checkpoint_all(move->lessor);
+    deferred_call_add(&move->deferred);
+}
+
+int maintenance_move_leader_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct backend *backend = call_backend(call);
+    const Etcdserverpb__MoveLeaderRequest *request = grpc_decode(
+        call, &etcdserverpb__move_leader_request__descriptor, message, size);
+
+    if (request == NULL)
+        return 0;
+    if (leader_of(backend) != backend->member_id)
+        etcd_fail(call, ETCD_NOT_LEADING);
+    else if (!is_voter(backend, request->targetid))
+        etcd_fail(call, ETCD_BAD_TRANSFEREE);
+    else if (request->targetid == backend->member_id)
+        move_reply(call);
+    else
+        move_begin(call, request->targetid);
+    return 0;
+}
+
+/* ---- Downgrade ----
+ *
+ * There is one version of what is stored, and none before it: whatever version is asked for, nobody
+ * can go back to it, and no downgrade is ever under way. The checks come in etcd's order.
+ */
+
+/* A number and what follows it; NULL: there is none. */
+static const char *skip_number(const char *text)
+{
+    size_t digits = strspn(text, "0123456789");
+
+    return digits == 0 || (digits > 1 && text[0] == '0') ? NULL : text + digits;
+}
+
+/* "3.5" or "3.5.2", perhaps with what may follow: "-rc.1", "+build". */
+static bool is_version(const char *text)
+{
+    const char *at = skip_number(text);
+
+    if (at == NULL || *at != '.')
+        return false;
+    at = skip_number(at + 1);
+    if (at == NULL || *at == '\0')
+        return at != NULL;
+    at = *at == '.' ? skip_number(at + 1) : NULL;
+    return at != NULL && (*at == '\0' || *at == '-' || *at == '+');
+}
+
+int maintenance_downgrade_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Etcdserverpb__DowngradeRequest *request = grpc_decode(
+        call, &etcdserverpb__downgrade_request__descriptor, message, size);
+    int action;
+
+    if (request == NULL)
+        return 0;
+    action = (int)request->action;
+    if (action == ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__CANCEL)
+        etcd_fail(call, ETCD_NO_DOWNGRADE);
+    else if (action != ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__VALIDATE &&
+             action != ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__ENABLE)
+        etcd_fail(call, ETCD_UNKNOWN_METHOD);
+    else
+        etcd_fail(call,
+                  is_version(request->version) ? ETCD_DOWNGRADE_TARGET : ETCD_DOWNGRADE_FORMAT);
     return 0;
 }

@@ -9,7 +9,6 @@
  */
 #include <assert.h>
 #include <stdio.h>
-
 #include <uv.h>
 
 #include "kept_call.h"
@@ -17,8 +16,8 @@
 #include "register.pb-c.h"
 #include "register_errors.h"
 #include "register_load.h"
-#include "register_service.h"
 #include "rights.h"
+#include "services.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -124,9 +123,10 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
                                         key.len > UINT32_MAX ? UINT32_MAX : (uint32_t)key.len};
 }
 
-/* Sends the request to the registers, with a copy of value, which may be NULL. */
-int register_ask(struct grpc_call *call, struct decree_register_request *request,
-                 const ProtobufCBinaryData *value, decree_register_done *done)
+/* Checks the key and the caller's rights, and sends the request to the registers. Returns as a handler does.
+ * Sends the request to the registers, with a copy of value, which may be NULL. */
+static int register_ask(struct grpc_call *call, struct decree_register_request *request,
+                        const ProtobufCBinaryData *value, decree_register_done *done)
 {
     int error;
 
@@ -346,4 +346,34 @@ int register_compact_call(struct grpc_call *call, const uint8_t *message, size_t
     request.key = key_of(wire->key);
     request.version = core_version(wire->version);
     return register_ask(call, &request, NULL, compact_done);
+}
+
+/* ---- Delete: an absent key is no error, as in etcd's DeleteRange ---- */
+
+static void delete_done(void *argument, const struct decree_register_answer *answer)
+{
+    Decree__V1__RegisterDeleteResponse response = DECREE__V1__REGISTER_DELETE_RESPONSE__INIT;
+    struct grpc_call *call = argument;
+    bool was_absent = answer->error == DECREE_NOT_FOUND;
+
+    if (!register_resume(call, was_absent ? 0 : answer->error, true))
+        return;
+    if (!was_absent) {
+        assert(answer->version_count == 1);
+        response.deleted = true;
+        response.version = answer->versions[0].version - 1; /* the core counts from 1 */
+    }
+    grpc_reply(call, &response.base);
+}
+
+int register_delete_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct decree_register_request request = {.operation = DECREE_REGISTER_DELETE};
+    const Decree__V1__RegisterDeleteRequest *wire = grpc_decode(
+        call, &decree__v1__register_delete_request__descriptor, message, size);
+
+    if (wire == NULL)
+        return 0;
+    request.key = (struct decree_register_key){wire->key.data, (uint32_t)wire->key.len};
+    return register_ask(call, &request, NULL, delete_done);
 }

@@ -25,6 +25,10 @@ struct rights { /* all zero before the barrier is started */
  * calls it again for that message, which may come much later, and returns FULL on false. */
 bool rights_admit(struct grpc_call *call);
 
+/* Returns true, after it has answered the call, if this member is a learner. Handlers call it too,
+ * if a learner serves their method for some requests only. */
+bool learner_gate_refuses(struct grpc_call *call);
+
 /* ---- verdicts, by the store as it is now; they judge the user, and not its token ---- */
 
 enum etcd_error rights_on_method(const struct grpc_call *call);

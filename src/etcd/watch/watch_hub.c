@@ -5,9 +5,408 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "index_leaf.h"
 #include "memory_budget.h"
 #include "rights.h"
 #include "watch_hub_inside.h"
+
+/* ---- places ----
+ *
+ * Moves watchers from one place to another; see watch_hub.h.
+ *
+ * A set of machines/kv/watch.h cannot fail for want of memory. So the hub allocates the block that the set
+ * may need before it adds a watch; if there is no memory, the stream ends.
+ */
+
+#define RANGE_BYTES_MAX 256u /* of a range in a set, without its keys */
+
+static void *resize_of_sets(void *context, void *memory, size_t size)
+{
+    struct watch_hub *hub = context;
+    void *block = hub->spare;
+
+    if (size == 0) {
+        free(memory);
+        return NULL;
+    }
+    assert(memory == NULL);
+    assert(size <= hub->spare_size);
+    hub->spare = NULL;
+    hub->spare_size = 0;
+    return block;
+}
+
+static void group_init(struct watch_hub *hub, struct watch_group *group, uint64_t seed)
+{
+    watch_set_init(&group->set, &hub->allocator);
+    group->set.seed = seed;
+    list_init(&group->members);
+}
+
+static void hub_places_init(struct watch_hub *hub, uint64_t seed)
+{
+    hub->allocator = (struct allocator){.context = hub, .resize = resize_of_sets};
+    group_init(hub, &hub->synced, seed);
+    group_init(hub, &hub->behind, seed);
+    list_init(&hub->waiting);
+    list_init(&hub->large.watchers);
+    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
+    hub->store_changes = hub->backend->store_changes;
+}
+
+static struct watch_group *group_of(struct watch_hub *hub, enum watcher_place place)
+{
+    assert(place == WATCHER_SYNCED || place == WATCHER_BEHIND);
+    return place == WATCHER_SYNCED ? &hub->synced : &hub->behind;
+}
+
+void hub_leave(struct watcher *watcher)
+{
+    struct watch_hub *hub = watcher->stream->hub;
+
+    if (hub->large.served == watcher)
+        hub->large.served = NULL;
+    if (watcher->watch.range != NULL)
+        watch_remove(&group_of(hub, watcher->place)->set, &watcher->watch);
+    list_remove(&watcher->place_link);
+}
+
+static bool take_spare(struct watch_hub *hub, const struct watcher *watcher)
+{
+    size_t size = RANGE_BYTES_MAX + watcher->key_size + watcher->range_end_size;
+
+    if (hub->spare_size >= size)
+        return true;
+    free(hub->spare);
+    hub->spare = malloc(size);
+    hub->spare_size = hub->spare != NULL ? size : 0;
+    return hub->spare != NULL;
+}
+
+static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum watcher_place place)
+{
+    struct watch_group *group = group_of(hub, place);
+
+    assert(watcher->watch.range == NULL);
+    if (group == hub->large.group && watcher->next <= hub->large.revision) {
+        hub_enter_large(hub, watcher); /* some of the changes were visited already */
+        return;
+    }
+    if (!take_spare(hub, watcher)) {
+        hub_block(watcher); /* until the stream is closed */
+        hub_fail_stream(watcher->stream, DECREE_NOMEM);
+        return;
+    }
+    watcher->place = place;
+    list_append(&group->members, &watcher->place_link);
+    watch_add(&group->set, &watcher->watch, watcher_key(watcher), watcher_range_end(watcher));
+}
+
+void hub_place(struct watch_hub *hub, struct watcher *watcher)
+{
+    int64_t next = watcher->next;
+
+    hub_leave(watcher);
+    if (next == 0 || next > hub_revision(hub)) {
+        enter_group(hub, watcher, WATCHER_SYNCED);
+        return;
+    }
+    if (hub->large.group == &hub->behind) {
+        hub_wait(hub, watcher);
+        return;
+    }
+    if (list_alone(&hub->behind.members))
+        hub->behind.next = next;
+    if (next >= hub->behind.next) {
+        enter_group(hub, watcher, WATCHER_BEHIND);
+        tasks_add(hub->tasks, &hub->history);
+    } else {
+        hub_wait(hub, watcher);
+    }
+}
+
+static struct watcher *first_of(const struct list_link *place)
+{
+    return list_owner(place->next, struct watcher, place_link);
+}
+
+/* Another store has taken the place of the one that the watches know. What the synced watches lack
+ * may be much, or compacted, so they read it from history like all others that are behind. */
+static void hub_change_store(struct watch_hub *hub)
+{
+    int64_t next = hub->synced.next;
+    struct list_link members;
+
+    hub->store_changes = hub->backend->store_changes;
+    hub_stop_large(hub);
+    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
+    list_init(&members);
+    list_move_all(&members, &hub->synced.members);
+    while (!list_alone(&members)) {
+        struct watcher *watcher = first_of(&members);
+
+        if (watcher->next < next) {
+            watcher->next = next;
+            watcher->next_sub = 0;
+        }
+        hub_place(hub, watcher);
+    }
+}
+
+void hub_block(struct watcher *watcher)
+{
+    hub_leave(watcher);
+    watcher->place = WATCHER_BLOCKED;
+    list_append(&watcher->stream->blocked, &watcher->place_link);
+}
+
+void hub_wait(struct watch_hub *hub, struct watcher *watcher)
+{
+    hub_leave(watcher);
+    watcher->place = WATCHER_WAITING;
+    list_append(&hub->waiting, &watcher->place_link);
+    tasks_add(hub->tasks, &hub->history);
+}
+
+/* Moves the members of the group to the synced ones. */
+static void hub_promote(struct watch_hub *hub, struct watch_group *group)
+{
+    assert(group->next == hub->synced.next);
+    while (!list_alone(&group->members)) {
+        struct watcher *watcher = first_of(&group->members);
+
+        hub_leave(watcher);
+        enter_group(hub, watcher, WATCHER_SYNCED);
+    }
+}
+
+/* Moves all that wait to those behind, of which there are none. */
+static void hub_begin_sweep(struct watch_hub *hub)
+{
+    struct list_link waiting;
+
+    assert(list_alone(&hub->behind.members));
+    hub->behind.next = INT64_MAX;
+    for (struct list_link *at = hub->waiting.next; at != &hub->waiting; at = at->next) {
+        const struct watcher *watcher = list_owner(at, struct watcher, place_link);
+
+        if (watcher->next < hub->behind.next)
+            hub->behind.next = watcher->next;
+    }
+    list_init(&waiting);
+    list_move_all(&waiting, &hub->waiting);
+    while (!list_alone(&waiting)) {
+        struct watcher *watcher = first_of(&waiting);
+
+        hub_leave(watcher);
+        enter_group(hub, watcher, WATCHER_BEHIND);
+    }
+}
+
+/* ---- the requests of a stream, and their answers ---- */
+
+#define INVALID_ID (-1) /* of a watch that could not be made, and of progress of a whole stream */
+
+struct response_header hub_header(const struct watch_hub *hub, int64_t revision)
+{
+    struct backend *backend = hub->backend;
+
+    return (struct response_header){backend->cluster_id, backend->member_id, revision,
+                                    backend->ops->term(backend)};
+}
+
+/* A response without events. Errors as watch_sink.send. */
+static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
+{
+    struct byte_buffer *out = &stream->hub->out;
+
+    byte_buffer_reset(out, SIZE_MAX);
+    watch_response_write(out, response);
+    return out->failed ? DECREE_NOMEM : stream->sink->send(stream, out->data, out->size);
+}
+
+void hub_fail_stream(struct watch_stream *stream, int error)
+{
+    assert(error != DECREE_FULL);
+    if (error != DECREE_CLOSED)
+        stream->sink->fail(stream, ETCD_NO_MEMORY);
+}
+
+static void hub_free_watcher(struct watcher *watcher)
+{
+    hub_leave(watcher);
+    list_remove(&watcher->stream_link);
+    watcher_ids_remove(&watcher->stream->ids, watcher);
+    free(watcher);
+}
+
+/* ---- requests ---- */
+
+static bool is_empty_range(const struct watch_request *request)
+{
+    const struct kv_bytes *end = &request->range_end;
+
+    if (end->size == 0 || (end->size == 1 && end->data[0] == 0))
+        return false;
+    return key_compare(request->key, *end) >= 0;
+}
+
+/* etcd's words for why there can be no such watch; NULL: there can. */
+static const char *refusal(const struct watch_stream *stream, const struct watch_request *request)
+{
+    if (request->start_revision < 0)
+        return "etcdserver: mvcc: required revision has been compacted";
+    if (request->refusal != NULL)
+        return request->refusal;
+    if (is_empty_range(request))
+        return "mvcc: watcher range is empty";
+    if (request->id != 0 && watcher_ids_find(&stream->ids, request->id) != NULL)
+        return "mvcc: duplicate watch ID provided on the WatchStream";
+    return NULL;
+}
+
+static int64_t choose_id(struct watch_stream *stream)
+{
+    while (watcher_ids_find(&stream->ids, stream->next_id) != NULL)
+        stream->next_id++;
+    return stream->next_id;
+}
+
+/* The store may be ahead of the watches while it writes a large deletion. A watch that begins now
+ * gets none of its changes. */
+static int64_t first_revision(const struct watch_stream *stream,
+                              const struct watch_request *request)
+{
+    struct backend *backend = stream->hub->backend;
+
+    return request->start_revision != 0 ? request->start_revision
+                                        : kv_revision(backend->ops->kv(backend)) + 1;
+}
+
+static void add_watcher(struct watch_stream *stream, const struct watch_request *request,
+                        int64_t id)
+{
+    struct watcher *watcher = watcher_new(stream, request, id, first_revision(stream, request));
+
+    if (watcher == NULL || !watcher_ids_add(&stream->ids, watcher)) {
+        free(watcher);
+        hub_fail_stream(stream, DECREE_NOMEM);
+        return;
+    }
+    if (request->id == 0)
+        stream->next_id++;
+    list_append(&stream->watchers, &watcher->stream_link);
+    hub_place(stream->hub, watcher);
+}
+
+/* The answer goes out first: it comes before the watch's events. */
+static int create(struct watch_stream *stream, const struct watch_request *request)
+{
+    struct watch_request complete = *request;
+    struct watch_response response = {.created = true, .id = INVALID_ID};
+    int error;
+
+    complete.key = watch_request_key(request);
+    response.header = hub_header(stream->hub, request->start_revision != 0
+                                                  ? hub_revision(stream->hub)
+                                                  : first_revision(stream, request) - 1);
+    response.cancel_reason = refusal(stream, &complete);
+    response.cancelled = response.cancel_reason != NULL;
+    if (!response.cancelled)
+        response.id = request->id != 0 ? request->id : choose_id(stream);
+    error = hub_respond(stream, &response);
+    if (error == 0 && !response.cancelled)
+        add_watcher(stream, &complete, response.id);
+    return error;
+}
+
+static int cancel(struct watch_stream *stream, int64_t id)
+{
+    struct watcher *watcher = watcher_ids_find(&stream->ids, id);
+    struct watch_response response = {.id = id, .cancelled = true};
+    int error;
+
+    if (watcher == NULL)
+        return 0;
+    response.header = hub_header(stream->hub, hub_revision(stream->hub));
+    error = hub_respond(stream, &response);
+    if (error == 0)
+        hub_free_watcher(watcher);
+    return error;
+}
+
+/* Answered only if it is true of every watch; the client asks again. */
+static int report_progress(struct watch_stream *stream)
+{
+    struct watch_hub *hub = stream->hub;
+    struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
+                                      .id = INVALID_ID};
+
+    if (list_alone(&stream->watchers))
+        return 0;
+    for (struct list_link *at = stream->watchers.next; at != &stream->watchers; at = at->next)
+        if (!hub_is_current(hub, list_owner(at, struct watcher, stream_link)))
+            return 0;
+    return hub_respond(stream, &response);
+}
+
+static int obey(struct watch_stream *stream, const struct watch_request *request)
+{
+    switch (request->kind) {
+    case WATCH_CREATE:
+        return create(stream, request);
+    case WATCH_CANCEL:
+        return cancel(stream, request->id);
+    case WATCH_PROGRESS:
+        return report_progress(stream);
+    case WATCH_REQUEST_NONE:
+        break;
+    }
+    return 0;
+}
+
+int watch_stream_request(struct watch_stream *stream, const struct watch_request *request)
+{
+    int error;
+
+    watch_hub_turn(stream->hub);
+    error = obey(stream, request);
+    stream->request_waits = error == DECREE_FULL;
+    if (error == 0 || error == DECREE_FULL)
+        return error;
+    hub_fail_stream(stream, error);
+    return 0;
+}
+
+/* ---- the stream ---- */
+
+void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
+                       const struct watch_sink *sink)
+{
+    *stream = (struct watch_stream){.hub = hub, .sink = sink, .ids.seed = hub->synced.set.seed};
+    list_init(&stream->hub_link);
+    list_init(&stream->watchers);
+    list_init(&stream->blocked);
+    list_append(&hub->streams, &stream->hub_link);
+}
+
+void watch_stream_writable(struct watch_stream *stream)
+{
+    struct list_link blocked;
+
+    list_init(&blocked);
+    list_move_all(&blocked, &stream->blocked);
+    while (!list_alone(&blocked))
+        hub_place(stream->hub, list_owner(blocked.next, struct watcher, place_link));
+}
+
+void watch_stream_close(struct watch_stream *stream)
+{
+    while (!list_alone(&stream->watchers))
+        hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
+    assert(list_alone(&stream->blocked));
+    list_remove(&stream->hub_link);
+}
 
 #define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
 #define KEPT_BYTES (2u * 1024 * 1024)     /* of the response buffer, between two responses */
@@ -337,4 +736,30 @@ void watch_hub_free(struct watch_hub *hub)
     byte_buffer_release(&hub->head);
     free(hub->spare);
     free(hub);
+}
+
+/* ---- metrics ---- */
+
+static uint64_t count_links(const struct list_link *list)
+{
+    uint64_t count = 0;
+
+    for (const struct list_link *link = list->next; link != list; link = link->next)
+        count++;
+    return count;
+}
+
+void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats)
+{
+    *ret_stats = (struct watch_stats){.events = hub->events};
+    ret_stats->behind = count_links(&hub->waiting) + count_links(&hub->behind.members) +
+                        count_links(&hub->large.watchers);
+    for (const struct list_link *link = hub->streams.next; link != &hub->streams;
+         link = link->next) {
+        const struct watch_stream *stream = list_owner(link, struct watch_stream, hub_link);
+
+        ret_stats->streams++;
+        ret_stats->watchers += stream->ids.count;
+        ret_stats->behind += count_links(&stream->blocked);
+    }
 }

@@ -58,25 +58,14 @@ static inline int64_t hub_revision(const struct watch_hub *hub)
     return hub->synced.next - 1;
 }
 
-/* watch_places.c: a watcher is in one place; a new one, and one that is about to be freed, is in
+/* A watcher is in one place; a new one, and one that is about to be freed, is in
  * none. */
-void hub_places_init(struct watch_hub *hub, uint64_t seed);
 void hub_leave(struct watcher *watcher);
 
 /* Moves it to the place that follows from the next revision that it gets. */
 void hub_place(struct watch_hub *hub, struct watcher *watcher);
 void hub_block(struct watcher *watcher);
 void hub_wait(struct watch_hub *hub, struct watcher *watcher);
-
-/* Another store has taken the place of the one that the watches know. What the synced watches lack
- * may be much, or compacted, so they read it from history like all others that are behind. */
-void hub_change_store(struct watch_hub *hub);
-
-/* Moves the members of the group to the synced ones. */
-void hub_promote(struct watch_hub *hub, struct watch_group *group);
-
-/* Moves all that wait to those behind, of which there are none. */
-void hub_begin_sweep(struct watch_hub *hub);
 
 /* watch_large.c: returns true if the next revision of the group has very many changes. The group waits
  * there until hub_large_turn() has moved it on. */
@@ -95,9 +84,6 @@ void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
 void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
                         struct spool *spool);
 
-/* watch_stream.c: a response without events. Errors as watch_sink.send. */
-int hub_respond(struct watch_stream *stream, const struct watch_response *response);
-void hub_free_watcher(struct watcher *watcher);
 struct response_header hub_header(const struct watch_hub *hub, int64_t revision);
 
 /* Ends the stream after an error of send(), which is not FULL. */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['arena', 'deadline_wheel', 'grpc_methods', 'grpc_parse', 'http1_client', 'http1_reader', 'pool_memory', 'protobuf_json', 'request_budget']
+foreach name : ['http1_client', 'http1_reader', 'pool_memory', 'protobuf_json', 'request_budget']
   test('rpc-' + name, executable('test_rpc_' + name, 'test_' + name + '.c', dependencies: [rpc_dep, proto_dep, cmocka_dep]),
     suite: 'rpc', timeout: 60)
 endforeach

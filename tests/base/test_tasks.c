@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: MIT */
+/* test_tasks.c -- the order of tasks, the budget of a turn, the time of the next turn, and the stop. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <string.h>
+
+#include "tasks.h"
+
+#define MS_NS UINT64_C(1000000)
+
+static struct world {
+    struct tasks tasks;
+    struct worker {
+        struct task task;
+        unsigned runs_left;
+        uint64_t cost_ns;
+    } workers[3];
+    uint64_t now_ns;
+    unsigned wakes;
+    char trace[32]; /* a, b, c: a worker has run; A, B, C: it was dropped */
+} world;
+
+static uint64_t read_ns(void *context)
+{
+    return ((struct world *)context)->now_ns;
+}
+
+static uint64_t read_ms(void *context)
+{
+    return read_ns(context) / MS_NS;
+}
+
+static void wake(void *context)
+{
+    ((struct world *)context)->wakes++;
+}
+
+static void run(struct task *task)
+{
+    struct worker *worker = list_owner(task, struct worker, task);
+
+    world.trace[strlen(world.trace)] = (char)('a' + (worker - world.workers));
+    world.now_ns += worker->cost_ns;
+    if (worker->runs_left-- > 1)
+        tasks_add(&world.tasks, task);
+}
+
+static void drop(struct task *task)
+{
+    world.trace[strlen(world.trace)] = (char)('A' + (list_owner(task, struct worker, task) -
+                                                     world.workers));
+}
+
+static struct task *task_of(char name)
+{
+    return &world.workers[name - 'a'].task;
+}
+
+static void open_world(uint32_t steps_max)
+{
+    world = (struct world){.now_ns = 1000 * MS_NS};
+    tasks_init(&world.tasks, &(struct task_clock){&world, read_ms, read_ns, wake}, steps_max);
+    for (size_t i = 0; i < 3; i++) {
+        task_init(&world.workers[i].task, run, drop);
+        world.workers[i].runs_left = 1;
+    }
+}
+
+static const char *turn(void)
+{
+    memset(world.trace, 0, sizeof(world.trace));
+    tasks_turn(&world.tasks);
+    return world.trace;
+}
+
+static void test_a_round_runs_each_task_once_in_order(void **state)
+{
+    (void)state;
+    open_world(0);
+    world.workers[1].runs_left = 2;
+    tasks_add(&world.tasks, task_of('b'));
+    tasks_add(&world.tasks, task_of('a'));
+    tasks_add(&world.tasks, task_of('b'));
+    assert_int_equal(world.wakes, 1);
+    assert_string_equal(turn(), "ba");
+    assert_int_equal(tasks_next_ms(&world.tasks), 0);
+    assert_string_equal(turn(), "b");
+    assert_true(tasks_next_ms(&world.tasks) == TASKS_NEVER);
+}
+
+static void test_the_budget_ends_a_turn_and_starves_nobody(void **state)
+{
+    (void)state;
+    for (uint32_t steps_max = 0; steps_max <= 2; steps_max += 2) {
+        open_world(steps_max);
+        for (char name = 'a'; name <= 'c'; name++) {
+            world.workers[name - 'a'].runs_left = 2;
+            world.workers[name - 'a'].cost_ns = steps_max == 0 ? 600000 : 0;
+            tasks_add(&world.tasks, task_of(name));
+        }
+        assert_string_equal(turn(), "ab");
+        assert_int_equal(tasks_next_ms(&world.tasks), 0);
+        assert_string_equal(turn(), "c");
+        assert_string_equal(turn(), "ab");
+    }
+}
+
+static void test_waiting_tasks_cause_no_early_turn(void **state)
+{
+    (void)state;
+    open_world(0);
+    tasks_add_in(&world.tasks, task_of('a'), 50);
+    tasks_add_in(&world.tasks, task_of('b'), 30);
+    assert_int_equal(world.wakes, 2);
+    tasks_add_later(&world.tasks, task_of('c'));
+    assert_int_equal(tasks_next_ms(&world.tasks), 1030);
+    assert_string_equal(turn(), "c");
+    tasks_poll(&world.tasks, task_of('c'));
+    assert_int_equal(tasks_next_ms(&world.tasks), 1000 + TASKS_POLL_MS);
+    assert_string_equal(turn(), "");
+    world.now_ns += 30 * MS_NS;
+    assert_string_equal(turn(), "bc");
+    assert_int_equal(tasks_next_ms(&world.tasks), 1050);
+    task_cancel(task_of('a'));
+    assert_true(tasks_next_ms(&world.tasks) == TASKS_NEVER);
+}
+
+static void test_a_stop_drops_all_that_do_not_outlast_it(void **state)
+{
+    (void)state;
+    open_world(0);
+    task_of('c')->outlasts_stop = true;
+    tasks_add(&world.tasks, task_of('a'));
+    tasks_add_in(&world.tasks, task_of('b'), 5);
+    tasks_poll(&world.tasks, task_of('c'));
+    tasks_stop(&world.tasks);
+    tasks_poll(&world.tasks, task_of('a'));
+    assert_string_equal(world.trace, "ABA");
+    assert_string_equal(turn(), "c");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_round_runs_each_task_once_in_order),
+        cmocka_unit_test(test_the_budget_ends_a_turn_and_starves_nobody),
+        cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
+        cmocka_unit_test(test_a_stop_drops_all_that_do_not_outlast_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: MIT */
+/* test_grpc_local.c -- calls from inside the process, by a clock of the test's: deadlines, cancelling, and
+ * streams that are held back in both directions. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <decree/error.h>
+
+#include "grpc_local.h"
+#include "rpc.pb-c.h"
+
+static struct world {
+    uint64_t now_ms;
+    struct tasks tasks;
+    struct grpc_server *server;
+    struct grpc_call *call;
+    bool is_deaf, is_gone, has_ended;
+    enum grpc_status status;
+    char heard[8];
+} world;
+
+static uint64_t read_ms(void *context)
+{
+    return ((struct world *)context)->now_ms;
+}
+
+static uint64_t read_ns(void *context)
+{
+    return read_ms(context) * 1000000;
+}
+
+static bool admit(struct grpc_call *call)
+{
+    world.call = call;
+    return true;
+}
+
+static int hold(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    (void)message;
+    (void)size;
+    grpc_keep(call);
+    return 0;
+}
+
+static void echo_open(struct grpc_call *call)
+{
+    assert_ptr_equal(call, world.call);
+}
+
+static void echo_half_close(struct grpc_call *call)
+{
+    grpc_stream_end(call, GRPC_OK, "");
+}
+
+static void echo_gone(struct grpc_call *call)
+{
+    world.is_gone = !grpc_is_awaited(call);
+}
+
+static int open_world(void **state)
+{
+    static const struct grpc_stream_handler ECHO = {.open = echo_open,
+                                                    .message = grpc_stream_send,
+                                                    .half_close = echo_half_close,
+                                                    .writable = grpc_stream_resume,
+                                                    .gone = echo_gone};
+    static const ProtobufCServiceDescriptor *const SERVICES[] = {
+        &etcdserverpb__kv__descriptor, &etcdserverpb__watch__descriptor, NULL};
+    static const struct grpc_route UNARY[] = {{"/etcdserverpb.KV/Put", hold}, {NULL, NULL}};
+    static const struct grpc_stream_route STREAMS[] = {{"/etcdserverpb.Watch/Watch", &ECHO},
+                                                       {NULL, NULL}};
+    static const struct grpc_route *const ROUTES[] = {UNARY, NULL};
+    static const struct grpc_stream_route *const STREAM_ROUTES[] = {STREAMS, NULL};
+    const struct grpc_options options = {.services = SERVICES,
+                                         .routes = ROUTES,
+                                         .stream_routes = STREAM_ROUTES,
+                                         .admit = admit,
+                                         .request_timeout_ms = 1000,
+                                         .stream_unsent_bytes_max = 8};
+
+    (void)state;
+    world = (struct world){.now_ms = 5000};
+    tasks_init(&world.tasks, &(struct task_clock){&world, read_ms, read_ns, NULL}, 0);
+    return grpc_server_new(&world.server, &world.tasks, &options);
+}
+
+static int close_world(void **state)
+{
+    (void)state;
+    grpc_server_free(world.server);
+    return 0;
+}
+
+/* Gives turns only when the tasks ask for them. */
+static void pass(uint64_t ms)
+{
+    uint64_t end_ms = world.now_ms + ms;
+
+    while (tasks_next_ms(&world.tasks) <= end_ms) {
+        if (tasks_next_ms(&world.tasks) > world.now_ms)
+            world.now_ms = tasks_next_ms(&world.tasks);
+        tasks_turn(&world.tasks);
+    }
+    world.now_ms = end_ms;
+}
+
+static void on_ended(void *context, enum grpc_status status, const char *text)
+{
+    (void)context;
+    (void)text;
+    assert_false(world.has_ended);
+    world.has_ended = true;
+    world.status = status;
+}
+
+static void on_done(void *context, enum grpc_status status, const char *text,
+                    const uint8_t *message, size_t size)
+{
+    (void)message;
+    (void)size;
+    on_ended(context, status, text);
+}
+
+static int on_message(void *context, const uint8_t *message, size_t size)
+{
+    (void)context;
+    if (world.is_deaf)
+        return DECREE_FULL;
+    memcpy(world.heard + strlen(world.heard), message, size);
+    return 0;
+}
+
+static struct grpc_local *begin_put(uint64_t timeout_ms)
+{
+    const struct grpc_local_request request = {
+        .path = "/etcdserverpb.KV/Put", .timeout_ms = timeout_ms, .done = on_done};
+    struct grpc_local *local;
+
+    world.has_ended = false;
+    assert_int_equal(grpc_local_begin(&local, world.server, &request), 0);
+    return local;
+}
+
+static void assert_ends_after(uint64_t ms, enum grpc_status status)
+{
+    pass(ms);
+    assert_false(world.has_ended);
+    pass(100);
+    assert_true(world.has_ended);
+    assert_int_equal(world.status, status);
+    assert_false(grpc_resume(world.call));
+}
+
+static void test_the_earlier_deadline_ends_a_call(void **state)
+{
+    (void)state;
+    (void)begin_put(300);
+    assert_ends_after(300, GRPC_DEADLINE_EXCEEDED);
+    (void)begin_put(3000);
+    assert_ends_after(999, GRPC_UNAVAILABLE);
+    (void)begin_put(3000);
+    grpc_lift_own_deadline(world.call);
+    assert_ends_after(3000, GRPC_DEADLINE_EXCEEDED);
+}
+
+static void test_a_cancelled_call_lives_while_it_is_kept(void **state)
+{
+    (void)state;
+    grpc_local_cancel(begin_put(0));
+    pass(2000);
+    assert_false(world.has_ended);
+    assert_false(grpc_resume(world.call));
+}
+
+static struct grpc_local *begin_deaf_stream(void)
+{
+    static const struct grpc_local_events EVENTS = {on_message, on_ended};
+    const struct grpc_local_request request = {.path = "/etcdserverpb.Watch/Watch",
+                                               .stays_open = true};
+    struct grpc_local *local;
+
+    world.is_deaf = true;
+    assert_int_equal(grpc_local_stream(&local, world.server, &request, &EVENTS), 0);
+    for (const char *at = "abc"; *at != '\0'; at++)
+        assert_int_equal(grpc_local_send(local, at, 1), 0);
+    return local;
+}
+
+static void test_a_stream_that_is_held_back_loses_nothing(void **state)
+{
+    struct grpc_local *local = begin_deaf_stream();
+
+    (void)state;
+    grpc_local_half_close(local);
+    pass(2000);
+    assert_true(grpc_is_awaited(world.call));
+    world.is_deaf = false;
+    grpc_local_writable(local);
+    pass(0);
+    assert_string_equal(world.heard, "abc");
+    assert_true(world.is_gone && world.has_ended);
+    assert_int_equal(world.status, GRPC_OK);
+}
+
+static void test_a_stop_ends_a_stream_that_nobody_reads(void **state)
+{
+    (void)state;
+    (void)begin_deaf_stream();
+    pass(0);
+    grpc_end_streams(world.server);
+    pass(0);
+    assert_false(world.has_ended);
+    grpc_locals_end_all(world.server);
+    assert_true(world.is_gone && world.has_ended);
+    assert_int_equal(world.status, GRPC_UNAVAILABLE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_the_earlier_deadline_ends_a_call),
+        TEST(test_a_cancelled_call_lives_while_it_is_kept),
+        TEST(test_a_stream_that_is_held_back_loses_nothing),
+        TEST(test_a_stop_ends_a_stream_that_nobody_reads),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
