@@ -451,11 +451,9 @@ static int open_front(struct member *member, char *error_text)
         .answer_bytes_max = (size_t)budget->answers,
         .connection_answer_bytes_max = (size_t)budget->connection_answers,
         .request_ms = options->settings.request_read_ms};
-    struct etcd_front_options front = {
+    struct etcd_options etcd = {
         .backend = &member->backend.base,
         .logger = options->logger,
-        .limits = &limits,
-        .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
         .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
         .election_ms = election_ms,
         .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
@@ -463,14 +461,19 @@ static int open_front(struct member *member, char *error_text)
         .request_bytes_max = options->settings.request_bytes_max,
         .txn_ops_max = options->settings.txn_ops_max,
         .shared_flags = options->shared_flags,
+        .auth = options->auth,
+        .compaction = options->compaction,
+    };
+    struct etcd_front_options front = {
+        .etcd = etcd,
+        .limits = &limits,
+        .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
         .client_tls = member->tls.clients.context,
         .peer_tls = member->tls.peers.context,
         .cors = options->settings.cors,
         .host_whitelist = options->settings.host_whitelist,
         .console = options->console,
         .data_dir = options->data_dir,
-        .auth = options->auth,
-        .compaction = options->compaction,
     };
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 

@@ -51,7 +51,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
     struct auth_options auth;
-    const char *shared_flags; /* see etcd_front_options.h */
+    const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
 };
 

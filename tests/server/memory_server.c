@@ -204,21 +204,21 @@ int main(int argc, char **argv)
     struct program *program = calloc(1, sizeof(*program));
     struct http2_limits limits = {.request_bytes_max = option(argv, "budget")};
     struct etcd_front_options options = {
-        .backend = &program->backend.base, .logger = &logger, .limits = &limits};
+        .etcd = {.backend = &program->backend.base, .logger = &logger}, .limits = &limits};
     struct kv_options store = {.resize = resize_of_store};
     uint16_t port = (uint16_t)option(argv, "port");
     char error_text[SENTENCE_BYTES];
     int error;
 
     (void)argc;
-    options.auth = auth_options_of(argv);
+    options.etcd.auth = auth_options_of(argv);
     store.keys_per_step = (uint32_t)option(argv, "step");
-    options.request_timeout_ms = (uint32_t)option(argv, "timeout");
+    options.etcd.request_timeout_ms = (uint32_t)option(argv, "timeout");
     options.cors = text_option(argv, "cors");
     options.host_whitelist = text_option(argv, "hosts");
-    options.watch_progress_ms = (uint32_t)option(argv, "progress");
-    options.election_ms = (uint32_t)option(argv, "election");
-    options.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
+    options.etcd.watch_progress_ms = (uint32_t)option(argv, "progress");
+    options.etcd.election_ms = (uint32_t)option(argv, "election");
+    options.etcd.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
     signal(SIGPIPE, SIG_IGN);
     etcd_front_raise_descriptors();
     uv_loop_init(&program->loop);

@@ -42,17 +42,17 @@ int health_check_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
 int health_list_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    static char WHOLE[] = "";
+    char whole[] = "";
     Grpc__Health__V1__HealthListResponse response = GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__INIT;
     Grpc__Health__V1__HealthListResponse__StatusesEntry entry =
         GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__STATUSES_ENTRY__INIT;
     Grpc__Health__V1__HealthListResponse__StatusesEntry *entries[] = {&entry};
-    Grpc__Health__V1__HealthCheckResponse status = status_of(WHOLE);
+    Grpc__Health__V1__HealthCheckResponse status = status_of(whole);
 
     if (grpc_decode(call, &grpc__health__v1__health_list_request__descriptor, message, size) ==
         NULL)
         return 0;
-    entry.key = WHOLE;
+    entry.key = whole;
     entry.value = &status;
     response.n_statuses = 1;
     response.statuses = entries;

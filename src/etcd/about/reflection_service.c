@@ -58,9 +58,7 @@ static void answer_error(struct answer *answer, enum grpc_status status, char *t
 
 static void answer_not_found(struct answer *answer)
 {
-    static char TEXT[] = "decree: not found";
-
-    answer_error(answer, GRPC_NOT_FOUND, TEXT);
+    answer_error(answer, GRPC_NOT_FOUND, (char *)(uintptr_t) "decree: not found");
 }
 
 static void add_file(struct answer *answer, unsigned index)

@@ -110,24 +110,20 @@ static struct pending *pending_of(struct grpc_call *call)
 static void reply_alarms(struct grpc_call *call, const struct kv_alarm *alarms, size_t count,
                          uint32_t type)
 {
-    static Etcdserverpb__AlarmMember members[ALARMS_MAX]; /* one thread; used up in this call */
-    static Etcdserverpb__AlarmMember *pointers[ALARMS_MAX];
-    Etcdserverpb__ResponseHeader header = maintenance_header(call);
-    Etcdserverpb__AlarmResponse response = ETCDSERVERPB__ALARM_RESPONSE__INIT;
+    struct byte_buffer *out = kv_reply_begin(call, kv_revision(call_kv(call)));
 
-    response.header = &header;
-    response.alarms = pointers;
-    for (size_t i = 0; i < count && response.n_alarms < ALARMS_MAX; i++) {
-        Etcdserverpb__AlarmMember *member = &members[response.n_alarms];
+    for (size_t i = 0, listed = 0; i < count && listed < ALARMS_MAX; i++) {
+        size_t begun;
 
         if (type != 0 && alarms[i].type != type)
             continue;
-        etcdserverpb__alarm_member__init(member);
-        member->memberid = alarms[i].member;
-        member->alarm = (Etcdserverpb__AlarmType)alarms[i].type;
-        pointers[response.n_alarms++] = member;
+        begun = message_begin(out, 2);
+        number_write(out, 1, alarms[i].member);
+        number_write(out, 2, alarms[i].type);
+        message_end(out, begun);
+        listed++;
     }
-    grpc_reply(call, &response.base);
+    grpc_reply_end(call);
 }
 
 static void list_done(void *argument, int error, decree_slot slot, void *result)

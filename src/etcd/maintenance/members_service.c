@@ -3,6 +3,7 @@
 #include "members_service.h"
 
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -136,17 +137,27 @@ static long report_client_port(const struct report *report, const struct roster_
     return shares_host ? 0 : CLIENT_PORT_DEFAULT;
 }
 
+/* What does not fit is cut off. */
+__attribute__((format(printf, 2, 3))) static void command_add(struct report_row *row,
+                                                              const char *format, ...)
+{
+    size_t size = strlen(row->command);
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(row->command + size, sizeof(row->command) - size, format, arguments);
+    va_end(arguments);
+}
+
 static void report_fill_command(struct report *report, uint32_t index, const char *shared_flags)
 {
     const struct roster_contact *contact = &report->roster->members[index].contact;
     const char *name = contact->name[0] != '\0' ? contact->name : "NAME";
     struct report_row *row = &report->rows[index];
-    FILE *stream = fmemopen(row->command, sizeof(row->command) - 1, "w");
     char listen[CLUSTER_ADDRESS_BYTES];
 
-    if (stream == NULL)
-        return;
-    fprintf(stream, "decree serve --join --name %s --cluster ", name);
+    row->command[0] = '\0';
+    command_add(row, "decree serve --join --name %s --cluster ", name);
     for (uint32_t i = 0, peers = 0; i < report->roster->count && peers < COMMAND_PEERS_MAX; i++) {
         const struct report_row *peer = &report->rows[i];
 
@@ -156,23 +167,22 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
             continue;
         /* A list has no name twice, and a member that joins needs only the addresses of the others. */
         if (strcmp(peer->message.name, name) != 0)
-            fprintf(stream, "%s=%s,", peer->message.name, peer->address);
+            command_add(row, "%s=%s,", peer->message.name, peer->address);
         else
-            fprintf(stream, "%s.old=%s,",
-                    strlen(name) + sizeof(".old") <= CLUSTER_NAME_BYTES ? name : "member",
-                    peer->address);
+            command_add(row, "%s.old=%s,",
+                        strlen(name) + sizeof(".old") <= CLUSTER_NAME_BYTES ? name : "member",
+                        peer->address);
         peers++;
     }
     cluster_address_write(contact->host, (uint16_t)report_client_port(report, contact), false,
                           listen);
-    fprintf(stream, "%s=%s --listen %s --data %s.data%s", name, row->address, listen,
-            strchr(name, '/') == NULL && strlen(name) + strlen(".data") <= NAME_MAX ? name
-                                                                                    : "member",
-            shared_flags != NULL ? shared_flags : "");
+    command_add(row, "%s=%s --listen %s --data %s.data%s", name, row->address, listen,
+                strchr(name, '/') == NULL && strlen(name) + strlen(".data") <= NAME_MAX ? name
+                                                                                        : "member",
+                shared_flags != NULL ? shared_flags : "");
     if (shared_flags != NULL && shared_flags[0] != '\0' &&
         shared_flags[strlen(shared_flags) - 1] == '/')
-        fputs(name, stream);
-    fclose(stream);
+        command_add(row, "%s", name);
 }
 
 /* The report borrows from the backend until the next turn; free() releases it. NULL without memory. */

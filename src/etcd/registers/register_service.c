@@ -9,7 +9,6 @@
  */
 #include <assert.h>
 #include <stdio.h>
-#include <uv.h>
 
 #include "kept_call.h"
 #include "method_table.h"
