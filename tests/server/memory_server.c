@@ -88,11 +88,16 @@ static void on_tidying(uv_prepare_t *prepare)
 {
     struct program *program = prepare->data;
 
-    etcd_front_notify_watches(program->front);
+    etcd_follow(etcd_front_services(program->front));
     if (kv_tidy(program->backend.kv))
         uv_idle_start(&program->awake, on_awake);
     else
         uv_idle_stop(&program->awake);
+}
+
+static void on_turns_ended(void *context)
+{
+    (void)context;
 }
 
 static void on_front_closed(void *context)
@@ -102,6 +107,7 @@ static void on_front_closed(void *context)
     uv_close((uv_handle_t *)&program->tidying, NULL);
     uv_close((uv_handle_t *)&program->awake, NULL);
     memory_backend_close(&program->backend);
+    etcd_front_end_turns(program->front, on_turns_ended, NULL);
 }
 
 static void on_terminate(uv_signal_t *signal, int number)
@@ -198,21 +204,21 @@ int main(int argc, char **argv)
     struct program *program = calloc(1, sizeof(*program));
     struct http2_limits limits = {.request_bytes_max = option(argv, "budget")};
     struct etcd_front_options options = {
-        .backend = &program->backend.base, .logger = &logger, .limits = &limits};
+        .etcd = {.backend = &program->backend.base, .logger = &logger}, .limits = &limits};
     struct kv_options store = {.resize = resize_of_store};
     uint16_t port = (uint16_t)option(argv, "port");
     char error_text[SENTENCE_BYTES];
     int error;
 
     (void)argc;
-    options.auth = auth_options_of(argv);
+    options.etcd.auth = auth_options_of(argv);
     store.keys_per_step = (uint32_t)option(argv, "step");
-    options.request_timeout_ms = (uint32_t)option(argv, "timeout");
+    options.etcd.request_timeout_ms = (uint32_t)option(argv, "timeout");
     options.cors = text_option(argv, "cors");
     options.host_whitelist = text_option(argv, "hosts");
-    options.watch_progress_ms = (uint32_t)option(argv, "progress");
-    options.election_ms = (uint32_t)option(argv, "election");
-    options.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
+    options.etcd.watch_progress_ms = (uint32_t)option(argv, "progress");
+    options.etcd.election_ms = (uint32_t)option(argv, "election");
+    options.etcd.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
     signal(SIGPIPE, SIG_IGN);
     etcd_front_raise_descriptors();
     uv_loop_init(&program->loop);
