@@ -1,0 +1,765 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_hub.c -- see watch_hub.h. */
+#include "watch_hub.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "index_leaf.h"
+#include "memory_budget.h"
+#include "rights.h"
+#include "watch_hub_inside.h"
+
+/* ---- places ----
+ *
+ * Moves watchers from one place to another; see watch_hub.h.
+ *
+ * A set of machines/kv/watch.h cannot fail for want of memory. So the hub allocates the block that the set
+ * may need before it adds a watch; if there is no memory, the stream ends.
+ */
+
+#define RANGE_BYTES_MAX 256u /* of a range in a set, without its keys */
+
+static void *resize_of_sets(void *context, void *memory, size_t size)
+{
+    struct watch_hub *hub = context;
+    void *block = hub->spare;
+
+    if (size == 0) {
+        free(memory);
+        return NULL;
+    }
+    assert(memory == NULL);
+    assert(size <= hub->spare_size);
+    hub->spare = NULL;
+    hub->spare_size = 0;
+    return block;
+}
+
+static void group_init(struct watch_hub *hub, struct watch_group *group, uint64_t seed)
+{
+    watch_set_init(&group->set, &hub->allocator);
+    group->set.seed = seed;
+    list_init(&group->members);
+}
+
+static void hub_places_init(struct watch_hub *hub, uint64_t seed)
+{
+    hub->allocator = (struct allocator){.context = hub, .resize = resize_of_sets};
+    group_init(hub, &hub->synced, seed);
+    group_init(hub, &hub->behind, seed);
+    list_init(&hub->waiting);
+    list_init(&hub->large.watchers);
+    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
+    hub->store_changes = hub->backend->store_changes;
+}
+
+static struct watch_group *group_of(struct watch_hub *hub, enum watcher_place place)
+{
+    assert(place == WATCHER_SYNCED || place == WATCHER_BEHIND);
+    return place == WATCHER_SYNCED ? &hub->synced : &hub->behind;
+}
+
+void hub_leave(struct watcher *watcher)
+{
+    struct watch_hub *hub = watcher->stream->hub;
+
+    if (hub->large.served == watcher)
+        hub->large.served = NULL;
+    if (watcher->watch.range != NULL)
+        watch_remove(&group_of(hub, watcher->place)->set, &watcher->watch);
+    list_remove(&watcher->place_link);
+}
+
+static bool take_spare(struct watch_hub *hub, const struct watcher *watcher)
+{
+    size_t size = RANGE_BYTES_MAX + watcher->key_size + watcher->range_end_size;
+
+    if (hub->spare_size >= size)
+        return true;
+    free(hub->spare);
+    hub->spare = malloc(size);
+    hub->spare_size = hub->spare != NULL ? size : 0;
+    return hub->spare != NULL;
+}
+
+static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum watcher_place place)
+{
+    struct watch_group *group = group_of(hub, place);
+
+    assert(watcher->watch.range == NULL);
+    if (group == hub->large.group && watcher->next <= hub->large.revision) {
+        hub_enter_large(hub, watcher); /* some of the changes were visited already */
+        return;
+    }
+    if (!take_spare(hub, watcher)) {
+        hub_block(watcher); /* until the stream is closed */
+        hub_fail_stream(watcher->stream, DECREE_NOMEM);
+        return;
+    }
+    watcher->place = place;
+    list_append(&group->members, &watcher->place_link);
+    watch_add(&group->set, &watcher->watch, watcher_key(watcher), watcher_range_end(watcher));
+}
+
+void hub_place(struct watch_hub *hub, struct watcher *watcher)
+{
+    int64_t next = watcher->next;
+
+    hub_leave(watcher);
+    if (next == 0 || next > hub_revision(hub)) {
+        enter_group(hub, watcher, WATCHER_SYNCED);
+        return;
+    }
+    if (hub->large.group == &hub->behind) {
+        hub_wait(hub, watcher);
+        return;
+    }
+    if (list_alone(&hub->behind.members))
+        hub->behind.next = next;
+    if (next >= hub->behind.next) {
+        enter_group(hub, watcher, WATCHER_BEHIND);
+        tasks_add(hub->tasks, &hub->history);
+    } else {
+        hub_wait(hub, watcher);
+    }
+}
+
+static struct watcher *first_of(const struct list_link *place)
+{
+    return list_owner(place->next, struct watcher, place_link);
+}
+
+/* Another store has taken the place of the one that the watches know. What the synced watches lack
+ * may be much, or compacted, so they read it from history like all others that are behind. */
+static void hub_change_store(struct watch_hub *hub)
+{
+    int64_t next = hub->synced.next;
+    struct list_link members;
+
+    hub->store_changes = hub->backend->store_changes;
+    hub_stop_large(hub);
+    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
+    list_init(&members);
+    list_move_all(&members, &hub->synced.members);
+    while (!list_alone(&members)) {
+        struct watcher *watcher = first_of(&members);
+
+        if (watcher->next < next) {
+            watcher->next = next;
+            watcher->next_sub = 0;
+        }
+        hub_place(hub, watcher);
+    }
+}
+
+void hub_block(struct watcher *watcher)
+{
+    hub_leave(watcher);
+    watcher->place = WATCHER_BLOCKED;
+    list_append(&watcher->stream->blocked, &watcher->place_link);
+}
+
+void hub_wait(struct watch_hub *hub, struct watcher *watcher)
+{
+    hub_leave(watcher);
+    watcher->place = WATCHER_WAITING;
+    list_append(&hub->waiting, &watcher->place_link);
+    tasks_add(hub->tasks, &hub->history);
+}
+
+/* Moves the members of the group to the synced ones. */
+static void hub_promote(struct watch_hub *hub, struct watch_group *group)
+{
+    assert(group->next == hub->synced.next);
+    while (!list_alone(&group->members)) {
+        struct watcher *watcher = first_of(&group->members);
+
+        hub_leave(watcher);
+        enter_group(hub, watcher, WATCHER_SYNCED);
+    }
+}
+
+/* Moves all that wait to those behind, of which there are none. */
+static void hub_begin_sweep(struct watch_hub *hub)
+{
+    struct list_link waiting;
+
+    assert(list_alone(&hub->behind.members));
+    hub->behind.next = INT64_MAX;
+    for (struct list_link *at = hub->waiting.next; at != &hub->waiting; at = at->next) {
+        const struct watcher *watcher = list_owner(at, struct watcher, place_link);
+
+        if (watcher->next < hub->behind.next)
+            hub->behind.next = watcher->next;
+    }
+    list_init(&waiting);
+    list_move_all(&waiting, &hub->waiting);
+    while (!list_alone(&waiting)) {
+        struct watcher *watcher = first_of(&waiting);
+
+        hub_leave(watcher);
+        enter_group(hub, watcher, WATCHER_BEHIND);
+    }
+}
+
+/* ---- the requests of a stream, and their answers ---- */
+
+#define INVALID_ID (-1) /* of a watch that could not be made, and of progress of a whole stream */
+
+struct response_header hub_header(const struct watch_hub *hub, int64_t revision)
+{
+    struct backend *backend = hub->backend;
+
+    return (struct response_header){backend->cluster_id, backend->member_id, revision,
+                                    backend->ops->term(backend)};
+}
+
+/* A response without events. Errors as watch_sink.send. */
+static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
+{
+    struct byte_buffer *out = &stream->hub->out;
+
+    byte_buffer_reset(out, SIZE_MAX);
+    watch_response_write(out, response);
+    return out->failed ? DECREE_NOMEM : stream->sink->send(stream, out->data, out->size);
+}
+
+void hub_fail_stream(struct watch_stream *stream, int error)
+{
+    assert(error != DECREE_FULL);
+    if (error != DECREE_CLOSED)
+        stream->sink->fail(stream, ETCD_NO_MEMORY);
+}
+
+static void hub_free_watcher(struct watcher *watcher)
+{
+    hub_leave(watcher);
+    list_remove(&watcher->stream_link);
+    watcher_ids_remove(&watcher->stream->ids, watcher);
+    free(watcher);
+}
+
+/* ---- requests ---- */
+
+static bool is_empty_range(const struct watch_request *request)
+{
+    const struct kv_bytes *end = &request->range_end;
+
+    if (end->size == 0 || (end->size == 1 && end->data[0] == 0))
+        return false;
+    return key_compare(request->key, *end) >= 0;
+}
+
+/* etcd's words for why there can be no such watch; NULL: there can. */
+static const char *refusal(const struct watch_stream *stream, const struct watch_request *request)
+{
+    if (request->start_revision < 0)
+        return "etcdserver: mvcc: required revision has been compacted";
+    if (request->refusal != NULL)
+        return request->refusal;
+    if (is_empty_range(request))
+        return "mvcc: watcher range is empty";
+    if (request->id != 0 && watcher_ids_find(&stream->ids, request->id) != NULL)
+        return "mvcc: duplicate watch ID provided on the WatchStream";
+    return NULL;
+}
+
+static int64_t choose_id(struct watch_stream *stream)
+{
+    while (watcher_ids_find(&stream->ids, stream->next_id) != NULL)
+        stream->next_id++;
+    return stream->next_id;
+}
+
+/* The store may be ahead of the watches while it writes a large deletion. A watch that begins now
+ * gets none of its changes. */
+static int64_t first_revision(const struct watch_stream *stream,
+                              const struct watch_request *request)
+{
+    struct backend *backend = stream->hub->backend;
+
+    return request->start_revision != 0 ? request->start_revision
+                                        : kv_revision(backend->ops->kv(backend)) + 1;
+}
+
+static void add_watcher(struct watch_stream *stream, const struct watch_request *request,
+                        int64_t id)
+{
+    struct watcher *watcher = watcher_new(stream, request, id, first_revision(stream, request));
+
+    if (watcher == NULL || !watcher_ids_add(&stream->ids, watcher)) {
+        free(watcher);
+        hub_fail_stream(stream, DECREE_NOMEM);
+        return;
+    }
+    if (request->id == 0)
+        stream->next_id++;
+    list_append(&stream->watchers, &watcher->stream_link);
+    hub_place(stream->hub, watcher);
+}
+
+/* The answer goes out first: it comes before the watch's events. */
+static int create(struct watch_stream *stream, const struct watch_request *request)
+{
+    struct watch_request complete = *request;
+    struct watch_response response = {.created = true, .id = INVALID_ID};
+    int error;
+
+    complete.key = watch_request_key(request);
+    response.header = hub_header(stream->hub, request->start_revision != 0
+                                                  ? hub_revision(stream->hub)
+                                                  : first_revision(stream, request) - 1);
+    response.cancel_reason = refusal(stream, &complete);
+    response.cancelled = response.cancel_reason != NULL;
+    if (!response.cancelled)
+        response.id = request->id != 0 ? request->id : choose_id(stream);
+    error = hub_respond(stream, &response);
+    if (error == 0 && !response.cancelled)
+        add_watcher(stream, &complete, response.id);
+    return error;
+}
+
+static int cancel(struct watch_stream *stream, int64_t id)
+{
+    struct watcher *watcher = watcher_ids_find(&stream->ids, id);
+    struct watch_response response = {.id = id, .cancelled = true};
+    int error;
+
+    if (watcher == NULL)
+        return 0;
+    response.header = hub_header(stream->hub, hub_revision(stream->hub));
+    error = hub_respond(stream, &response);
+    if (error == 0)
+        hub_free_watcher(watcher);
+    return error;
+}
+
+/* Answered only if it is true of every watch; the client asks again. */
+static int report_progress(struct watch_stream *stream)
+{
+    struct watch_hub *hub = stream->hub;
+    struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
+                                      .id = INVALID_ID};
+
+    if (list_alone(&stream->watchers))
+        return 0;
+    for (struct list_link *at = stream->watchers.next; at != &stream->watchers; at = at->next)
+        if (!hub_is_current(hub, list_owner(at, struct watcher, stream_link)))
+            return 0;
+    return hub_respond(stream, &response);
+}
+
+static int obey(struct watch_stream *stream, const struct watch_request *request)
+{
+    switch (request->kind) {
+    case WATCH_CREATE:
+        return create(stream, request);
+    case WATCH_CANCEL:
+        return cancel(stream, request->id);
+    case WATCH_PROGRESS:
+        return report_progress(stream);
+    case WATCH_REQUEST_NONE:
+        break;
+    }
+    return 0;
+}
+
+int watch_stream_request(struct watch_stream *stream, const struct watch_request *request)
+{
+    int error;
+
+    watch_hub_turn(stream->hub);
+    error = obey(stream, request);
+    stream->request_waits = error == DECREE_FULL;
+    if (error == 0 || error == DECREE_FULL)
+        return error;
+    hub_fail_stream(stream, error);
+    return 0;
+}
+
+/* ---- the stream ---- */
+
+void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
+                       const struct watch_sink *sink)
+{
+    *stream = (struct watch_stream){.hub = hub, .sink = sink, .ids.seed = hub->synced.set.seed};
+    list_init(&stream->hub_link);
+    list_init(&stream->watchers);
+    list_init(&stream->blocked);
+    list_append(&hub->streams, &stream->hub_link);
+}
+
+void watch_stream_writable(struct watch_stream *stream)
+{
+    struct list_link blocked;
+
+    list_init(&blocked);
+    list_move_all(&blocked, &stream->blocked);
+    while (!list_alone(&blocked))
+        hub_place(stream->hub, list_owner(blocked.next, struct watcher, place_link));
+}
+
+void watch_stream_close(struct watch_stream *stream)
+{
+    while (!list_alone(&stream->watchers))
+        hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
+    assert(list_alone(&stream->blocked));
+    list_remove(&stream->hub_link);
+}
+
+#define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
+#define KEPT_BYTES (2u * 1024 * 1024)     /* of the response buffer, between two responses */
+
+static const struct kv *hub_kv(struct watch_hub *hub)
+{
+    return hub->backend->ops->kv(hub->backend);
+}
+
+/* ---- events to one watcher ---- */
+
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool)
+{
+    const struct member_memory *memory = stream->hub->backend->memory;
+
+    if (memory == NULL || stream->sink->send_spool == NULL ||
+        (spool->size == 0 && out->size <= memory->budget.whole_event))
+        return;
+    spool->heap = &memory->spool_heap;
+    spool->failed = spool->failed || out->failed;
+    if (out->size > from)
+        spool_append(spool, out->data + from, out->size - from);
+    out->size = from;
+}
+
+/* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment; 0: all
+ * are appended. */
+static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
+                              struct spool *spool)
+{
+    struct watch_batch *batch = &hub->batch;
+    struct byte_buffer *out = &hub->out;
+
+    for (size_t count = 0; hit != 0; hit = batch->hits[hit].next, count++) {
+        struct kv_bytes event = watch_batch_event(batch, batch->hits[hit].event, watcher->prev_kv);
+
+        if (watcher->fragment && count > 0 &&
+            spool->size + out->size + event.size >= FRAGMENT_BYTES)
+            return hit;
+        out->failed = out->failed || event.size == 0;
+        byte_buffer_append(out, event.data, event.size);
+        if (out->size >= SPOOL_WORTH_BYTES)
+            hub_spool_response(watcher->stream, out, 0, spool);
+    }
+    return 0;
+}
+
+static void continue_at(struct watcher *watcher, const struct kv_change *change)
+{
+    watcher->next = change->pair.mod_revision;
+    watcher->next_sub = change->sub;
+}
+
+static int send_written(struct watch_hub *hub, struct watch_stream *stream, struct spool *spool)
+{
+    int error;
+
+    if (spool->size == 0 && !spool->failed)
+        return hub->out.failed ? DECREE_NOMEM
+                               : stream->sink->send(stream, hub->out.data, hub->out.size);
+    hub_spool_response(stream, &hub->out, 0, spool);
+    error = stream->sink->send_spool(stream, spool);
+    spool_release(spool);
+    return error;
+}
+
+/* After an error the watcher continues at the first event that was not sent. */
+static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
+{
+    const struct watch_batch *batch = &hub->batch;
+    struct watch_stream *stream = watcher->stream;
+    uint32_t hit = watcher->first_hit;
+
+    while (hit != 0) {
+        struct spool spool = {0};
+        uint32_t first = hit;
+        int error;
+
+        byte_buffer_reset(&hub->out, KEPT_BYTES);
+        watch_events_begin(&hub->out, &hub->head, watcher->id);
+        hit = append_events(hub, watcher, hit, &spool);
+        if (hit != 0)
+            watch_response_fragment(&hub->out);
+        error = send_written(hub, stream, &spool);
+        if (error != 0) {
+            continue_at(watcher, &batch->events[batch->hits[first].event].change);
+            return error;
+        }
+    }
+    watcher->had_events = true;
+    return 0;
+}
+
+/* Lets the watcher get the revisions of this batch later, from history. */
+static void postpone_batch(struct watch_hub *hub, struct watcher *watcher)
+{
+    if (watcher->next < hub->batch.first) {
+        watcher->next = hub->batch.first;
+        watcher->next_sub = 0;
+    }
+    hub_wait(hub, watcher);
+}
+
+static void send_batch(struct watch_hub *hub, struct watcher *watcher)
+{
+    int error = send_watcher_events(hub, watcher);
+
+    if (error == DECREE_FULL)
+        hub_block(watcher);
+    else if (error != 0)
+        hub_fail_stream(watcher->stream, error);
+}
+
+/* A watcher has missed events when the batch had no memory for all of them. Other watchers may have
+ * taken the memory, so it tries again later. The first watcher of a batch took its memory before
+ * all others: if that is not enough, it will never be. */
+static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
+{
+    bool is_first = watcher == hub->batch.touched;
+
+    if (!watcher->missed)
+        send_batch(hub, watcher);
+    else if (is_first)
+        hub_fail_stream(watcher->stream, DECREE_NOMEM);
+    else
+        postpone_batch(hub, watcher);
+}
+
+/* ---- changes to all watchers of a group ---- */
+
+/* The header is the same in all responses of the batch. */
+static void write_head(struct watch_hub *hub)
+{
+    struct response_header header = hub_header(hub, hub->batch.last);
+
+    byte_buffer_reset(&hub->head, SIZE_MAX);
+    response_header_write(&hub->head, &header);
+}
+
+/* Sends some revisions, at least one, to the watchers that they concern. */
+static void serve_batch(struct watch_hub *hub, struct watch_group *group)
+{
+    int64_t last = kv_settled(hub_kv(hub));
+    int64_t large = kv_next_large(hub_kv(hub), group->next, last);
+    struct watcher *watcher, *next;
+
+    watch_batch_collect(&hub->batch, hub_kv(hub), &group->set, group->next,
+                        large != 0 ? large - 1 : last);
+    hub->events += hub->batch.hit_count - 1;
+    if (hub->batch.touched != NULL)
+        write_head(hub);
+    for (watcher = hub->batch.touched; watcher != NULL; watcher = next) {
+        next = watcher->touched_next;
+        serve_watcher(hub, watcher);
+        watcher->touched = watcher->missed = false;
+    }
+    assert(hub->batch.last >= group->next);
+    group->next = hub->batch.last + 1;
+}
+
+/* Every path that sends events passes here first, with no command applied in between. */
+static void hub_follow_rights(struct watch_hub *hub)
+{
+    uint64_t version = rights_version(hub_kv(hub));
+
+    if (hub->rights_version == version)
+        return;
+    hub->rights_version = version;
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        if (stream->sink->rights_changed != NULL)
+            stream->sink->rights_changed(stream);
+    }
+}
+
+void watch_hub_turn(struct watch_hub *hub)
+{
+    int64_t revision = kv_settled(hub_kv(hub));
+
+    hub_follow_rights(hub);
+    if (hub->store_changes != hub->backend->store_changes)
+        hub_change_store(hub);
+    if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision)
+        hub->synced.next = revision + 1;
+    while (hub->synced.next <= revision && !hub_meets_large(hub, &hub->synced))
+        serve_batch(hub, &hub->synced);
+}
+
+/* ---- history to the watchers behind ---- */
+
+static void cancel_compacted(struct watcher *watcher, int64_t compacted)
+{
+    struct watch_response response = {
+        .id = watcher->id, .cancelled = true, .compact_revision = compacted};
+    int error;
+
+    response.header = hub_header(watcher->stream->hub, 0);
+    error = hub_respond(watcher->stream, &response);
+    if (error == 0) {
+        hub_free_watcher(watcher);
+        return;
+    }
+    hub_block(watcher);
+    if (error != DECREE_FULL)
+        hub_fail_stream(watcher->stream, error);
+}
+
+/* The revisions that come next may have been compacted. */
+static void skip_compacted(struct watch_hub *hub)
+{
+    struct watch_group *group = &hub->behind;
+    int64_t compacted = kv_compacted(hub_kv(hub));
+    struct list_link *next;
+
+    if (group->next >= compacted)
+        return;
+    for (struct list_link *at = group->members.next; at != &group->members; at = next) {
+        struct watcher *watcher = list_owner(at, struct watcher, place_link);
+
+        next = at->next;
+        if (watcher->next < group->next)
+            watcher->next = group->next;
+        if (watcher->next < compacted)
+            cancel_compacted(watcher, compacted);
+    }
+    group->next = compacted;
+}
+
+static void read_history(struct watch_hub *hub)
+{
+    if (hub->large.group == &hub->behind)
+        return;
+    if (list_alone(&hub->behind.members) && !list_alone(&hub->waiting))
+        hub_begin_sweep(hub);
+    if (!list_alone(&hub->behind.members))
+        skip_compacted(hub);
+    if (!list_alone(&hub->behind.members) && !hub_meets_large(hub, &hub->behind))
+        serve_batch(hub, &hub->behind);
+    if (hub->behind.next == hub->synced.next)
+        hub_promote(hub, &hub->behind);
+}
+
+static void continue_history(struct task *task)
+{
+    struct watch_hub *hub = list_owner(task, struct watch_hub, history);
+
+    watch_hub_turn(hub);
+    hub_large_turn(hub);
+    read_history(hub);
+    if (!list_alone(&hub->behind.members) || !list_alone(&hub->waiting) || hub_has_large(hub))
+        tasks_add(hub->tasks, task);
+}
+
+/* ---- progress ---- */
+
+static void send_progress(struct watch_hub *hub, struct watcher *watcher)
+{
+    struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
+                                      .id = watcher->id};
+    int error = 0;
+
+    if (!watcher->had_events && hub_is_current(hub, watcher))
+        error = hub_respond(watcher->stream, &response);
+    watcher->had_events = false;
+    if (error != 0 && error != DECREE_FULL)
+        hub_fail_stream(watcher->stream, error);
+}
+
+static void notify_progress(struct task *task)
+{
+    struct watch_hub *hub = list_owner(task, struct watch_hub, progress);
+
+    tasks_add_in(hub->tasks, task, hub->progress_ms);
+    watch_hub_turn(hub);
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        for (struct list_link *of = stream->watchers.next; of != &stream->watchers; of = of->next) {
+            struct watcher *watcher = list_owner(of, struct watcher, stream_link);
+
+            if (watcher->progress_notify)
+                send_progress(hub, watcher);
+        }
+    }
+}
+
+/* ---- the hub ---- */
+
+struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
+                                uint32_t progress_ms)
+{
+    struct watch_hub *hub = calloc(1, sizeof(*hub));
+
+    if (hub == NULL)
+        return NULL;
+    assert(progress_ms > 0);
+    hub->backend = backend;
+    hub->tasks = tasks;
+    hub->progress_ms = progress_ms;
+    task_init(&hub->history, continue_history, NULL);
+    task_init(&hub->progress, notify_progress, NULL);
+    tasks_add_in(tasks, &hub->progress, progress_ms);
+    hub->batch.bytes_max = backend->memory != NULL ? (size_t)backend->memory->budget.whole_event / 4
+                                                   : SIZE_MAX / 16;
+    list_init(&hub->streams);
+    hub_places_init(hub, seed);
+    return hub;
+}
+
+void watch_hub_stop(struct watch_hub *hub)
+{
+    hub_stop_large(hub);
+}
+
+void watch_hub_free(struct watch_hub *hub)
+{
+    if (hub == NULL)
+        return;
+    assert(list_alone(&hub->streams));
+    assert(!task_is_queued(&hub->history) && !task_is_queued(&hub->progress));
+    assert(hub->synced.set.watch_count == 0);
+    assert(hub->behind.set.watch_count == 0);
+    watch_batch_release(&hub->batch);
+    byte_buffer_release(&hub->out);
+    byte_buffer_release(&hub->head);
+    free(hub->spare);
+    free(hub);
+}
+
+/* ---- metrics ---- */
+
+static uint64_t count_links(const struct list_link *list)
+{
+    uint64_t count = 0;
+
+    for (const struct list_link *link = list->next; link != list; link = link->next)
+        count++;
+    return count;
+}
+
+void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats)
+{
+    *ret_stats = (struct watch_stats){.events = hub->events};
+    ret_stats->behind = count_links(&hub->waiting) + count_links(&hub->behind.members) +
+                        count_links(&hub->large.watchers);
+    for (const struct list_link *link = hub->streams.next; link != &hub->streams;
+         link = link->next) {
+        const struct watch_stream *stream = list_owner(link, struct watch_stream, hub_link);
+
+        ret_stats->streams++;
+        ret_stats->watchers += stream->ids.count;
+        ret_stats->behind += count_links(&stream->blocked);
+    }
+}
