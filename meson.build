@@ -99,6 +99,7 @@ subdir('src/machines/broadcast')
 subdir('src/machines/log')
 subdir('src/member')
 subdir('src/journal')
+subdir('src/member/start')
 subdir('src/proto')
 subdir('src/io')
 subdir('src/api')
@@ -109,7 +110,7 @@ subdir('src/sim')
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
 archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
 decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib] : [])
+  engine_lib, start_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.

@@ -11,15 +11,6 @@
 
 #define CHANGES_MAX 32u
 
-static const struct host_wording WORDING[] = {
-    {"decree member replace", "DECREE_CHANGE_REPLACE"},
-    {"decree member add", "DECREE_CHANGE_ADD"},
-    {"decree member list", "decree_node_members()"},
-    {"`decree recover`", "`decree_node_recover()`"},
-    {"start this one again", "open this one with members.join or members.join_as"},
-    {NULL, NULL},
-};
-
 struct node_change {
     struct node_change *next;
     struct node_members *members;
@@ -244,7 +235,7 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
     *members = (struct node_members){.options = options->members, .transport = options->transport};
     host_options->members.can_change = true;
     host_options->members.saves_slots = true;
-    host_options->members.wording = WORDING;
+    host_options->members.wording = REFUSAL_IN_LIBRARY;
     host_options->members.on_roster = node_members_publish;
     host_options->members.on_fate = node_members_on_fate;
     host_options->members.context = members;

@@ -35,7 +35,7 @@ cmd_sources = cmd_sim_sources + files(
   'print/fields_table.c', 'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c',
   'print/output_finish.c', 'print/short_text.c', 'print/table.c', 'print/table_cell.c',
   'registers/cmd_register.c', 'registers/register_arguments.c',
-  'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/founders_file.c', 'serve/etcd_config_file.c', 'serve/etcd_flags.c', 'serve/etcd_urls.c',
+  'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_flags.c', 'serve/etcd_urls.c',
   'serve/security_arguments.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
   'serve/peer_listener.c', 'serve/serve_checks.c', 'serve/serve_limits.c', 'serve/shared_flags.c', 'serve/tls_flags.c', 'serve/yaml_text.c',
   'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_ask.c', 'synod/synod_get.c', 'synod/synod_json.c',

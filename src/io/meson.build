@@ -6,13 +6,13 @@ subdir('net')
 
 # A member or a synod on a libuv loop.
 host_rooms = include_directories('failpoints', 'host', 'members', 'synod', 'system')
-host_needs = [engine_dep, base_dep, journal_dep, net_dep, loop_dep, thread_dep]
+host_needs = [start_dep, engine_dep, base_dep, journal_dep, net_dep, loop_dep, thread_dep]
 host_lib = static_library('host',
   'failpoints/failpoints.c', 'failpoints/failpoints_fs.c',
   'host/host.c', 'host/host_common.c', 'host/host_engine.c', 'host/host_metrics.c', 'host/host_observe.c',
-  'host/host_open.c', 'host/request_queue.c', 'host/solo_transport.c', 'host/volatile_journal.c',
-  'host/host_events.c', 'host/host_folder.c', 'host/host_join.c', 'host/host_members.c', 'host/host_recover.c', 'host/host_replay.c', 'host/host_transport.c',
-  'members/admission.c', 'members/cluster_spec.c', 'members/synod_spec.c',
+  'host/host_open.c', 'host/request_queue.c', 'host/volatile_journal.c',
+  'host/host_events.c', 'host/host_members.c', 'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
+  'members/synod_spec.c',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
   'synod/synod_host.c', 'synod/synod_host_open.c', 'synod/synod_journal.c',
   'system/cpu_quota.c', 'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/slab_files.c',

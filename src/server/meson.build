@@ -4,7 +4,7 @@ zlib_dep = dependency('zlib')
 server_lib = static_library('server',
   'backend.c', 'deferred_calls.c', 'etcd_errors.c', 'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'kept_call.c', 'kv_backend.c', 'kv_stores.c', 'leader_watch.c', 'notify.c',
   'member_memory.c', 'memory_budget.c', 'spool.c',
-  'learner_gate.c', 'request_inflate.c', 'serve.c', 'serve_folder.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'start_report.c', 'store_checks.c',
+  'learner_gate.c', 'request_inflate.c', 'serve.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'start_report.c', 'store_checks.c',
   'auth/audit_log.c', 'auth/auth_state.c',
   'auth/auth_tokens.c', 'auth/auth_workers.c', 'auth/caller.c', 'auth/jwt_keys.c', 'auth/jwt_signature.c',
   'auth/jwt_token.c', 'auth/login_cache.c', 'auth/password_hash.c', 'auth/root_reset.c', 'auth/secret_file.c', 'auth/simple_token.c',

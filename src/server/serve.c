@@ -37,7 +37,6 @@
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
-#include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "snapshot_file.h"
@@ -637,12 +636,11 @@ static int member_run(struct member *member, char *error_text)
 /* A repair that has not ended may have set the checkpoint aside. */
 static bool base_is_replaced(const char *data_dir)
 {
-    char error_text[SENTENCE_BYTES];
     struct standing standing;
 
     return data_files_have_checkpoint(data_dir) ||
-           (snapshot_base_is_shrunk(data_dir) &&
-            host_read_standing(data_dir, &standing, error_text) == 0 && standing.doubt != 0);
+           (snapshot_base_is_shrunk(data_dir) && host_read_standing(data_dir, &standing) == 0 &&
+            standing.doubt != 0);
 }
 
 static int member_load_base(struct member *member, char *error_text)
@@ -685,10 +683,8 @@ static int open_store(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     bool restored;
-    int error = serve_folder_check(options->data_dir, error_text);
+    int error;
 
-    if (error != 0)
-        return error;
     if (member_memory_init(&member->memory, &options->memory_limit, options->request_bytes_max,
                            options->data_dir, options->logger) != 0)
         return sentence_explain(error_text, DECREE_NOMEM);

@@ -22,6 +22,9 @@ test('mutants-roster', import('python').find_installation(), suite: 'mutants', t
 test('mutants-divergence', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('divergence.txt'), '1..500'],
   depends: [simulate, simulate_main])
+test('mutants-start', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('start.txt'), '1..500'],
+  depends: [simulate, simulate_main])
 test('mutants-settings', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('settings.txt'), '1..500'],
   depends: [simulate, simulate_main])

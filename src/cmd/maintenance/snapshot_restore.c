@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "data_folder.h"
 #include "disk_journal.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
-#include "founders_file.h"
 #include "fs_util.h"
 #include "kv_stores.h"
 #include "output_finish.h"

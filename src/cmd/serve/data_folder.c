@@ -2,7 +2,10 @@
 /* data_folder.c -- see data_folder.h. */
 #include "data_folder.h"
 
+#include <assert.h>
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -11,11 +14,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "identity.h"
+#include "directory.h"
 #include "logger.h"
-#include "snapshot_file.h"
+#include "start_plan.h"
 
 #define ENTRIES_MAX 4096u /* of one directory */
+#define FOUNDERS_NAME "founders"
+#define FOUNDERS_BYTES \
+    ((DECREE_MEMBERS_MAX + 1) * (CLUSTER_NAME_BYTES + CLUSTER_ADDRESS_BYTES) + SNAPSHOT_TOKEN_BYTES)
 
 struct search {
     char parent[PATH_MAX]; /* of the new folder, without links */
@@ -58,17 +64,26 @@ bool data_folder_has_token(const char *folder, const char *token)
 
 int data_folder_check(const char *folder, char *error_text)
 {
-    if (!data_folder_has_data(folder) && has_file(folder, SNAPSHOT_BASE_NAME ".part"))
-        return sentence_fail(
-            error_text, DECREE_IDENTITY,
-            "the restore of %.200s is incomplete: empty the folder, and restore again", folder);
-    if (has_file(folder, "identity") || !has_file(folder, "member/wal"))
+    struct start_refusal refusal = {.folder = folder};
+    struct start_place place = {.has_identity = has_file(folder, "identity"),
+                                .has_base = has_file(folder, SNAPSHOT_BASE_NAME),
+                                .has_partial_base = has_file(folder, SNAPSHOT_BASE_NAME ".part"),
+                                .has_etcd_data = has_file(folder, "member/wal"),
+                                .user = geteuid()};
+    struct stat status;
+
+    if (stat(folder, &status) == 0) {
+        place.is_file = !S_ISDIR(status.st_mode);
+        place.is_forbidden = faccessat(AT_FDCWD, folder, R_OK | W_OK | X_OK, AT_EACCESS) != 0 &&
+                             errno == EACCES;
+        place.owner = status.st_uid;
+        place.mode = status.st_mode & 0777u;
+    } else {
+        place.is_dangling = errno == ENOENT && lstat(folder, &status) == 0;
+    }
+    if (start_check_place(&refusal, &place) == 0)
         return 0;
-    return sentence_fail(
-        error_text, DECREE_IDENTITY,
-        "%.200s contains data of etcd, which decree cannot read: move it, or choose another --data-dir. `decree "
-        "make-mirror` copies the keys of a running etcd",
-        folder);
+    return start_refusal_write(&refusal, REFUSAL_IN_SERVER, error_text);
 }
 
 static void folder_members_add(struct folder_members *members, const struct roster_contact *contact)
@@ -84,13 +99,12 @@ static void folder_members_add(struct folder_members *members, const struct rost
 /* The roster may lack the member's name, or the member if it was removed; the identity has the name. */
 bool data_folder_read_members(const char *folder, struct folder_members *members)
 {
-    char error_text[SENTENCE_BYTES];
     struct standing standing;
     struct store_error error;
     struct identity identity;
 
     if (identity_read(fs_system(), folder, &identity, &error) != 0 ||
-        host_read_standing(folder, &standing, error_text) != 0)
+        host_read_standing(folder, &standing) != 0)
         return false;
     *members = (struct folder_members){.self = 0};
     for (uint32_t i = 0; i < standing.roster.count; i++) {
@@ -200,4 +214,61 @@ void data_folder_log_other(const struct serve_options *options)
                  "new=\"%s/%s\" found=\"%s\" hint=\"the new folder begins with an empty store; "
                  "--data FOLDER serves the data that were found\"",
                  strcmp(search.parent, "/") == 0 ? "" : search.parent, search.name, search.found);
+}
+
+/* ---- the file "founders" ---- */
+
+int founders_file_write(const struct serve_options *options, char *error_text)
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), options->data_dir, &failure};
+    char text[FOUNDERS_BYTES], address[CLUSTER_ADDRESS_BYTES];
+    size_t size = (size_t)snprintf(text, sizeof(text), "%s",
+                                   cluster_spec_name(&options->cluster, options->self));
+    int error;
+
+    for (uint32_t i = 0; i < options->cluster.count; i++) {
+        const struct cluster_member *member = &options->cluster.members[i];
+
+        cluster_address_write(member->host, member->port, member->is_https, address);
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%c%s=%s", i == 0 ? '\n' : ',',
+                                 member->name, address);
+    }
+    size += (size_t)snprintf(text + size, sizeof(text) - size, "\n%s", options->cluster_token);
+    assert(size < sizeof(text));
+    error = directory_replace(&directory, FOUNDERS_NAME, text, size);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
+}
+
+static bool founders_parse(char *text, struct folder_members *members, char *ret_token)
+{
+    const char *name = strsep(&text, "\n"), *list = strsep(&text, "\n");
+    char error_text[SENTENCE_BYTES];
+
+    *members = (struct folder_members){.self = 0};
+    if (text == NULL || strlen(text) >= SNAPSHOT_TOKEN_BYTES ||
+        cluster_spec_parse(&members->cluster, list, false, error_text) != 0)
+        return false;
+    members->self = cluster_spec_find(&members->cluster, name);
+    if (members->self != 0)
+        memcpy(ret_token, text, strlen(text) + 1);
+    return members->self != 0;
+}
+
+bool founders_file_read(const char *folder, struct folder_members *members,
+                        char ret_token[static SNAPSHOT_TOKEN_BYTES])
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), folder, &failure};
+    char text[FOUNDERS_BYTES] = "";
+    uint8_t *data;
+    size_t size;
+
+    if (directory_check_path(&directory) != 0 ||
+        directory_read(&directory, FOUNDERS_NAME, sizeof(text) - 1, &data, &size) != 0)
+        return false;
+    if (size > 0)
+        memcpy(text, data, size);
+    free(data);
+    return founders_parse(text, members, ret_token);
 }

@@ -1,13 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* data_folder.h -- looks at a data folder before a member starts with it. */
+/* data_folder.h -- looks at a data folder before a member starts with it.
+ *
+ * The file DIR/founders has the token and the members that a restore was given. As in etcd, a restored member can
+ * start without these flags. It is text:
+ *
+ *     NAME\n                   of the folder's member
+ *     NAME=HOST:PORT,...\n     as for --cluster
+ *     TOKEN                    up to the end of the file
+ *
+ * It needs no checksum: the start compares names and token with the folder's identity.
+ */
 #ifndef DECREE_CMD_DATA_FOLDER_H
 #define DECREE_CMD_DATA_FOLDER_H
 
 #include "sentence.h"
 #include "serve_options.h"
+#include "snapshot_file.h"
 
-/* Returns IDENTITY, with a text of SENTENCE_BYTES, if the folder holds the data of an etcd: its user changed the
- * program alone, and must not meet an empty store. Likewise after a restore that was cut off. Otherwise 0. */
+/* Errors, with a text of SENTENCE_BYTES: as start_check_place(). A folder that does not exist is fine. */
 int data_folder_check(const char *folder, char *error_text);
 
 /* Returns true for the folder of a member, or of a restore. */
@@ -33,5 +43,12 @@ void data_folder_log_other(const struct serve_options *options);
 
 /* Returns true if the data belong to a cluster that was founded with this token. */
 bool data_folder_has_token(const char *folder, const char *token);
+
+/* Returns 0, or IO with a text of SENTENCE_BYTES. */
+int founders_file_write(const struct serve_options *options, char *error_text);
+
+/* Returns false if the folder has no such file, or a damaged one. */
+bool founders_file_read(const char *folder, struct folder_members *members,
+                        char ret_token[static SNAPSHOT_TOKEN_BYTES]);
 
 #endif

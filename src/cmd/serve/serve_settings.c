@@ -16,7 +16,6 @@
 #include "data_folder.h"
 #include "embedded_pages.h"
 #include "etcd_urls.h"
-#include "founders_file.h"
 #include "peer_listener.h"
 #include "serve_checks.h"
 #include "serve_limits.h"

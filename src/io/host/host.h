@@ -62,6 +62,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
     bool cached_writes; /* the journal uses the page cache, and only its thread writes */
+    bool is_offline;    /* for host_recover(): the node uses no network */
     struct host_memory memory;
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */

@@ -29,29 +29,6 @@ void host_common_wake(void *context)
     waker_wake(&((struct host_common *)context)->waker); /* the next turn looks for the reason */
 }
 
-int host_common_open_disk(struct host_common *common, const struct disk_journal_options *options,
-                          const char *identity_advice, char *sentence)
-{
-    struct store_error error = {0};
-
-    if (disk_journal_open(&common->disk, options, &error) == 0)
-        return 0;
-    if (error.code == DECREE_IDENTITY)
-        return sentence_fail(sentence, error.code, "%s; %s", error.text, identity_advice);
-    return sentence_fail(sentence, error.code, "%s", error.text);
-}
-
-int host_common_recover(struct host_common *common, disk_journal_restore *restore, void *context,
-                        char *sentence)
-{
-    struct store_error store_error = {0};
-    int error = disk_journal_recover(common->disk, restore, context, &store_error);
-
-    if (error != 0 && store_error.text[0] != '\0')
-        return sentence_fail(sentence, error, "%s", store_error.text);
-    return sentence_explain(sentence, error);
-}
-
 int host_common_start_journal(struct host_common *common,
                               const struct journal_thread_options *given, char *sentence)
 {

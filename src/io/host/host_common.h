@@ -3,9 +3,7 @@
  * that of a synod (synod_host.h) open, run and close with it.
  *
  *     init             a way for other threads to wake the loop
- *     open_disk        locks the data directory
- *                      (the owner opens its transport, so that a port in use is noticed early)
- *     recover          reads the journal
+ *                      (the owner locks its data directory, opens its transport, and reads the journal)
  *     start_journal    gives the journal a thread
  *     start            turns begin
  *     close            closes the transport and the handles on the loop; then the journal, which
@@ -28,7 +26,7 @@ struct host_common {
     struct waker waker;
     bool has_waker;
     bool is_running;                       /* from start to close */
-    struct disk_journal *disk;             /* until the journal has a thread */
+    struct disk_journal *disk;             /* set by the owner; until the journal has a thread */
     struct journal_thread *journal_thread; /* NULL without a data directory */
     struct journal *journal;               /* set by start_journal(), or by the owner */
     struct transport *transport;           /* set by the owner */
@@ -45,15 +43,6 @@ int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_ow
 
 /* Any thread. Makes the loop run a turn. context is the struct host_common. */
 void host_common_wake(void *context);
-
-/* Errors, each with a text: as disk_journal_open(). identity_advice is the end of the text for data
- * of another node or cluster. */
-int host_common_open_disk(struct host_common *common, const struct disk_journal_options *options,
-                          const char *identity_advice, char *sentence);
-
-/* Errors, each with a text: as disk_journal_recover(). */
-int host_common_recover(struct host_common *common, disk_journal_restore *restore, void *context,
-                        char *sentence);
 
 /* given needs no wake. Errors, each with a text: as journal_thread_start(). */
 int host_common_start_journal(struct host_common *common,

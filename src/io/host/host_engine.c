@@ -97,17 +97,17 @@ static bool host_may_promote(void *context, const struct roster_member *member)
     return host->members.may_promote(host->members.context, member);
 }
 
-int host_open_engine(struct host *host, const struct host_start *start, char *error_text)
+int host_open_engine(struct host *host, const struct host_start *start)
 {
     const struct host_options *options = &start->options;
     struct engine_members_config changing = {
-        .standing = &start->standing,
+        .standing = &start->run.plan.standing,
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? random_seed() | 1
                                             : disk_journal_folder_id(host->common.disk),
         .numbers = engine_numbers_draw(random_seed()),
         .is_volatile = host->common.disk == NULL,
-        .machine_slot = start->machine_slot,
+        .machine_slot = start->run.machine_slot,
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
         .compares = true,
@@ -121,9 +121,7 @@ int host_open_engine(struct host *host, const struct host_start *start, char *er
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members[i] = i + 1;
     error = open_engine(host, options, members, options->members.can_change ? &changing : NULL);
-    if (error != 0)
-        return sentence_fail(error_text, error, "cannot set up the core: %s",
-                             decree_error_text(error));
-    engine_set_checks(host->engine, &options->checks);
-    return 0;
+    if (error == 0)
+        engine_set_checks(host->engine, &options->checks);
+    return error;
 }

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "admission.h"
 #include "host_inside.h"
 
 #define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
@@ -57,23 +56,6 @@ static const char *difference_text(const struct host *host)
                                                          : "has another state";
 }
 
-static void describe_divergence(struct host *host, const char *witness)
-{
-    struct engine_comparison comparison = host_comparison(host);
-    char agreed[64] = "";
-
-    if (comparison.agreed != 0 && comparison.agreed < comparison.differs)
-        (void)snprintf(agreed, sizeof(agreed), "; they agreed at slot %" PRIu64, comparison.agreed);
-    (void)snprintf(
-        host->fate, sizeof(host->fate),
-        "at slot %" PRIu64 ", %s %s than %s and a majority of the voters%s. %s", comparison.differs,
-        host->name, difference_text(host), witness, agreed,
-        host->data_dir != NULL && comparison.is_repaired_next
-            ? "At its next start the member sets its files aside, and repairs itself "
-              "from its peers"
-            : "It cannot repair itself. Use `decree member replace` at a running member, and start this one without its data");
-}
-
 static void note_peer_differs(const struct host *host, const char *peer, decree_slot slot)
 {
     log_warn(host->logger, "peer_diverged",
@@ -89,9 +71,9 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
     (void)snprintf(text, sizeof(text),
                    "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
                    "all members; or stop the wrong one, move its data directory away, and use "
-                   "`decree member replace`",
-                   slot, host->name, difference_text(host), peer);
-    host_reword(&host->members, text);
+                   "`%s`",
+                   slot, host->name, difference_text(host), peer,
+                   start_replace_command(host->members.wording));
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
     log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"",
@@ -110,81 +92,26 @@ static void note_dispute_ends(struct host *host, decree_slot slot)
 /* ---- fates and repairs ---- */
 
 /* witness: the peer that has shown it. */
-static void describe_fate(struct host *host, const char *witness)
-{
-    switch (engine_fate(host->engine)) {
-    case ENGINE_FATE_REMOVED:
-        (void)snprintf(
-            host->fate, sizeof(host->fate),
-            "the member has been permanently removed from the cluster; the data directory of %s"
-            " can be deleted",
-            host->name);
-        break;
-    case ENGINE_FATE_EMPTIED:
-        if (host->data_dir != NULL)
-            (void)admission_refuse_emptied(host->name, host->fate);
-        else
-            (void)snprintf(
-                host->fate, sizeof(host->fate),
-                "member %s has run in this cluster before. Without a data_dir it has forgotten its "
-                "votes, so it cannot return. Give it a data_dir from its first start on; or use "
-                "`decree member replace` at a running member, and start this one again",
-                host->name);
-        break;
-    case ENGINE_FATE_FOREIGN:
-        (void)snprintf(
-            host->fate, sizeof(host->fate),
-            "the data directory is not that of %s in the running cluster: it is left over from "
-            "another cluster or an earlier member, or most other members have lost their data. "
-            "If they have the right data, move this directory away, run "
-            "`decree member replace %s` against the running members, and start again. If this "
-            "one has, stop them and run `decree recover` on it",
-            host->name, host->name);
-        break;
-    case ENGINE_FATE_SUPERSEDED:
-        (void)snprintf(
-            host->fate, sizeof(host->fate),
-            "%s belongs to a new cluster that was recovered from this one, and %s is not a "
-            "member of it. Move the data directory away, since it may have writes that the new "
-            "cluster lacks; then run `decree member add` against the new cluster, and start "
-            "again",
-            witness, host->name);
-        break;
-    case ENGINE_FATE_OUTDATED:
-        (void)snprintf(
-            host->fate, sizeof(host->fate),
-            "%s knows of records that the data directory of %s lacks: it is an old copy, or has"
-            " lost its end. At its next start the member repairs itself from its peers",
-            witness, host->name);
-        break;
-    case ENGINE_FATE_FAILED:
-        break;
-    case ENGINE_FATE_DIVERGED:
-        describe_divergence(host, witness);
-        break;
-    case ENGINE_FATE_ROTTEN:
-        (void)snprintf(host->fate, sizeof(host->fate),
-                       "at slot %" PRIu64 ", the state of %s is damaged: %s. At its next start the "
-                       "member builds it again from its data directory",
-                       engine_applied(host->engine), host->name, host_comparison(host).rot);
-        break;
-    case ENGINE_FATE_NONE:
-        break;
-    }
-}
-
 static void note_fate(struct host *host, const char *witness)
 {
-    describe_fate(host, witness);
-    host_reword(&host->members, host->fate);
-    if (engine_fate(host->engine) == ENGINE_FATE_REMOVED)
+    struct engine_comparison comparison = host_comparison(host);
+    enum engine_fate fate = engine_fate(host->engine);
+    bool is_rotten = fate == ENGINE_FATE_ROTTEN;
+    decree_slot slot = is_rotten ? engine_applied(host->engine) : comparison.differs;
+    struct start_refusal refusal = {
+        .name = host->name,
+        .other = witness,
+        .folder = host->data_dir,
+        .detail = is_rotten ? comparison.rot : difference_text(host),
+        .numbers = {slot, comparison.agreed < slot ? comparison.agreed : 0}};
+
+    (void)start_refuse_fate(&refusal, fate, comparison.is_repaired_next);
+    (void)start_refusal_write(&refusal, host->members.wording, host->fate);
+    if (fate == ENGINE_FATE_REMOVED)
         log_warn(host->logger, "removed", "node=%s reason=\"%s\"", host->name, host->fate);
-    else if (engine_fate(host->engine) == ENGINE_FATE_DIVERGED)
-        log_error(host->logger, "diverged", "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name,
-                  host_comparison(host).differs, host->fate);
-    else if (engine_fate(host->engine) == ENGINE_FATE_ROTTEN)
-        log_error(host->logger, "state_damaged", "node=%s slot=%" PRIu64 " reason=\"%s\"",
-                  host->name, engine_applied(host->engine), host->fate);
+    else if (fate == ENGINE_FATE_DIVERGED || is_rotten)
+        log_error(host->logger, is_rotten ? "state_damaged" : "diverged",
+                  "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name, slot, host->fate);
     else
         log_error(host->logger, "folder_refused", "node=%s reason=\"%s\"", host->name, host->fate);
 }
@@ -234,16 +161,12 @@ static void note_recovered(struct host *host)
 static void log_wrong_folder(const struct host *host, const char *event, const char *peer,
                              const char *reason)
 {
-    char hint[SENTENCE_BYTES];
-
-    (void)snprintf(
-        hint, sizeof(hint),
-        "check which of the two has the right data; if this member has, move the peer's directory "
-        "away, run `decree member replace %s`, and start the peer again",
-        peer);
-    host_reword(&host->members, hint);
-    log_warn(host->logger, event, "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"%s\"",
-             host->name, peer, reason, hint);
+    log_warn(
+        host->logger, event,
+        "node=%s peer=%s reason=\"%s, and is ignored\" hint=\"check which of the two has the right "
+        "data; if this member has, move the peer's directory away, run `%s %s`, and start the "
+        "peer again\"",
+        host->name, peer, reason, start_replace_command(host->members.wording), peer);
 }
 
 void host_on_event(void *context, const struct engine_event *event)

@@ -2,10 +2,10 @@
 /* host_inside.h -- the inside of struct host, for the files of the host alone.
  *
  *     host.c             the turn                          host_open.c        opening and closing
- *     host_members.c     the roster, and the fate          host_folder.c      whose data directory it is
- *     host_transport.c   the transport and its links       host_join.c        the standing of a new node
- *     host_observe.c     log lines of the core             host_replay.c      reading, and damage
- *     host_events.c      log lines about members           host_recover.c     a new cluster of one node
+ *     host_members.c     the roster, and the fate          host_start.c       its side of start.h
+ *     host_transport.c   the transport and its links       host_engine.c      the settings of the engine
+ *     host_observe.c     log lines of the core             host_recover.c     a new cluster of one node
+ *     host_events.c      log lines about members
  */
 #ifndef DECREE_NODE_HOST_INSIDE_H
 #define DECREE_NODE_HOST_INSIDE_H
@@ -13,22 +13,20 @@
 #include "host.h"
 #include "host_common.h"
 #include "host_metrics.h"
-#include "identity.h"
+#include "peer_links.h"
+#include "start.h"
 
 #define HOST_TROUBLE_BYTES 512u
 
-struct host_start {                    /* needed only while the host opens */
-    struct host_options options;       /* with defaults */
-    bool is_offline;                   /* for host_recover() */
-    char token[IDENTITY_TEXT_MAX + 1]; /* of the data directory's identity */
-    struct standing standing;
-    bool is_new;    /* the node has no data */
-    bool is_stored; /* the standing is from the data directory */
-    bool is_lost;   /* the stored standing is missing or damaged, which only a recovery accepts */
-    bool was_recovering; /* an earlier run has begun a recovery */
-    bool is_damaged;
+struct host_start {              /* needed only while the host opens */
+    struct host_options options; /* with defaults */
+    struct host *host;
+    struct start run;
     struct roster_contact contact; /* of this node */
-    decree_slot machine_slot;      /* see engine_members_config */
+    uint64_t began_ns;             /* the present step */
+    uint64_t done, reported_ns;    /* bytes or records of that step; when they were last reported */
+    struct roster answer;          /* of a peer */
+    char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
 struct host {
@@ -39,6 +37,7 @@ struct host {
 
     struct engine *engine;
     struct transport *peers; /* the transport over a network, without failpoints; else NULL */
+    struct transport solo;   /* for a cluster of one without an address */
     bool is_tls_only;
     bool links_due; /* they differ from the engine's peers, for lack of memory */
     bool (*poll_transport)(struct transport *transport); /* NULL if the transport needs no polls */
@@ -72,11 +71,6 @@ struct host {
     const struct logger *logger;
     struct failpoints *failpoints; /* NULL: none */
     char trouble[HOST_TROUBLE_BYTES];
-    uint64_t restored;
-    uint64_t loaded_bytes;                            /* of the checkpoint */
-    void (*loading)(void *context, const char *text); /* NULL: nobody asks */
-    void *loading_context;
-    uint64_t loading_at_ns; /* of the last report */
     struct histogram turn_ns;
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);
@@ -100,43 +94,19 @@ void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes);
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                       int error);
 
-/* Count what is read from the data directory, and report the progress: a record of the journal; bytes of
- * a checkpoint of total bytes. */
-void host_restored_one(struct host *host);
-void host_loaded_some(struct host *host, size_t size, uint64_t total);
-
 /* ---- the steps of opening; each error comes with a text of SENTENCE_BYTES ---- */
 
-/* host_open(), or the same without a network. */
-int host_open_as(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-                 bool is_offline, char *error_text);
-
-/* Finds standing and token, and locks the data directory, if the node has one. */
-int host_open_folder(struct host *host, struct host_start *start, char *error_text);
-int host_open_disk(struct host *host, const struct host_start *start, char *error_text);
-
-/* Make standing and token: from the options alone; or for a node without data, which asks its peers. */
-int host_standing_of_options(struct host_start *start, char *error_text);
-int host_standing_of_newcomer(const struct host *host, struct host_start *start, char *error_text);
-
-/* The standing for the recovery of a data directory that does not know its members. */
-int host_standing_of_survivor(struct host_start *start, const struct identity *identity,
-                              char *error_text);
-
-/* Returns true for the roster of host_standing_of_survivor(). */
-bool host_roster_is_guess(const struct roster *roster);
-
-/* When the standing is lost, only the files that were set aside show a doubt. */
-int host_find_lost_doubt(const struct host *host, struct host_start *start, char *error_text);
+/* Locks and reads the data directory, and opens transport, engine and journal. */
+int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
 /* Takes over id and roster of the standing, and sets start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
 
-int host_open_engine(struct host *host, const struct host_start *start, char *error_text);
+int host_open_engine(struct host *host, const struct host_start *start); /* without a text */
 int host_open_transport(struct host *host, const struct host_start *start, char *error_text);
 
-/* Reads the data directory and starts the journal. After damage, the host has another engine. */
-int host_open_journal(struct host *host, struct host_start *start, char *error_text);
+/* The journal of a node without a data directory. Errors, without a text: NOMEM. */
+int host_open_volatile_journal(struct host *host);
 
 /* Runs the started engine, without the loop, until the new cluster is durable. */
 int host_await_recovery(struct host *host, char *error_text);
@@ -149,9 +119,6 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
 
 /* For log lines; "?" if the node is unknown. */
 const char *host_name_of(const struct host *host, decree_node_id id);
-
-/* Applies members->wording to a text of SENTENCE_BYTES. */
-void host_reword(const struct host_member_options *members, char *text);
 
 void host_on_event(void *context, const struct engine_event *event);
 void host_update_links(struct host *host);

@@ -5,9 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admission.h"
 #include "host_inside.h"
-#include "peer_links.h"
 
 /* ---- the roster ---- */
 
@@ -30,8 +28,8 @@ static void cache_roster(const struct host *host, const struct roster *roster)
     roster_copy(host->roster, roster);
     for (uint32_t i = 0; i < roster->count; i++) {
         struct roster_contact *contact = &host->roster->members[i].contact;
-        const struct cluster_member *entry = admission_override(&host->cluster, roster,
-                                                                &roster->members[i]);
+        const struct cluster_member *entry = start_override(&host->cluster, roster,
+                                                            &roster->members[i]);
 
         if (entry != NULL)
             contact_set_address(contact, entry);
@@ -54,7 +52,7 @@ const struct roster *host_roster(const struct host *host)
 
 void host_take_standing(struct host *host, struct host_start *start)
 {
-    const struct standing *standing = &start->standing;
+    const struct standing *standing = &start->run.plan.standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
     host->self = standing->self;
@@ -116,19 +114,6 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
 }
 
 /* ---- notifying the owner ---- */
-
-void host_reword(const struct host_member_options *members, char *text)
-{
-    for (const struct host_wording *own = members->wording; own != NULL && own->phrase != NULL;
-         own++) {
-        char rest[SENTENCE_BYTES], *at = strstr(text, own->phrase);
-
-        if (at == NULL)
-            continue;
-        (void)snprintf(rest, sizeof(rest), "%s", at + strlen(own->phrase));
-        (void)snprintf(at, SENTENCE_BYTES - (size_t)(at - text), "%s%s", own->replacement, rest);
-    }
-}
 
 void host_fail(struct host *host, int system_errno, const char *what)
 {

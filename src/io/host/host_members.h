@@ -6,12 +6,9 @@
 
 #include "engine_members.h"
 #include "logger.h"
+#include "start_refusal.h"
 
 struct host;
-
-struct host_wording {
-    const char *phrase, *replacement;
-};
 
 struct host_member_options { /* copied; all zero: the members of host_options.cluster for ever */
     bool can_change;
@@ -30,9 +27,7 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
         lacks_base; /* with has_base: the machine is empty, since a checkpoint has replaced that state */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
     bool saves_slots;                                   /* see engine_members_config */
-    /* Advice names commands such as "decree member replace". A program that changes members in another way
-     * lists its own words here. Borrowed; ends with a NULL phrase; may be NULL. */
-    const struct host_wording *wording;
+    enum refusal_wording wording;
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);
@@ -60,9 +55,8 @@ const struct roster *host_roster(const struct host *host);
 
 struct engine_progress host_progress(const struct host *host, decree_node_id member);
 
-/* Reads the standing of a data directory without locking it. Errors: NOT_FOUND: it has none; the others with
- * a text of SENTENCE_BYTES. */
-int host_read_standing(const char *data_dir, struct standing *standing, char *error_text);
+/* Reads the standing of a data directory without locking it. Errors: as start_read_standing(). */
+int host_read_standing(const char *data_dir, struct standing *standing);
 
 struct host_recovery {
     struct engine_recovery log;

@@ -6,9 +6,6 @@
 
 #include "host_inside.h"
 
-#define REPORT_EVERY_NS UINT64_C(1000000000)
-#define RECORDS_PER_CHECK 16384u /* of the clock */
-
 #define MS_NS UINT64_C(1000000)
 
 static void log_leader(struct host *host, const struct decree_trace *trace)
@@ -184,51 +181,6 @@ bool host_catching_up(const struct host *host, char *ret_text, size_t size)
     snprintf(ret_text, size, "receiving a checkpoint from %s: %" PRIu64 " %%",
              host_name_of(host, from), received * 100 / bytes);
     return true;
-}
-
-/* ---- reading the data directory ---- */
-
-static bool report_is_due(struct host *host)
-{
-    uint64_t now_ns = uv_hrtime();
-
-    if (host->loading_at_ns == 0)
-        host->loading_at_ns = now_ns;
-    if (now_ns - host->loading_at_ns < REPORT_EVERY_NS)
-        return false;
-    host->loading_at_ns = now_ns;
-    return true;
-}
-
-static void report(const struct host *host, const char *text)
-{
-    log_info(host->logger, "loading", "node=%s progress=\"%s\"", host->name, text);
-    if (host->loading != NULL)
-        host->loading(host->loading_context, text);
-}
-
-void host_restored_one(struct host *host)
-{
-    char text[64];
-
-    host->restored++;
-    if (host->restored % RECORDS_PER_CHECK != 0 || !report_is_due(host))
-        return;
-    snprintf(text, sizeof(text), "%" PRIu64 " records of the journal", host->restored);
-    report(host, text);
-}
-
-void host_loaded_some(struct host *host, size_t size, uint64_t total)
-{
-    char text[64];
-
-    host->loaded_bytes += size;
-    assert(host->loaded_bytes <= total);
-    if (!report_is_due(host))
-        return;
-    snprintf(text, sizeof(text), "%" PRIu64 " %% of the checkpoint",
-             host->loaded_bytes * 100 / total);
-    report(host, text);
 }
 
 void host_on_decision(void *context, decree_slot slot, const struct decree_command *command)

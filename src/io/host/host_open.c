@@ -136,8 +136,9 @@ static int check_options(const struct host_options *options, char *sentence)
 
 static int check_schemes(const struct host_options *options, char *sentence)
 {
-    for (uint32_t i = 0; options->tls.context == NULL && i < options->cluster.count; i++)
-        if (options->cluster.members[i].is_https)
+    for (uint32_t i = 0; i < options->cluster.count; i++)
+        if (options->cluster.members[i].is_https && options->tls.context == NULL &&
+            !options->is_offline)
             return sentence_fail(
                 sentence, DECREE_INVALID,
                 "the address of '%s' begins with https://, but this member has no peer certificate; %s",
@@ -154,15 +155,7 @@ static int open_parts(struct host *host, uv_loop_t *loop, struct host_start *sta
     host->data_dir = data_dir == NULL ? NULL : strdup(data_dir);
     if (host->roster == NULL || (data_dir != NULL && host->data_dir == NULL))
         return sentence_explain(sentence, DECREE_NOMEM);
-    if (error == 0)
-        error = host_open_folder(host, start, sentence);
-    if (error != 0)
-        return error;
-    host_take_standing(host, start);
-    error = host_open_engine(host, start, sentence);
-    if (error == 0)
-        error = host_open_transport(host, start, sentence);
-    return error == 0 ? host_open_journal(host, start, sentence) : error;
+    return error != 0 ? error : host_start_parts(host, start, sentence);
 }
 
 static int start_engine(struct host *host, char *sentence)
@@ -206,8 +199,6 @@ static struct host *new_host(const struct host_options *options)
     if (host->fs == NULL)
         host->fs = fs_system();
     host->logger = options->logger;
-    host->loading = options->loading;
-    host->loading_context = options->loading_context;
     host->after_turn = options->after_turn;
     host->after_turn_context = options->after_turn_context;
     atomic_init(&host->closing, false);
@@ -219,7 +210,7 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
                           char *sentence)
 {
     static const struct loop_part_calls part_calls = {.turn = on_turn, .timer = host_on_timer};
-    struct host *host = new_host(&start->options);
+    struct host *host = start->host = new_host(&start->options);
     int error;
 
     if (host == NULL)
@@ -238,30 +229,21 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     return 0;
 }
 
-int host_open_as(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-                 bool is_offline, char *error_text)
+int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
+              char *sentence)
 {
     struct host_start *start = calloc(1, sizeof(*start));
     int error;
 
     if (start == NULL)
-        return sentence_explain(error_text, DECREE_NOMEM);
+        return sentence_explain(sentence, DECREE_NOMEM);
     start->options = *options;
-    start->is_offline = is_offline;
     complete_options(&start->options);
-    error = check_options(&start->options, error_text);
-    if (error == 0 && !is_offline)
-        error = check_schemes(&start->options, error_text);
+    error = check_options(&start->options, sentence);
     if (error == 0)
-        error = open_and_start(ret_host, loop, start, error_text);
-    if (error != 0)
-        host_reword(&options->members, error_text);
+        error = check_schemes(&start->options, sentence);
+    if (error == 0)
+        error = open_and_start(ret_host, loop, start, sentence);
     free(start);
     return error;
-}
-
-int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-              char *sentence)
-{
-    return host_open_as(ret_host, loop, options, false, sentence);
 }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "aside.h"
 #include "directory.h"
 #include "host_inside.h"
 
@@ -13,58 +12,6 @@
 #define STALL_NS UINT64_C(60000000000)
 
 /* ---- at the start of a host ---- */
-
-/* The founders are unknown, so every id that one may have had counts as one. The first roster in
- * the checkpoint or the log replaces this guess. A member that was added later is not in it. */
-int host_standing_of_survivor(struct host_start *start, const struct identity *identity,
-                              char *error_text)
-{
-    const struct host_options *options = &start->options;
-    struct roster *roster = &start->standing.roster;
-    struct roster_member *self = &roster->members[0];
-    char token[CLUSTER_IDENTITY_BYTES];
-
-    roster_init(roster, DECREE_MEMBERS_MAX, (struct roster_quorums){0, 0});
-    roster->wire_id = cluster_identity_read(identity->cluster_token, token);
-    if (roster->wire_id == 0 || identity->member_id > INT32_MAX ||
-        roster_seat(identity->member_id) == 0)
-        return sentence_fail(error_text, DECREE_CORRUPT,
-                             "%s has never been part of a running cluster; recover another member",
-                             options->data_dir);
-    roster->public_id = options->members.public_id != 0 ? options->members.public_id
-                                                        : roster->wire_id;
-    roster->flags = options->members.has_base ? ROSTER_HAS_BASE : 0;
-    roster->count = 1;
-    memcpy(start->token, identity->cluster_token, sizeof(start->token));
-    start->standing.self = identity->member_id;
-    if (roster_added_in(identity->member_id) != 0)
-        return 0;
-    self->public_id = self->id = identity->member_id;
-    if (options->self != 0 && options->members.public_ids[options->self - 1] != 0)
-        self->public_id = options->members.public_ids[options->self - 1];
-    (void)snprintf(self->contact.name, sizeof(self->contact.name), "%.253s", identity->member_name);
-    return 0;
-}
-
-bool host_roster_is_guess(const struct roster *roster)
-{
-    return roster->epoch == 0 && roster->count < roster->founders;
-}
-
-int host_find_lost_doubt(const struct host *host, struct host_start *start, char *error_text)
-{
-    struct store_error store_error = {0};
-    struct directory directory = {host->fs, host->data_dir, &store_error};
-    struct aside_list list;
-    int error = aside_find(&directory, &list);
-
-    if (error != 0)
-        return sentence_fail(error_text, error, "%s", store_error.text);
-    if (list.count > 0)
-        standing_doubt(&start->standing);
-    free(list.files);
-    return 0;
-}
 
 int host_await_recovery(struct host *host, char *error_text)
 {
@@ -120,19 +67,19 @@ static int ignore_load_end(void *context, void *load, bool accept)
 static int read_former_roster(const char *data_dir, struct roster *roster, char *error_text)
 {
     struct standing *standing = calloc(1, sizeof(*standing));
+    struct store_error failure;
     int error;
 
     if (standing == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
-    error = host_read_standing(data_dir, standing, error_text);
+    error = start_read_standing(fs_system(), data_dir, standing, &failure);
     memset(roster, 0, sizeof(*roster));
-    if (error == 0 && !host_roster_is_guess(&standing->roster))
+    if (error == 0 && !start_roster_is_guess(&standing->roster))
         roster_copy(roster, &standing->roster);
     free(standing);
-    if (error != DECREE_NOT_FOUND && error != DECREE_CORRUPT)
-        return error;
-    error_text[0] = '\0';
-    return 0;
+    if (error == 0 || error == DECREE_NOT_FOUND || error == DECREE_CORRUPT)
+        return 0;
+    return sentence_fail(error_text, error, "%s", failure.text);
 }
 
 static int describe_base(const struct directory *directory, struct host_member_options *members)
@@ -189,7 +136,7 @@ static int run_survivor(const struct host_options *options, struct host_recovery
 
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot make a loop: %s", uv_strerror(error));
-    error = host_open_as(&host, &loop, options, true, error_text);
+    error = host_open(&host, &loop, options, error_text);
     if (error == 0) {
         recovery->log = engine_recovery(host->engine);
         roster_copy(&recovery->now, host_roster(host));
@@ -213,6 +160,7 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
                     .load_begin = ignore_load_begin,
                     .load_next = ignore_load_next,
                     .load_end = ignore_load_end},
+        .is_offline = true,
         .logger = logger,
     };
     int error = read_former_roster(data_dir, &recovery->before, error_text);

@@ -5,8 +5,6 @@
 
 #include "host_inside.h"
 #include "memory_hub.h"
-#include "peer_links.h"
-#include "solo_transport.h"
 #include "user_transport.h"
 
 /* ---- links ---- */
@@ -93,6 +91,26 @@ static struct decree_value *on_roster_request(void *context)
     return host->roster_bytes;
 }
 
+/* ---- a cluster of one without an address has nobody to talk to ---- */
+
+static void solo_send(struct transport *transport, const struct peer_message *message)
+{
+    (void)transport, (void)message;
+}
+
+static void solo_flush(struct transport *transport)
+{
+    (void)transport;
+}
+
+static void solo_close(struct transport *transport, void (*closed)(void *context), void *context)
+{
+    (void)transport;
+    closed(context);
+}
+
+static const struct transport_ops solo_ops = {solo_send, solo_flush, solo_close};
+
 /* ---- opening ---- */
 
 static int open_network(struct host *host, const struct host_start *start,
@@ -102,7 +120,7 @@ static int open_network(struct host *host, const struct host_start *start,
     struct peer_network_config config = {
         .network = options->network,
         .self = host->self,
-        .cluster_id = start->standing.roster.wire_id,
+        .cluster_id = host->roster->wire_id,
         .listen_host = options->listen_host != NULL ? options->listen_host : start->contact.host,
         .listen_port = options->listen_host != NULL ? options->listen_port : start->contact.port,
         .logger = options->logger,
@@ -123,17 +141,17 @@ static int open_transport(struct host *host, const struct host_start *start, cha
     const struct host_options *options = &start->options;
     struct transport_sink sink = {host, on_message, on_unreachable};
     struct memory_config memory = {.self = host->self,
-                                   .cluster_id = start->standing.roster.wire_id,
+                                   .cluster_id = host->roster->wire_id,
                                    .logger = options->logger,
                                    .wake = host_common_wake,
                                    .wake_context = &host->common};
     struct user_transport_config user = {.self = host->self,
                                          .member_count = options->cluster.count,
-                                         .cluster_id = start->standing.roster.wire_id,
+                                         .cluster_id = host->roster->wire_id,
                                          .logger = options->logger,
                                          .wake = host_common_wake,
                                          .wake_context = &host->common};
-    int error;
+    int error = 0;
 
     if (options->failpoints != NULL)
         sink = failpoints_sink(options->failpoints, &sink);
@@ -143,10 +161,11 @@ static int open_transport(struct host *host, const struct host_start *start, cha
     } else if (options->transport != NULL) {
         error = user_transport_open(&host->common.transport, options->transport, &user, &sink);
         host->poll_transport = user_transport_poll;
-    } else if (start->contact.port != 0 && !start->is_offline) {
+    } else if (start->contact.port != 0 && !options->is_offline) {
         error = open_network(host, start, &sink, sentence);
     } else {
-        error = solo_transport_open(&host->common.transport);
+        host->solo.ops = &solo_ops;
+        host->common.transport = &host->solo;
     }
     if (error == DECREE_INVALID && options->hub != NULL)
         return sentence_fail(sentence, error, "a node named %s is on the hub already", host->name);

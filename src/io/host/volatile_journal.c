@@ -5,11 +5,10 @@
  * its next run (engine_greet.c). It cannot help a peer that asks for slots
  * which have left the memory of the core; then it logs a warning.
  */
-#include "volatile_journal.h"
-
-#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
+
+#include "host_inside.h"
 
 struct volatile_journal {
     struct journal base;
@@ -48,15 +47,14 @@ static void close_journal(struct journal *journal)
 
 static const struct journal_ops ops = {.append = append, .fetch = fetch, .close = close_journal};
 
-int volatile_journal_open(struct journal **ret_journal, const struct journal_sink *sink,
-                          const struct logger *logger)
+int host_open_volatile_journal(struct host *host)
 {
     struct volatile_journal *self = malloc(sizeof(*self));
 
-    assert(sink != NULL);
     if (self == NULL)
         return DECREE_NOMEM;
-    *self = (struct volatile_journal){.base = {.ops = &ops}, .sink = sink, .logger = logger};
-    *ret_journal = &self->base;
+    *self = (struct volatile_journal){
+        .base = {.ops = &ops}, .sink = engine_journal_sink(host->engine), .logger = host->logger};
+    host->common.journal = &self->base;
     return 0;
 }

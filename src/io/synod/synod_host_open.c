@@ -55,9 +55,15 @@ static int open_disk(struct synod_host *host, const struct synod_host_options *o
         .first_segment_bytes = FIRST_SEGMENT_BYTES,
         .value_bytes_max = SYNOD_VALUE_BYTES_MAX,
     };
+    struct store_error failure;
+    int error;
 
     snprintf(token, sizeof(token), "synod-%016" PRIx64, synod_spec_id(&host->spec));
-    return host_common_open_disk(&host->common, &disk, IDENTITY_ADVICE, sentence);
+    error = disk_journal_open(&host->common.disk, &disk, &failure);
+    if (error == 0)
+        return 0;
+    return sentence_fail(sentence, error, "%s%s", failure.text,
+                         error == DECREE_IDENTITY ? "; " IDENTITY_ADVICE : "");
 }
 
 static int restore_record(void *context, const struct decree_record *record)
@@ -96,10 +102,12 @@ static int recover(struct synod_host *host, const struct synod_host_options *opt
         .fatal_context = options->observe_context,
         .logger = host->logger};
     decree_lsn last_lsn;
-    int error = host_common_recover(&host->common, restore_record, host, sentence);
+    struct store_error failure = {0};
+    int error = disk_journal_recover(host->common.disk, restore_record, host, &failure);
 
-    if (error == 0)
-        error = restore_core(host, sentence);
+    if (error != 0)
+        return sentence_fail(sentence, error, "%s", failure.text);
+    error = restore_core(host, sentence);
     if (error != 0)
         return error;
     last_lsn = disk_journal_written_lsn(host->common.disk);

@@ -9,14 +9,7 @@
  *     engine_follow.c    a newcomer fetches the log from peers that its core does not know yet
  *     engine_repair.c    a node that has lost records becomes a voter again
  *
- * The start differs from that in engine.h:
- *
- *     1. Read the standing from the file "members", or make a new one. engine_open().
- *        If its files are wrong: salvage_set_all_aside(), write it with STANDING_FILES_ASIDE, and begin again.
- *     2. If it has a doubt: salvage_read() into engine_salvage(), then engine_salvage_end().
- *     3. Load and restore. On CORRUPT, if standing_can_repair() or the node is recovering: standing_doubt(),
- *        write the standing as binding, salvage_set_aside(), and begin again with a new engine.
- *     4. engine_prepare(), and write what it returns. engine_start().
+ * Such an engine begins with a standing, and needs engine_prepare() before engine_start(); start.h has the steps.
  */
 #ifndef DECREE_NODE_ENGINE_MEMBERS_H
 #define DECREE_NODE_ENGINE_MEMBERS_H

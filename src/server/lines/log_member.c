@@ -27,13 +27,6 @@
 #define REOPEN_MS 1000u
 #define SIGNAL_COUNT 3u
 
-static const struct host_wording WORDING[] = {
-    {"decree member replace", "CHANGE REPLACE"},
-    {"decree member add", "CHANGE ADD"},
-    {"decree member list", "MEMBERS"},
-    {NULL, NULL},
-};
-
 struct log_member {
     uv_loop_t loop;
     struct loop_part part; /* its timer closes the node, or opens it again */
@@ -104,7 +97,7 @@ static int log_member_open_node(struct log_member *member, char *error_text)
         .self = options->self,
         .members = {.can_change = true,
                     .saves_slots = true,
-                    .wording = WORDING,
+                    .wording = REFUSAL_IN_LOG,
                     .join = options->join,
                     .on_fate = log_member_on_fate,
                     .context = member},

@@ -208,8 +208,8 @@ static void journal_fetch(struct journal *port, const struct decree_fetch *fetch
     journal_order(journal, &order, random_between(&journal->prng, 0, SIM_MILLISECOND));
 }
 
-int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
-                              struct store_error *ret_error)
+static int journal_write_members(struct sim_journal *journal, const struct journal_members *members,
+                                 struct store_error *ret_error)
 {
     int error = members_file_write(journal->journal, members, ret_error);
 
@@ -236,7 +236,7 @@ void sim_journal_note_error(struct sim_journal *journal, const struct store_erro
 static bool journal_try_members(struct sim_journal *journal, struct store_error *error)
 {
     return disk_journal_synced_lsn(journal->journal) >= journal->members_lsn &&
-           sim_journal_write_members(journal, &journal->members, error) == 0;
+           journal_write_members(journal, &journal->members, error) == 0;
 }
 
 static void journal_on_members(void *context, uint64_t life, void *memory)
@@ -308,40 +308,19 @@ void sim_journal_release(struct sim_journal *journal)
     journal->queue = NULL;
 }
 
-static int journal_replay(struct sim_journal *journal, const struct sim_journal_replay *replay,
-                          struct store_error *error)
-{
-    uint64_t bytes;
-    int result = disk_journal_load_checkpoint(journal->journal, replay->load, replay->context,
-                                              &bytes, error);
-
-    if (result == 0 && bytes > 0 && (result = replay->load_end(replay->context)) != 0)
-        store_error_set(error, result, 0, "the checkpoint cannot be used");
-    return result != 0
-               ? result
-               : disk_journal_recover(journal->journal, replay->restore, replay->context, error);
-}
-
-int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     struct store_error *ret_error)
+void sim_journal_begin(struct sim_journal *journal)
 {
     assert(journal->journal == NULL);
     journal->life++;
     journal->start_at_ns = UINT64_MAX;
-    return disk_journal_open(&journal->journal, options, ret_error);
 }
 
-int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
-                       const struct sim_journal_replay *replay, struct store_error *ret_error)
+void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink)
 {
-    int error = journal_replay(journal, replay, ret_error);
-
     journal->sink = sink;
-    if (error == 0)
-        journal->appended_lsn = disk_journal_written_lsn(journal->journal);
-    if (error == 0 && journal->options->medium_fails != 0)
+    journal->appended_lsn = disk_journal_written_lsn(journal->journal);
+    if (journal->options->medium_fails != 0)
         disk_journal_write_directly(journal->journal);
-    return error;
 }
 
 void sim_journal_kill(struct sim_journal *journal)

@@ -51,31 +51,17 @@ struct sim_journal {
     decree_lsn members_lsn;         /* ... when this record is durable */
 };
 
-struct sim_journal_replay { /* takes in what an earlier run has left */
-    void *context;
-    disk_journal_load *load;
-    int (*load_end)(void *context); /* only if there was a checkpoint */
-    disk_journal_restore *restore;
-};
-
 /* Once per node. world, disk and options are borrowed. */
 void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
                       uint64_t seed, const struct sim_options *options,
                       const struct sim_journal_owner *owner);
 void sim_journal_release(struct sim_journal *journal);
 
-/* A run begins: opens the directory. Errors: as disk_journal_open(). After any error of
- * the start, the owner calls sim_journal_kill(). */
-int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     struct store_error *ret_error);
+/* A run begins, and start.h opens journal->journal. After an error of the start, the owner calls sim_journal_kill(). */
+void sim_journal_begin(struct sim_journal *journal);
 
-/* Then replays it. Errors: as disk_journal_recover(). */
-int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
-                       const struct sim_journal_replay *replay, struct store_error *ret_error);
-
-/* Writes the file "members" at once. Errors: as members_file_write(). */
-int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
-                              struct store_error *ret_error);
+/* All records are restored. */
+void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink);
 
 /* Ends the run in order, on a disk that works. Records in the queue are lost. */
 void sim_journal_close(struct sim_journal *journal);

@@ -8,7 +8,7 @@
 #define DECREE_SIM_MEMBER_H
 
 #include "engine_members.h"
-#include "store_error.h"
+#include "start_refusal.h"
 
 #define SIM_FOLDER "/data"
 
@@ -58,6 +58,7 @@ void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_r
 
 /* Stops the node, wipes its disk, and gives it the settings of this member; 0: of no member. */
 void sim_member_assign(struct sim_node *node, decree_node_id id);
+void sim_member_become(struct sim_node *node, decree_node_id id); /* only the last step */
 
 /* Wipes the disk of a node that is down. Its settings stay. */
 void sim_member_wipe(struct sim_node *node);
@@ -73,15 +74,11 @@ bool sim_member_is_lost(const struct sim_member *member);
  * an empty folder for the first one. */
 bool sim_member_is_known(const struct sim_cluster *cluster, const struct sim_member *member);
 
-/* Reads the node's standing, or makes one for a new folder. Errors: as members_file_read(); IO also if no
- * running node knows a newcomer yet. */
-int sim_member_standing(struct sim_node *node, struct standing *standing,
-                        struct store_error *ret_error);
-
 /* ---- sim_member_witness.c; context is the struct sim_node ---- */
 
 void sim_member_on_kept(void *context, const struct decree_value *contents);
 void sim_member_on_event(void *context, const struct engine_event *event);
+void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal);
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message);
 
 /* A configuration with a roster has taken effect at the first node. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "configuration.h"
+#include "sentence.h"
 #include "sim_cluster.h"
 
 static void member_fail(const struct sim_node *node, const char *checker, const char *text,
@@ -127,6 +128,27 @@ static void member_on_fate(struct sim_node *node)
         member_fail(node, "fate", texts[fate], "a reason for that");
     world_at(cluster->world, cluster->world->now_ns + 4 * cluster->options->sync_time,
              member_on_exit, node, node->life, NULL);
+}
+
+/* A failing disk or a silent peer may let the node in later. Only a member that is gone or emptied deserves another
+ * refusal: a journal must be readable after every crash. */
+void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal)
+{
+    struct sim_cluster *cluster = node->cluster;
+    const struct roster_member *listed = roster_find(&cluster->roster, node->member.id);
+    bool is_gone = listed == NULL || (listed->flags & (ROSTER_REMOVED | ROSTER_REPLACED)) != 0;
+    char text[SENTENCE_BYTES];
+
+    if (start_refusal_write(refusal, REFUSAL_IN_SERVER, text) == DECREE_IO)
+        return;
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "is REFUSED");
+    if (refusal->kind == REFUSAL_EMPTIED && node->member.folder == SIM_FOLDER_EMPTIED)
+        node->member.fate = ENGINE_FATE_EMPTIED;
+    else if (is_gone &&
+             (refusal->kind == REFUSAL_REMOVED_EARLIER || refusal->kind == REFUSAL_UNMATCHED))
+        node->member.fate = ENGINE_FATE_REMOVED;
+    else
+        member_fail(node, "recovery", text, "that the member starts");
 }
 
 static void member_on_repaired(struct sim_node *node, bool renewed)

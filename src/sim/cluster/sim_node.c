@@ -72,29 +72,11 @@ static void node_on_restart(void *context, uint64_t life, void *memory)
         sim_node_restart(node);
 }
 
-/* A disk that fails may let the node in later; one that lost what was synced is what we look for.
- */
-static void node_start_failed(struct sim_node *node, const struct store_error *error)
-{
-    struct sim_cluster *cluster = node->cluster;
-
-    node_release_machines(node);
-    if (error->code != DECREE_IO) {
-        verdict_fail(cluster->verdict, "recovery", cluster->world->now_ns,
-                     "node %u: %s (%s); expected that a journal can be read after every crash",
-                     node->id, error->text, decree_error_name(error->code));
-        world_stop(cluster->world);
-        return;
-    }
-    world_at(cluster->world, cluster->world->now_ns + NODE_RESTART_RETRY_NS, node_on_restart, node,
-             node->life, NULL);
-}
-
 void sim_node_restart(struct sim_node *node)
 {
     struct sim_cluster *cluster = node->cluster;
     const struct sim_guest *guest = cluster->options->guest;
-    struct store_error error = {0};
+    int error;
 
     if (node->state != SIM_NODE_DOWN || node->member.id == 0)
         return;
@@ -114,8 +96,12 @@ void sim_node_restart(struct sim_node *node)
     broadcasts_on_boot(&cluster->broadcasts, node->id);
     if (guest != NULL)
         guest->start(guest->context, node);
-    if (sim_node_open(node, &error) != 0) {
-        node_start_failed(node, &error);
+    error = sim_node_open(node);
+    if (error != 0) {
+        node_release_machines(node);
+        if (error == DECREE_IO)
+            world_at(cluster->world, cluster->world->now_ns + NODE_RESTART_RETRY_NS,
+                     node_on_restart, node, node->life, NULL);
         return;
     }
     sim_trace_mark(cluster->trace, cluster->world->now_ns, node->id, SIM_MARK_UP,

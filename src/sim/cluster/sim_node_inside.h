@@ -11,9 +11,8 @@
 
 #include "sim_cluster.h"
 
-/* Opens the engine and the journal, and restores all records. Errors: as disk_journal_open() and
- * disk_journal_recover(); then both are closed again. */
-int sim_node_open(struct sim_node *node, struct store_error *ret_error);
+/* Opens the engine and the journal, and restores all records. Errors: as start.h; then both are closed again. */
+int sim_node_open(struct sim_node *node);
 
 /* A run begins: the clock gets a new offset and rate. */
 void sim_node_set_clock(struct sim_node *node);

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_node_open.c -- opens a node's engine, with the log and the registers, over its journal. */
+/* sim_node_open.c -- the settings of a node's engine, and the simulator's side of start.h. */
 #include "sim_node_inside.h"
 
 #include <assert.h>
-#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "random_range.h"
-#include "salvage.h"
 #include "sim_settings.h"
 #include "sim_witness.h"
+#include "start.h"
 
 #define REGISTER_REQUESTS_MAX 512u
 #define NEAR_THE_END 64u
@@ -96,79 +97,6 @@ static void node_open_engine(struct sim_node *node, const struct engine_members_
     sim_node_set_now(node);
 }
 
-static int node_restore(void *context, const struct decree_record *record)
-{
-    struct sim_node *node = context;
-
-    sim_witness_record(node, record);
-    return engine_restore(node->engine, record);
-}
-
-static int node_load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
-{
-    struct sim_node *node = context;
-
-    assert(size <= bytes);
-    return sim_tally_load_piece(node, data, size);
-}
-
-static int node_load_end(void *context)
-{
-    int error = engine_load_end(((struct sim_node *)context)->engine);
-
-    sim_tally_on_loaded(context);
-    return error;
-}
-
-static int node_open_journal(struct sim_node *node, struct store_error *ret_error)
-{
-    char name[8];
-    struct disk_journal_options options = {
-        .fs = disk_fs(node->disk),
-        .directory = SIM_FOLDER,
-        .member_name = name,
-        .member_id = node->member.id,
-        .segment_bytes = node->cluster->options->segment_bytes,
-        .value_bytes_max = (uint32_t)node->cluster->options->value_bytes + RECORD_OVERHEAD_BYTES,
-    };
-
-    snprintf(name, sizeof(name), "n%u", node->id);
-    sim_settings_of_journal(node, &options);
-    return sim_journal_open(&node->journal, &options, ret_error);
-}
-
-static int node_replay(struct sim_node *node, struct store_error *ret_error)
-{
-    struct sim_journal_replay replay = {node, node_load, node_load_end, node_restore};
-
-    return sim_journal_replay(&node->journal, engine_journal_sink(node->engine), &replay,
-                              ret_error);
-}
-
-static void node_close(struct sim_node *node)
-{
-    sim_journal_kill(&node->journal);
-    engine_close(node->engine);
-    node->engine = NULL;
-}
-
-static int node_open_fixed(struct sim_node *node, struct store_error *ret_error)
-{
-    int error = node_open_journal(node, ret_error);
-
-    if (error != 0)
-        return error;
-    node_open_engine(node, NULL);
-    return node_replay(node, ret_error);
-}
-
-/* ---- with a roster: the steps of engine_members.h ---- */
-
-static int node_salvage(void *context, const struct decree_record *record)
-{
-    return engine_salvage(((struct sim_node *)context)->engine, record);
-}
-
 /* Small numbers are easier to read in a trace, so they are random only where copies can occur. */
 static struct engine_numbers node_numbers(const struct sim_node *node,
                                           const struct standing *standing)
@@ -188,146 +116,189 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
-static int node_read_folder(struct sim_node *node, const struct standing *standing,
-                            decree_slot machine_slot, struct store_error *ret_error)
+/* ---- the port of the start ---- */
+
+struct node_start {
+    struct sim_node *node;
+    struct cluster_spec listed;
+    struct start run;
+};
+
+static struct sim_node *node_of(void *context)
 {
+    return ((struct node_start *)context)->node;
+}
+
+/* Where members change or lose folders at random, only some peers answer, so that greetings must do their part.
+ * Elsewhere a founder gets no answer. A peer that has not heard of this member yet is silent: with an earlier member at
+ * this address in its roster, the two would be like an emptied member and a peer that has never met it. */
+static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
+{
+    const struct start_settings *settings = &((struct node_start *)context)->run.settings;
+    const struct sim_node *node = node_of(context);
+    struct sim_cluster *cluster = node->cluster;
+    bool is_random = cluster->options->change != 0 || cluster->options->wipe != 0;
+    struct prng prng;
+
+    prng_init(&prng, world_seed(cluster->world, "answers", node->id * 100000 + node->life));
+    for (unsigned id = 1; attempt == 0 && id <= settings->cluster->count; id++) {
+        const struct sim_node *other = &cluster->nodes[id];
+
+        if ((is_random ? prng_below(&prng, settings->join ? 2 : 4) == 0 : settings->join) &&
+            other->state == SIM_NODE_UP && !network_is_cut(&cluster->network, id, node->id) &&
+            engine_roster(other->engine)->epoch >= roster_added_in(node->member.id))
+            start_hear(settings, engine_roster(other->engine), peers);
+    }
+    return attempt == 0;
+}
+
+static int node_begin_replay(void *context)
+{
+    const struct start *run = &((struct node_start *)context)->run;
+    struct sim_node *node = node_of(context);
     struct roster_contact contact = sim_member_contact(node->id);
     struct engine_members_config config = {
-        .standing = standing,
+        .standing = &run->plan.standing,
         .contact = &contact,
-        .numbers = node_numbers(node, standing),
-        .machine_slot = machine_slot,
+        .folder = disk_journal_folder_id(*run->disk),
+        .numbers = node_numbers(node, &run->plan.standing),
+        .machine_slot = run->machine_slot,
         .without_catch_up = node->cluster->options->without_catch_up,
         .compares = node->cluster->options->compare != 0,
         .on_event = sim_member_on_event,
         .context = node};
     struct engine_checks checks = sim_tally_checks(node);
-    struct salvage_summary summary;
-    int error = node_open_journal(node, ret_error);
 
-    if (error != 0)
-        return error;
-    config.folder = disk_journal_folder_id(node->journal.journal);
-    node_open_engine(node, &config);
-    engine_set_checks(node->engine, &checks);
-    if (standing->doubt != 0) {
-        error = salvage_read(node->journal.journal, node_salvage, node, &summary, ret_error);
-        if (error != 0)
-            return error;
-        engine_salvage_end(node->engine, summary.last_slot);
+    if (node->power_lost)
+        return DECREE_IO;
+    node_open_engine(node, run->settings.can_change ? &config : NULL);
+    if (run->settings.can_change)
+        engine_set_checks(node->engine, &checks);
+    return 0;
+}
+
+static int node_salvage(void *context, const struct decree_record *record)
+{
+    return engine_salvage(node_of(context)->engine, record);
+}
+
+static int node_load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+{
+    assert(size <= bytes);
+    return sim_tally_load_piece(node_of(context), data, size);
+}
+
+static int node_restore(void *context, const struct decree_record *record)
+{
+    sim_witness_record(node_of(context), record);
+    return engine_restore(node_of(context)->engine, record);
+}
+
+/* The power may fail after any step that sets files aside. Only a folder that a fault has damaged may need a repair,
+ * so that a repair hides no mistake of the journal. */
+static void node_on_start_event(void *context, enum start_event event, uint64_t count)
+{
+    struct sim_node *node = node_of(context);
+
+    (void)count;
+    if (event == START_LOADED)
+        sim_tally_on_loaded(node);
+    if (event != START_SETS_DAMAGE_ASIDE && event != START_SETS_ALL_ASIDE)
+        return;
+    if (event == START_SETS_DAMAGE_ASIDE && node->member.folder != SIM_FOLDER_DAMAGED)
+        sim_member_on_refusal(node, &((struct node_start *)context)->run.plan.refusal);
+    if (event == START_SETS_DAMAGE_ASIDE)
+        sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "IN DOUBT");
+    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
+    if (node->power_lost)
+        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
+}
+
+static void node_on_kept(void *context, const struct decree_value *standing)
+{
+    sim_member_on_kept(node_of(context), standing);
+}
+
+/* ---- the start ---- */
+
+/* A founder lists the founders, and a member that joins lists all nodes. A sole founder that has lost its folder joins
+ * too, because its first settings would found another cluster. */
+static void node_describe_start(struct sim_node *node, struct node_start *start)
+{
+    static const struct start_port port = {node_ask,    node_begin_replay, node_salvage,
+                                           node_load,   node_restore,      node_on_start_event,
+                                           node_on_kept};
+    const struct sim_options *options = node->cluster->options;
+    const struct roster *roster = &node->cluster->roster;
+    bool joins = roster_added_in(node->member.id) != 0 ||
+                 (roster->founders == 1 && sim_member_is_lost(&node->member));
+
+    start->node = node;
+    start->listed.count = joins ? node->cluster->node_count : roster->founders;
+    for (uint32_t i = 0; i < start->listed.count; i++) {
+        struct roster_contact contact = sim_member_contact(i + 1);
+
+        memcpy(start->listed.members[i].name, contact.name, sizeof(contact.name));
+        memcpy(start->listed.members[i].host, contact.host, sizeof(contact.host));
+        start->listed.members[i].port = contact.port;
     }
-    return node_replay(node, ret_error);
+    start->run = (struct start){
+        .settings = {.cluster = &start->listed,
+                     .self = node->id,
+                     .name = start->listed.members[node->id - 1].name,
+                     .token = "decree",
+                     .folder = SIM_FOLDER,
+                     .quorums = roster_quorum_sizes(roster->first_quorums, roster->founders),
+                     .can_ask = true,
+                     .can_change = options->roster != 0,
+                     .join = joins,
+                     .force_new_cluster = node->member.recovers},
+        .files = {.fs = disk_fs(node->disk),
+                  .segment_bytes = options->segment_bytes,
+                  .value_bytes_max = (uint32_t)options->value_bytes + RECORD_OVERHEAD_BYTES},
+        .port = &port,
+        .context = start,
+        .can_load = true,
+        .disk = &node->journal.journal,
+        .engine = &node->engine};
+    sim_settings_of_journal(node, &start->run.files);
 }
 
-/* The power may fail after any step. */
-static int node_set_aside(struct sim_node *node, struct standing *standing,
-                          struct store_error *ret_error)
+/* With an empty folder, the node takes the place of a member that has replaced its own. */
+static int node_run_start(struct sim_node *node, struct start *run)
 {
-    struct journal_members members = {.binding = true};
-    int error;
-
-    standing_doubt(standing);
-    members.contents = standing_encode(standing);
-    assert(members.contents != NULL);
-    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
-    if (node->power_lost)
-        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
-    error = sim_journal_write_members(&node->journal, &members, ret_error);
-    decree_value_unref(members.contents);
-    if (error == 0)
-        error = salvage_set_aside(node->journal.journal, ret_error);
-    if (error == 0 && node->power_lost)
-        return store_error_set(ret_error, DECREE_IO, 0, "the power has failed");
-    return error;
-}
-
-static int node_begin_repair(struct sim_node *node, struct standing *standing,
-                             struct store_error *ret_error)
-{
-    decree_slot machine_slot = engine_applied(node->engine);
-    int error = node_set_aside(node, standing, ret_error);
-
-    sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "IN DOUBT");
-    if (error != 0)
-        return error;
-    node_close(node);
-    disk_restart(node->disk);
-    return node_read_folder(node, standing, machine_slot, ret_error);
-}
-
-/* The power may fail after any step. */
-static int node_set_divergence_aside(struct sim_node *node, struct standing *standing,
-                                     struct store_error *ret_error)
-{
-    struct journal_members members = {.binding = true};
-    int error = node_open_journal(node, ret_error);
-
-    if (error != 0)
-        return error;
-    node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
-    if (node->power_lost)
-        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
-    standing->diverged = STANDING_FILES_ASIDE;
-    members.contents = standing_encode(standing);
-    assert(members.contents != NULL);
-    error = salvage_set_all_aside(node->journal.journal, ret_error);
-    if (error == 0)
-        error = sim_journal_write_members(&node->journal, &members, ret_error);
-    decree_value_unref(members.contents);
-    if (error == 0 && node->power_lost)
-        return store_error_set(ret_error, DECREE_IO, 0, "the power has failed");
-    if (error != 0)
-        return error;
-    node_close(node);
-    disk_restart(node->disk);
-    return 0;
-}
-
-static int node_prepare(struct sim_node *node, struct store_error *ret_error)
-{
-    struct journal_members members;
-    int error = engine_prepare(node->engine, &members);
-
-    if (error != 0)
-        return store_error_set(ret_error, error, 0, "the engine cannot start");
-    if (members.contents != NULL)
-        error = sim_journal_write_members(&node->journal, &members, ret_error);
-    decree_value_unref(members.contents);
-    return error;
-}
-
-/* Only a folder that a fault has damaged is repaired, so that a repair hides no mistake of the journal. */
-static int node_open_member(struct sim_node *node, struct store_error *ret_error)
-{
+    const struct standing *standing = &run->plan.standing;
     struct sim_member *member = &node->member;
-    struct standing standing;
-    int error = sim_member_standing(node, &standing, ret_error);
+    int error = start_find(run);
 
-    if (error == 0 && standing.diverged == STANDING_FILES_WRONG && !standing.recovering)
-        error = node_set_divergence_aside(node, &standing, ret_error);
-    if (error != 0)
+    if (error == 0 && run->plan.is_new && standing->self > member->id)
+        sim_member_become(node, standing->self);
+    if (error != 0 || (error = start_read(run)) != 0)
         return error;
-    error = node_read_folder(node, &standing, 0, ret_error);
-    if (error == DECREE_CORRUPT && node->engine != NULL && member->folder == SIM_FOLDER_DAMAGED &&
-        (standing_can_repair(&standing) || standing.recovering))
-        error = node_begin_repair(node, &standing, ret_error);
-    if (error != 0 || (error = node_prepare(node, ret_error)) != 0)
-        return error;
-    member->in_doubt = standing.doubt != 0;
+    assert(standing->self == member->id);
+    member->in_doubt = standing->doubt != 0;
     if (member->folder == SIM_FOLDER_DAMAGED ||
-        (member->folder == SIM_FOLDER_OUTDATED && standing.doubt > member->copy_incarnation))
+        (member->folder == SIM_FOLDER_OUTDATED && standing->doubt > member->copy_incarnation))
         member->folder = SIM_FOLDER_WHOLE;
+    sim_journal_start(&node->journal, engine_journal_sink(node->engine));
     return 0;
 }
 
-int sim_node_open(struct sim_node *node, struct store_error *ret_error)
+int sim_node_open(struct sim_node *node)
 {
+    struct node_start *start = calloc(1, sizeof(*start));
     int error;
 
-    assert(node->engine == NULL);
-    error = node->cluster->options->roster != 0 ? node_open_member(node, ret_error)
-                                                : node_open_fixed(node, ret_error);
-    if (error != 0)
-        node_close(node);
+    assert(start != NULL && node->engine == NULL);
+    node_describe_start(node, start);
+    sim_journal_begin(&node->journal);
+    error = node_run_start(node, &start->run);
+    if (error != 0) {
+        sim_member_on_refusal(node, &start->run.plan.refusal);
+        sim_journal_kill(&node->journal);
+        engine_close(node->engine);
+        node->engine = NULL;
+    }
+    free(start);
     return error;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_admission.c -- which member a node without data becomes. */
+/* test_start_plan.c -- which member a node without data becomes, and what a stored standing leads to. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,20 +8,23 @@
 
 #include <cmocka.h>
 
-#include "admission.h"
+#include "start_plan.h"
 
 #define FOUNDERS "n1=a:1,n2=a:2,n3=a:3"
-#define WIRE_ID 7u
 #define ADDED 68u
 
 static struct roster roster;
+static struct cluster_spec cluster;
+static struct start_facts facts;
+static struct start_plan plan;
 static char error_text[SENTENCE_BYTES];
 
 static int three_founders(void **state)
 {
     (void)state;
     roster_init(&roster, 3, (struct roster_quorums){0, 0});
-    roster.wire_id = WIRE_ID;
+    assert_int_equal(cluster_spec_parse(&cluster, FOUNDERS, false, error_text), 0);
+    roster.wire_id = cluster_spec_id(&cluster, "decree", 2, 2);
     for (uint16_t id = 1; id <= 3; id++) {
         struct roster_member *member = &roster.members[id - 1];
 
@@ -39,19 +42,36 @@ static void add(struct roster_contact contact, uint32_t flags)
         .id = ADDED, .flags = flags | ROSTER_PINNED, .contact = contact};
 }
 
-/* Returns the id, or an error. */
+static struct start_settings settings_of(const char *list, decree_node_id self)
+{
+    assert_int_equal(cluster_spec_parse(&cluster, list, false, error_text), 0);
+    return (struct start_settings){
+        .cluster = &cluster,
+        .self = self,
+        .name = cluster_spec_name(&cluster, self),
+        .token = "decree",
+        .folder = "/data",
+        .quorums = roster_quorum_sizes((struct roster_quorums){0, 0}, cluster.count),
+        .can_ask = true,
+        .can_change = true};
+}
+
+/* Returns the id in the running cluster, 0 for a founder as its settings describe, or an error. */
 static int decide(const char *list, decree_node_id self, bool join)
 {
-    struct cluster_spec cluster;
-    struct applicant applicant = {&cluster, self, strcmp(list, FOUNDERS) == 0 ? WIRE_ID : 1, join,
-                                  join};
-    decree_node_id id = 0;
-    int error = cluster_spec_parse(&cluster, list, false, error_text);
+    struct start_settings settings = settings_of(list, self);
 
-    assert_int_equal(error, 0);
-    if (admission_concerns(&applicant, &roster))
-        error = admission_decide(&applicant, &roster, &id, error_text);
-    return error != 0 ? error : (int)id;
+    settings.join = settings.join_exactly = join;
+    facts = (struct start_facts){.identity_error.code = DECREE_NOT_FOUND,
+                                 .standing_error.code = DECREE_NOT_FOUND};
+    assert_int_equal(start_decide(&settings, &facts, &plan), 0);
+    assert_int_equal(plan.step, START_ASK);
+    facts.peers.are_asked = true;
+    start_hear(&settings, &roster, &facts.peers);
+    if (start_decide(&settings, &facts, &plan) != 0)
+        return start_refusal_write(&plan.refusal, REFUSAL_IN_SERVER, error_text);
+    assert_int_equal(plan.step, START_LOCK);
+    return plan.joins ? (int)plan.id : 0;
 }
 
 static void expect_refusal(int error, int expected, const char *words)
@@ -104,16 +124,31 @@ static void a_replacement_starts_with_the_old_settings(void **state)
 
 static void settings_give_the_addresses_of_unchanged_founders(void **state)
 {
-    struct cluster_spec cluster;
-
     (void)state;
     assert_int_equal(cluster_spec_parse(&cluster, "n3=b:3,n2=b:2,n1=b:1", false, error_text), 0);
     roster.members[1].flags |= ROSTER_PINNED;
     add((struct roster_contact){"n3", "b", 3, ""}, ROSTER_JOINING);
-    assert_ptr_equal(admission_override(&cluster, &roster, &roster.members[0]),
-                     &cluster.members[2]);
+    assert_ptr_equal(start_override(&cluster, &roster, &roster.members[0]), &cluster.members[2]);
     for (uint32_t i = 1; i < roster.count; i++)
-        assert_null(admission_override(&cluster, &roster, &roster.members[i]));
+        assert_null(start_override(&cluster, &roster, &roster.members[i]));
+}
+
+static void a_stored_standing_is_read_only_under_the_lock(void **state)
+{
+    struct start_settings settings = settings_of(FOUNDERS, 2);
+
+    (void)state;
+    facts = (struct start_facts){
+        .identity = {.member_name = "n2", .member_id = 2},
+        .standing = {.self = 2, .doubt = 5, .diverged = STANDING_FILES_WRONG, .roster = roster}};
+    assert_int_equal(start_decide(&settings, &facts, &plan), 0);
+    assert_int_equal(plan.step, START_LOCK);
+    facts.is_locked = true;
+    assert_int_equal(start_decide(&settings, &facts, &plan), 0);
+    assert_true(plan.step == START_READ && plan.sets_aside && plan.standing.doubt == 5);
+    settings.force_new_cluster = true;
+    assert_int_equal(start_decide(&settings, &facts, &plan), 0);
+    assert_true(plan.standing.recovering && !plan.was_recovering && !plan.sets_aside);
 }
 
 int main(void)
@@ -123,6 +158,7 @@ int main(void)
         cmocka_unit_test_setup(a_new_member_lists_all_members, three_founders),
         cmocka_unit_test_setup(a_replacement_starts_with_the_old_settings, three_founders),
         cmocka_unit_test_setup(settings_give_the_addresses_of_unchanged_founders, three_founders),
+        cmocka_unit_test_setup(a_stored_standing_is_read_only_under_the_lock, three_founders),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: MIT */
+/* host_start.c -- the host's side of start.h: it asks the peers over the network, and logs the steps.
+ *
+ * The node asks its peers before it listens, so founders that start together refuse each other's connections at once.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "host_inside.h"
+#include "roster_fetch.h"
+#include "spilled_value.h"
+
+#define MS_NS UINT64_C(1000000)
+#define REPORT_EVERY_NS UINT64_C(1000000000)
+#define RECORDS_PER_CHECK 16384u /* of the clock */
+#define FOUNDER_TIMEOUT_MS 500u
+#define FOUNDER_TLS_TIMEOUT_MS 1500u /* for the round trips of a handshake */
+#define JOIN_TIMEOUT_MS 1000u /* of the first attempt; later ones have more, for a slow resolver */
+#define JOIN_AGAIN_MS 200u
+#define JOIN_NS UINT64_C(4000000000)
+/* Small segments reuse memory sooner, and a new node writes less before it serves. Measured with
+ * 1000 proposals outstanding: 16 MiB is a third faster than 64, and 4 is no faster than 16. */
+#define SEGMENT_BYTES (16u << 20)
+
+/* ---- asking the peers ---- */
+
+static void on_peer_answer(void *context, const uint8_t *data, size_t size)
+{
+    struct host_start *start = context;
+
+    if (roster_decode(data, size, &start->answer))
+        start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
+}
+
+static void on_peer_tls_failure(void *context, decree_node_id peer, const char *reason)
+{
+    struct host_start *start = context;
+
+    (void)snprintf(start->tls_reason, sizeof(start->tls_reason), "%s", reason);
+    start->run.facts.peers.tls_peer = peer;
+}
+
+static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
+{
+    struct host_start *start = context;
+    const struct host_options *options = &start->options;
+    struct peer_address addresses[DECREE_MEMBERS_MAX];
+    struct roster_fetch_options fetch = {options->tls.context == NULL ? FOUNDER_TIMEOUT_MS
+                                                                      : FOUNDER_TLS_TIMEOUT_MS,
+                                         options->tls, on_peer_answer, on_peer_tls_failure, start};
+    uint32_t count = 0;
+
+    if (attempt == 0)
+        start->began_ns = uv_hrtime();
+    else if (uv_hrtime() - start->began_ns < JOIN_NS)
+        uv_sleep(JOIN_AGAIN_MS);
+    else
+        return false;
+    if (options->members.join)
+        fetch.timeout_ms = attempt == 0 ? JOIN_TIMEOUT_MS : 3 * JOIN_TIMEOUT_MS;
+    for (uint32_t i = 0; i < options->cluster.count; i++) {
+        const struct cluster_member *entry = &options->cluster.members[i];
+
+        if (i + 1 != options->self)
+            addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
+                                                       entry->is_https};
+    }
+    peers->tls_peer = 0;
+    peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;
+    peers->error = count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
+    return true;
+}
+
+/* ---- reading ---- */
+
+static void begin_step(struct host_start *start)
+{
+    start->began_ns = uv_hrtime();
+    start->done = 0;
+}
+
+static void report_progress(struct host_start *start, uint64_t amount, const char *unit)
+{
+    uint64_t now_ns = uv_hrtime();
+    char text[64];
+
+    if (start->reported_ns == 0)
+        start->reported_ns = now_ns;
+    if (now_ns - start->reported_ns < REPORT_EVERY_NS)
+        return;
+    start->reported_ns = now_ns;
+    (void)snprintf(text, sizeof(text), "%" PRIu64 " %s", amount, unit);
+    log_info(start->host->logger, "loading", "node=%s progress=\"%s\"", start->host->name, text);
+    if (start->options.loading != NULL)
+        start->options.loading(start->options.loading_context, text);
+}
+
+static int host_begin_replay(void *context)
+{
+    struct host_start *start = context;
+    int error = host_open_engine(start->host, start);
+
+    begin_step(start);
+    return error;
+}
+
+/* The engine keeps all votes until the repair ends, and these may be hundreds of MiB. */
+static int host_salvage(void *context, const struct decree_record *record)
+{
+    const struct host_start *start = context;
+    struct decree_record kept = *record;
+    int error;
+
+    if (record->type != DECREE_RECORD_ACCEPT)
+        return engine_salvage(start->host->engine, record);
+    kept.pvalue.command.value = spilled_value(start->options.memory.salvage,
+                                              record->pvalue.command.value);
+    error = engine_salvage(start->host->engine, &kept);
+    decree_value_unref(kept.pvalue.command.value);
+    return error;
+}
+
+static int host_load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+{
+    struct host_start *start = context;
+
+    start->done += size;
+    report_progress(start, start->done * 100 / bytes, "% of the checkpoint");
+    return engine_load(start->host->engine, data, size);
+}
+
+static int host_restore(void *context, const struct decree_record *record)
+{
+    struct host_start *start = context;
+
+    if (++start->done % RECORDS_PER_CHECK == 0)
+        report_progress(start, start->done, "records of the journal");
+    return engine_restore(start->host->engine, record);
+}
+
+static void host_on_start_event(void *context, enum start_event event, uint64_t count)
+{
+    struct host_start *start = context;
+    struct host *host = start->host;
+    uint64_t ms = (uv_hrtime() - start->began_ns) / MS_NS;
+
+    switch (event) {
+    case START_SETS_ALL_ASIDE:
+        log_warn(
+            host->logger, "files_set_aside",
+            "node=%s reason=\"the member has differed from a majority\" hint=\"after the repair, its "
+            "files stay in %s with the ending .kept; delete them when nobody needs them\"",
+            host->name, host->data_dir);
+        break;
+    case START_SETS_DAMAGE_ASIDE:
+        log_warn(
+            host->logger, "data_damaged",
+            "node=%s reason=\"%s\" action=\"the member sets its journal aside, keeps the whole "
+            "records, and %s\"",
+            host->name, start->run.failure.text,
+            host->is_recovering ? "makes the new cluster of them" : "gets the rest from its peers");
+        break;
+    case START_SALVAGED:
+        (void)snprintf(host->repair, sizeof(host->repair),
+                       "the member has lost records, and does not vote until it is repaired");
+        log_warn(host->logger, "repair_begun", "node=%s whole_records=%" PRIu64 " reason=\"%s\"",
+                 host->name, count, host->repair);
+        break;
+    case START_LOADED:
+        log_info(host->logger, "loaded", "node=%s slot=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64,
+                 host->name, engine_applied(host->engine), count, ms);
+        break;
+    case START_REPLAYED:
+        log_info(host->logger, "replayed",
+                 "node=%s records=%" PRIu64 " slots=%" PRIu64 " ms=%" PRIu64, host->name,
+                 start->done, engine_applied(host->engine), ms);
+        break;
+    }
+    begin_step(start);
+}
+
+/* ---- the start ---- */
+
+static void describe_start(struct host *host, struct host_start *start)
+{
+    static const struct start_port port = {host_ask,  host_begin_replay, host_salvage,
+                                           host_load, host_restore,      host_on_start_event,
+                                           NULL};
+    const struct host_options *options = &start->options;
+    const struct host_member_options *members = &options->members;
+    uint32_t record_bytes_max = host_record_bytes_max(host, options);
+
+    start->run = (struct start){
+        .settings = {.cluster = &options->cluster,
+                     .self = options->self,
+                     .name = host->name,
+                     .token = options->cluster_token,
+                     .folder = options->data_dir,
+                     .quorums = {options->prepare_quorum, options->vote_quorum},
+                     .can_ask = options->hub == NULL && options->transport == NULL,
+                     .can_change = members->can_change,
+                     .join = members->join,
+                     .join_exactly = members->join_exactly,
+                     .force_new_cluster = members->force_new_cluster,
+                     .has_base = members->has_base,
+                     .id = members->id,
+                     .public_id = members->public_id,
+                     .public_ids = members->public_ids},
+        .files = {.fs = host->fs,
+                  .segment_bytes = record_bytes_max <= SEGMENT_BYTES / 4 ? SEGMENT_BYTES : 0,
+                  .value_bytes_max = record_bytes_max},
+        .port = &port,
+        .context = start,
+        .can_load = options->machine.load_begin != NULL,
+        .disk = &host->common.disk,
+        .engine = &host->engine};
+}
+
+static void log_plan(const struct host *host, const struct start_plan *plan)
+{
+    const struct roster *roster = &plan->standing.roster;
+
+    if (plan->joins)
+        log_info(host->logger, "joining", "node=%s id=%" PRIx64 " configuration=%" PRIu64,
+                 host->name, roster_find(roster, plan->id)->public_id, roster->epoch);
+    if (host->members.force_new_cluster && plan->is_new)
+        log_warn(host->logger, "nothing_to_recover",
+                 "node=%s reason=\"the member has no data, so it starts like any new one\"",
+                 host->name);
+}
+
+static int start_journal(struct host *host, const struct host_start *start, char *error_text)
+{
+    const struct host_options *options = &start->options;
+    struct journal_thread_options thread = {
+        .sink = *engine_journal_sink(host->engine),
+        .fatal = options->journal_failed,
+        .fatal_context = options->journal_failed_context,
+        .checkpoint_bytes = options->journal_bytes,
+        .logger = host->logger,
+        .is_flushed = !options->is_offline,
+    };
+
+    if (host->common.disk == NULL)
+        return sentence_explain(error_text, host_open_volatile_journal(host));
+    if (!options->cached_writes)
+        disk_journal_write_directly(host->common.disk);
+    return host_common_start_journal(&host->common, &thread, error_text);
+}
+
+int host_start_parts(struct host *host, struct host_start *start, char *error_text)
+{
+    const struct start_refusal *refusal = &start->run.plan.refusal;
+    int error;
+
+    describe_start(host, start);
+    error = start_find(&start->run);
+    host->erases_folder = start->run.facts.is_made;
+    if (error != 0)
+        return start_refusal_write(refusal, host->members.wording, error_text);
+    log_plan(host, &start->run.plan);
+    host_take_standing(host, start);
+    error = host_open_transport(host, start, error_text);
+    if (error != 0)
+        return error;
+    if (start_read(&start->run) != 0)
+        return start_refusal_write(refusal, host->members.wording, error_text);
+    return start_journal(host, start, error_text);
+}
+
+int host_read_standing(const char *data_dir, struct standing *standing)
+{
+    struct store_error ignored;
+
+    return start_read_standing(fs_system(), data_dir, standing, &ignored);
+}

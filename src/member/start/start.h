@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+/* start.h -- the start of a member, for server, library and simulator: it follows the plan of start_plan.h, and reaches
+ * files only through fs.h. Its owner supplies the network, the engine and the log lines.
+ *
+ *     start_find()   read identity and standing -> decide -> erase, ask the peers, or lock -> decide again
+ *                    (the owner opens its transport, so that a port in use is noticed before a long replay)
+ *     start_read()   set wrong files aside -> engine -> salvaged records -> checkpoint -> journal -> standing
+ *                    after damage: note the doubt, set the journal aside, and begin again with a new engine
+ *                    (the owner starts the journal, and calls engine_start())
+ */
+#ifndef DECREE_MEMBER_START_H
+#define DECREE_MEMBER_START_H
+
+#include "disk_journal.h"
+#include "start_plan.h"
+
+enum start_event {
+    START_SETS_ALL_ASIDE = 1, /* these two come before the folder changes */
+    START_SETS_DAMAGE_ASIDE,  /* start.failure describes it */
+    START_SALVAGED,           /* count: whole records */
+    START_LOADED,             /* count: bytes of the checkpoint */
+    START_REPLAYED
+};
+
+struct start_port {
+    /* Asks the peers once, and passes their answers to start_hear(). A member that joins tries again, because they
+     * may not know of it yet. Returns false instead, after attempt 0, to give up. */
+    bool (*ask)(void *context, struct start_peers *peers, unsigned attempt);
+    /* Opens *start.engine with the plan's standing. Errors: as engine_open(). */
+    int (*open_engine)(void *context);
+    /* These pass their arguments to engine_salvage(), engine_load() and engine_restore(). */
+    disk_journal_restore *salvage;
+    disk_journal_load *load;
+    disk_journal_restore *restore;
+    void (*on_event)(void *context, enum start_event event, uint64_t count);
+    void (*on_kept)(void *context, const struct decree_value *standing); /* may be NULL */
+};
+
+struct start { /* the owner sets the first half, and zeroes the rest */
+    struct start_settings settings;
+    struct disk_journal_options files; /* only fs, which is required, and the sizes */
+    const struct start_port *port;
+    void *context;
+    bool can_load;              /* the state machine has load_begin */
+    struct disk_journal **disk; /* the owner closes both, also after an error */
+    struct engine **engine;
+
+    struct start_facts facts;
+    struct start_plan plan;
+    decree_slot machine_slot; /* see engine_members_config */
+    struct store_error failure;
+    int load_error; /* for bytes with the right checksum, which a repair would not change */
+};
+
+/* Both return 0, or the error of start->plan.refusal. */
+int start_find(struct start *start);
+int start_read(struct start *start);
+
+/* Needs no lock. Errors: NOT_FOUND: the folder has no standing; as members_file_read(). */
+int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
+                        struct store_error *ret_error);
+
+#endif

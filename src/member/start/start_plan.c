@@ -1,0 +1,517 @@
+/* SPDX-License-Identifier: MIT */
+/* start_plan.c -- see start_plan.h. */
+#include "start_plan.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define GONE (ROSTER_REMOVED | ROSTER_REPLACED)
+
+/* ---- refusals ---- */
+
+static int refuse_counts(struct start_refusal *refusal, enum refusal_kind kind, uint64_t first,
+                         uint64_t second, uint64_t third)
+{
+    refusal->numbers[0] = first;
+    refusal->numbers[1] = second;
+    refusal->numbers[2] = third;
+    return start_refuse(refusal, kind);
+}
+
+/* The user of an etcd's folder has changed the program alone, and must not meet an empty store. */
+int start_check_place(struct start_refusal *refusal, const struct start_place *place)
+{
+    if (place->has_partial_base && !place->has_identity && !place->has_base)
+        return start_refuse(refusal, REFUSAL_RESTORE_INCOMPLETE);
+    if (place->has_etcd_data && !place->has_identity)
+        return start_refuse(refusal, REFUSAL_ETCD_DATA);
+    if (place->is_dangling)
+        return start_refuse(refusal, REFUSAL_DANGLING_LINK);
+    if (place->is_file)
+        return start_refuse(refusal, REFUSAL_NOT_A_FOLDER);
+    if (!place->is_forbidden)
+        return 0;
+    return refuse_counts(refusal, REFUSAL_FOLDER_FORBIDDEN, place->user, place->owner, place->mode);
+}
+
+int start_refuse_file(struct start_refusal *refusal, const struct store_error *error)
+{
+    static const enum refusal_kind kinds[] = {REFUSAL_LOCKED, REFUSAL_NEWER_FORMAT,
+                                              REFUSAL_STRAY_FILE, REFUSAL_DAMAGED};
+    int number = error->code == DECREE_IO ? error->system_errno : 0;
+
+    refusal->cause = error->code;
+    refusal->detail = error->text[0] != '\0' ? error->text : decree_error_text(error->code);
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+        if (start_refuse(refusal, kinds[i]) == error->code)
+            return error->code;
+    if (number == EACCES || number == EPERM || number == EROFS)
+        return start_refuse(refusal, REFUSAL_FILE_FORBIDDEN);
+    return start_refuse(refusal, store_errno_is_full(number) ? REFUSAL_NO_SPACE : REFUSAL_FAILED);
+}
+
+int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next)
+{
+    bool has_folder = refusal->folder != NULL;
+    const enum refusal_kind kinds[] = {
+        [ENGINE_FATE_REMOVED] = REFUSAL_REMOVED,
+        [ENGINE_FATE_EMPTIED] = has_folder ? REFUSAL_EMPTIED : REFUSAL_FORGOTTEN,
+        [ENGINE_FATE_FOREIGN] = REFUSAL_FOREIGN,
+        [ENGINE_FATE_SUPERSEDED] = REFUSAL_SUPERSEDED,
+        [ENGINE_FATE_OUTDATED] = REFUSAL_OUTDATED,
+        [ENGINE_FATE_DIVERGED] = has_folder && is_repaired_next ? REFUSAL_DIVERGED
+                                                                : REFUSAL_DIVERGED_FOR_GOOD,
+        [ENGINE_FATE_ROTTEN] = REFUSAL_ROTTEN};
+
+    assert(fate < sizeof(kinds) / sizeof(kinds[0]));
+    return start_refuse(refusal, kinds[fate]);
+}
+
+/* Without identity or standing, a member cannot ask for its own repair. */
+static int refuse_unreadable(struct start_refusal *refusal, const struct store_error *error)
+{
+    int code = start_refuse_file(refusal, error);
+
+    return code == DECREE_CORRUPT ? start_refuse(refusal, REFUSAL_OWNER_UNKNOWN) : code;
+}
+
+/* ---- addresses ---- */
+
+static const char *canonical_host(const char *host)
+{
+    return strcasecmp(host, "localhost") == 0 ? "127.0.0.1" : host;
+}
+
+static bool entry_is_at(const struct cluster_member *entry, const char *host, uint16_t port)
+{
+    return entry->port == port &&
+           strcasecmp(canonical_host(entry->host), canonical_host(host)) == 0;
+}
+
+static bool entry_is_at_url(const struct cluster_member *entry, const char *url, size_t size)
+{
+    char text[ROSTER_URLS_BYTES], host[CLUSTER_HOST_BYTES], ignored[SENTENCE_BYTES];
+    char *address;
+    uint16_t port;
+
+    (void)snprintf(text, sizeof(text), "%.*s", (int)size, url);
+    address = strstr(text, "://");
+    address = address == NULL ? text : address + strlen("://");
+    address[strcspn(address, "/")] = '\0';
+    return cluster_address_parse(host, &port, address, false, ignored) == 0 &&
+           entry_is_at(entry, host, port);
+}
+
+static bool entry_is_at_contact(const struct cluster_member *entry,
+                                const struct roster_contact *contact)
+{
+    for (const char *at = contact->urls; *at != '\0'; at += strspn(at, ",")) {
+        size_t size = strcspn(at, ",");
+
+        if (entry_is_at_url(entry, at, size))
+            return true;
+        at += size;
+    }
+    return entry_is_at(entry, contact->host, contact->port);
+}
+
+/* Another member with this name and none of these flags; NULL if none exists. */
+static const struct roster_member *find_namesake(const struct roster *roster,
+                                                 const struct roster_member *member,
+                                                 const char *name, uint32_t flags)
+{
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *other = &roster->members[i];
+
+        if (other != member && (other->flags & flags) == 0 &&
+            strcmp(other->contact.name, name) == 0)
+            return other;
+    }
+    return NULL;
+}
+
+/* If a founder's successor has the same name, the entry may stand for either. */
+const struct cluster_member *start_override(const struct cluster_spec *cluster,
+                                            const struct roster *roster,
+                                            const struct roster_member *member)
+{
+    decree_node_id place = cluster_spec_find(cluster, member->contact.name);
+
+    if (place == 0 || cluster->members[place - 1].port == 0 || roster_added_in(member->id) != 0 ||
+        (member->flags & ROSTER_PINNED) != 0 ||
+        find_namesake(roster, member, member->contact.name, 0) != NULL)
+        return NULL;
+    return &cluster->members[place - 1];
+}
+
+/* The present member that an entry of the settings stands for; NULL if none exists. */
+static const struct roster_member *find_listed(const struct cluster_spec *cluster,
+                                               const struct cluster_member *entry,
+                                               const struct roster *roster)
+{
+    const struct roster_member *named = NULL;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if ((member->flags & GONE) != 0)
+            continue;
+        if (entry_is_at_contact(entry, &member->contact))
+            return member;
+        if (start_override(cluster, roster, member) == entry)
+            named = member;
+    }
+    return named;
+}
+
+/* ---- a founder ---- */
+
+static uint64_t founders_wire_id(const struct start_settings *settings)
+{
+    return cluster_spec_id(settings->cluster, settings->token, settings->quorums.prepare,
+                           settings->quorums.vote);
+}
+
+static void describe_cluster(const struct start_settings *settings, uint64_t wire_id,
+                             struct roster *roster)
+{
+    roster->wire_id = wire_id;
+    roster->public_id = settings->public_id != 0 ? settings->public_id : wire_id;
+    roster->flags = settings->has_base ? ROSTER_HAS_BASE : 0;
+}
+
+static uint64_t public_id_at(const struct start_settings *settings, decree_node_id place,
+                             decree_node_id id)
+{
+    bool is_given = place != 0 && settings->public_ids != NULL &&
+                    settings->public_ids[place - 1] != 0;
+
+    return is_given ? settings->public_ids[place - 1] : id;
+}
+
+/* Takes id, roster and token from the settings alone. */
+static int plan_founder(const struct start_settings *settings, struct start_plan *plan)
+{
+    const struct cluster_spec *cluster = settings->cluster;
+    struct roster *roster = &plan->standing.roster;
+
+    plan->standing.self = plan->id = settings->id != 0 ? settings->id : settings->self;
+    if (plan->id == 0)
+        return start_refuse(&plan->refusal, REFUSAL_NOT_LISTED);
+    if (!roster_quorums_fit(settings->quorums, cluster->count))
+        return refuse_counts(&plan->refusal, REFUSAL_UNSAFE_QUORUMS, settings->quorums.prepare,
+                             settings->quorums.vote, cluster->count);
+    roster_init(roster, cluster->count, settings->quorums);
+    describe_cluster(settings, founders_wire_id(settings), roster);
+    cluster_identity_write(settings->token, roster->wire_id, plan->token);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        cluster_member_contact(&cluster->members[i], &roster->members[i].contact);
+        roster->members[i].public_id = public_id_at(settings, i + 1, i + 1);
+    }
+    return 0;
+}
+
+/* ---- a member without data ---- */
+
+/* The settings of a member that was added do not yield the wire id. */
+static bool roster_concerns(const struct start_settings *settings, const struct roster *roster)
+{
+    const struct cluster_spec *cluster = settings->cluster;
+
+    return settings->join || roster->wire_id == founders_wire_id(settings) ||
+           ((roster->flags & ROSTER_CHANGED) != 0 &&
+            find_listed(cluster, &cluster->members[settings->self - 1], roster) != NULL);
+}
+
+/* The epoch of a recovered cluster may be below that of its former members. */
+static bool roster_is_later(const struct roster *roster, const struct roster *other)
+{
+    if (other->former != 0 && other->former == roster->identity)
+        return false;
+    return roster->epoch > other->epoch ||
+           (roster->former != 0 && roster->former == other->identity);
+}
+
+void start_hear(const struct start_settings *settings, const struct roster *answer,
+                struct start_peers *peers)
+{
+    if (roster_concerns(settings, answer) &&
+        (peers->latest.count == 0 || roster_is_later(answer, &peers->latest)))
+        roster_copy(&peers->latest, answer);
+}
+
+static int refuse_unmatched(struct start_refusal *refusal, const struct cluster_member *entry)
+{
+    refusal->other = entry->name;
+    refusal->detail = entry->host;
+    return refuse_counts(refusal, REFUSAL_UNMATCHED, entry->port, 0, 0);
+}
+
+/* Members that join or leave may be listed or not. */
+static int check_list(const struct cluster_spec *cluster, const struct roster *roster,
+                      struct start_refusal *refusal)
+{
+    uint32_t all = (1u << roster->count) - 1, present = all & ~roster_set(roster, GONE);
+    uint32_t needed = present & ~roster_set(roster, ROSTER_JOINING | ROSTER_LEAVING);
+    const struct cluster_member *unmatched = NULL;
+    uint32_t found = 0, listed = 0;
+
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        const struct cluster_member *entry = &cluster->members[i];
+        const struct roster_member *member = find_listed(cluster, entry, roster);
+        const struct roster_member *namesake = find_namesake(roster, NULL, entry->name, 0);
+
+        if (member != NULL)
+            found |= 1u << (member - roster->members);
+        else if (namesake != NULL && (namesake->flags & GONE) != 0)
+            continue;
+        else
+            unmatched = entry;
+        listed++;
+    }
+    if (unmatched == NULL && (needed & ~found) == 0)
+        return 0;
+    if (unmatched != NULL && listed >= membership_size(needed) &&
+        listed <= membership_size(present))
+        return refuse_unmatched(refusal, unmatched);
+    return refuse_counts(refusal, REFUSAL_UNEQUAL_COUNT, membership_size(present), listed, 0);
+}
+
+/* The wire id depends on the base, and is the only proof that a founder has the right one. */
+static int check_vacancy(const struct start_settings *settings, const struct roster *roster,
+                         const struct roster_member *member, struct start_refusal *refusal)
+{
+    bool is_founder = roster_added_in(member->id) == 0;
+    enum refusal_kind kind;
+
+    if ((member->flags & ROSTER_STARTED) != 0 && (member->folder != 0 || !is_founder))
+        kind = REFUSAL_EMPTIED;
+    else if (find_namesake(roster, member, settings->name, GONE | ROSTER_LEAVING) != NULL)
+        return start_refuse(refusal, REFUSAL_NAME_TAKEN);
+    else if ((roster->flags & ROSTER_HAS_BASE) != 0 && is_founder &&
+             roster->wire_id != founders_wire_id(settings))
+        kind = REFUSAL_OTHER_BASE;
+    else
+        return 0;
+    refusal->name = member->contact.name; /* the remedy needs the name that the cluster knows */
+    return start_refuse(refusal, kind);
+}
+
+/* Finds the member's place in the roster of a running cluster. */
+static int plan_admission(const struct start_settings *settings, const struct roster *roster,
+                          struct start_plan *plan)
+{
+    const struct cluster_member *entry = &settings->cluster->members[settings->self - 1];
+    const struct roster_member *member = find_listed(settings->cluster, entry, roster);
+    int error = settings->join && settings->join_exactly
+                    ? check_list(settings->cluster, roster, &plan->refusal)
+                    : 0;
+
+    if (error != 0)
+        return error;
+    if (settings->join && member == NULL)
+        return refuse_unmatched(&plan->refusal, entry);
+    if (!settings->join && roster->wire_id == founders_wire_id(settings) &&
+        (member == NULL || roster_added_in(member->id) == 0))
+        member = roster_find(roster, settings->self);
+    if (member == NULL || (member->flags & GONE) != 0)
+        return start_refuse(&plan->refusal, REFUSAL_REMOVED_EARLIER);
+    error = check_vacancy(settings, roster, member, &plan->refusal);
+    if (error != 0)
+        return error;
+    if (!settings->join && (roster->flags & ROSTER_CHANGED) == 0)
+        return plan_founder(settings, plan);
+    plan->joins = true;
+    plan->standing.self = plan->id = member->id;
+    roster_copy(&plan->standing.roster, roster);
+    cluster_identity_write(settings->token, roster->wire_id, plan->token);
+    return 0;
+}
+
+static int plan_newcomer(const struct start_settings *settings, const struct start_peers *peers,
+                         struct start_plan *plan)
+{
+    struct start_refusal *refusal = &plan->refusal;
+
+    plan->is_new = plan->standing.fresh = true;
+    if (!settings->can_ask || settings->self == 0 || (settings->folder == NULL && !settings->join))
+        return plan_founder(settings, plan);
+    if (!peers->are_asked) {
+        plan->step = START_ASK;
+        return 0;
+    }
+    if (peers->error != 0) {
+        refusal->cause = peers->error;
+        refusal->detail = decree_error_text(peers->error);
+        return start_refuse(refusal, REFUSAL_CANNOT_ASK);
+    }
+    if (peers->latest.count != 0)
+        return plan_admission(settings, &peers->latest, plan);
+    if (!settings->join)
+        return plan_founder(settings, plan);
+    if (peers->tls_peer == 0)
+        return start_refuse(refusal, REFUSAL_NO_ANSWER);
+    refusal->other = cluster_spec_name(settings->cluster, peers->tls_peer);
+    refusal->detail = peers->tls_reason;
+    return start_refuse(refusal,
+                        peers->tls_reason != NULL ? REFUSAL_TLS_FAILS : REFUSAL_NO_CERTIFICATE);
+}
+
+/* ---- a folder without a standing ---- */
+
+/* A recovery does not know the founders, so every id that one may have had counts as one. The first roster in
+ * the checkpoint or the log replaces this guess. A member that was added later is not in it. */
+static int plan_survivor(const struct start_settings *settings, const struct start_facts *facts,
+                         struct start_plan *plan)
+{
+    const struct identity *identity = &facts->identity;
+    struct roster *roster = &plan->standing.roster;
+    struct roster_member *self = &roster->members[0];
+    char token[CLUSTER_IDENTITY_BYTES];
+
+    roster_init(roster, DECREE_MEMBERS_MAX, (struct roster_quorums){0, 0});
+    describe_cluster(settings, cluster_identity_read(identity->cluster_token, token), roster);
+    if (roster->wire_id == 0 || identity->member_id > INT32_MAX ||
+        roster_seat(identity->member_id) == 0)
+        return start_refuse(&plan->refusal, REFUSAL_NEVER_RAN);
+    roster->count = 1;
+    memcpy(plan->token, identity->cluster_token, sizeof(plan->token));
+    plan->standing.self = plan->id = identity->member_id;
+    if (plan->is_lost && facts->has_aside) /* only these files still show the doubt */
+        standing_doubt(&plan->standing);
+    if (roster_added_in(plan->id) != 0)
+        return 0;
+    self->id = plan->id;
+    self->public_id = public_id_at(settings, settings->self, plan->id);
+    (void)snprintf(self->contact.name, sizeof(self->contact.name), "%.253s", identity->member_name);
+    return 0;
+}
+
+bool start_roster_is_guess(const struct roster *roster)
+{
+    return roster->epoch == 0 && roster->count < roster->founders;
+}
+
+/* A restore writes a founder's identity, which shows whether the base is complete. */
+static int plan_unused(const struct start_settings *settings, const struct identity *identity,
+                       struct start_plan *plan)
+{
+    plan->standing.fresh = true;
+    if (roster_added_in(identity->member_id) == 0 && (settings->has_base || !settings->join))
+        return plan_founder(settings, plan);
+    plan->step = START_ERASE;
+    return 0;
+}
+
+/* ---- a folder with a standing ---- */
+
+/* A member that joins has never needed the settings of the founders. */
+static bool settings_are_outdated(const struct start_settings *settings,
+                                  const struct standing *standing)
+{
+    return (standing->roster.flags & ROSTER_CHANGED) != 0 || roster_added_in(standing->self) != 0 ||
+           standing->recovering || settings->force_new_cluster || settings->join;
+}
+
+/* Until the settings are outdated, they yield the token and the id that the folder must have. */
+static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
+                       struct start_plan *plan)
+{
+    plan->standing = facts->standing;
+    if (!settings_are_outdated(settings, &facts->standing)) {
+        int error = plan_founder(settings, plan);
+
+        /* A refused recovery may have stored its guess with the doubt. The repair needs the real founders. */
+        if (!start_roster_is_guess(&facts->standing.roster))
+            plan->standing = facts->standing;
+        return error;
+    }
+    plan->refusal.other = facts->identity.member_name;
+    if (strcmp(facts->identity.member_name, settings->name) != 0)
+        return start_refuse(&plan->refusal, REFUSAL_OTHER_NAME);
+    memcpy(plan->token, facts->identity.cluster_token, sizeof(plan->token));
+    plan->id = settings->id != 0 ? settings->id : facts->standing.self;
+    return 0;
+}
+
+/* ---- any member ---- */
+
+static int plan_standing(const struct start_settings *settings, const struct start_facts *facts,
+                         struct start_plan *plan)
+{
+    int standing_error = facts->standing_error.code;
+
+    if (!settings->can_change)
+        return plan_founder(settings, plan);
+    plan->is_lost = standing_error == DECREE_CORRUPT && settings->force_new_cluster;
+    if (standing_error != 0 && standing_error != DECREE_NOT_FOUND && !plan->is_lost)
+        return refuse_unreadable(&plan->refusal, &facts->standing_error);
+    if (settings->folder == NULL || facts->identity_error.code == DECREE_NOT_FOUND)
+        return plan_newcomer(settings, &facts->peers, plan);
+    if (facts->identity_error.code != 0)
+        return refuse_unreadable(&plan->refusal, &facts->identity_error);
+    if (standing_error == 0)
+        return plan_stored(settings, facts, plan);
+    if (settings->force_new_cluster)
+        return plan_survivor(settings, facts, plan);
+    return facts->is_unused ? plan_unused(settings, &facts->identity, plan)
+                            : plan_founder(settings, plan);
+}
+
+/* The same log leads to another state from another beginning. A later member gets the base from its peers. */
+static int check_base(const struct start_settings *settings, struct start_plan *plan)
+{
+    bool is_needed = (plan->standing.roster.flags & ROSTER_HAS_BASE) != 0;
+
+    if (settings->has_base && !is_needed)
+        return start_refuse(&plan->refusal, REFUSAL_EXTRA_BASE);
+    if (!settings->has_base && is_needed && roster_added_in(plan->standing.self) == 0)
+        return start_refuse(&plan->refusal, REFUSAL_MISSING_BASE);
+    return 0;
+}
+
+int start_decide(const struct start_settings *settings, const struct start_facts *facts,
+                 struct start_plan *ret_plan)
+{
+    struct standing *standing = &ret_plan->standing;
+    int error;
+
+    memset(ret_plan, 0, sizeof(*ret_plan));
+    ret_plan->refusal = (struct start_refusal){.name = settings->name, .folder = settings->folder};
+    error = plan_standing(settings, facts, ret_plan);
+    if (error != 0 || ret_plan->step != 0)
+        return error;
+    ret_plan->step = settings->folder == NULL || facts->is_locked ? START_READ : START_LOCK;
+    if (ret_plan->step == START_LOCK)
+        return 0;
+    ret_plan->was_recovering = standing->recovering;
+    standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
+    /* A recovery makes the new cluster of the files as they are. */
+    ret_plan->sets_aside = standing->diverged == STANDING_FILES_WRONG && !standing->recovering;
+    return check_base(settings, ret_plan);
+}
+
+/* ---- while the folder is read ---- */
+
+int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage)
+{
+    roster_copy(&plan->standing.roster, latest);
+    plan->refusal.detail = damage;
+    if (!plan->standing.recovering && !standing_can_repair(&plan->standing))
+        return start_refuse(&plan->refusal, REFUSAL_CANNOT_REPAIR);
+    standing_doubt(&plan->standing);
+    return 0;
+}
+
+int start_decide_run(struct start_plan *plan, const struct roster *latest)
+{
+    const struct standing *standing = &plan->standing;
+
+    if (standing->doubt != 0 && !standing->recovering && latest->count == 1 &&
+        latest->members[0].id == standing->self)
+        return start_refuse(&plan->refusal, REFUSAL_ALONE_IN_DOUBT);
+    return 0;
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: MIT */
+/* start_plan.h -- decides how a member starts: from its settings, and from facts about its folder and its peers, to a
+ * plan or a refusal. These functions are pure; start.h gathers the facts, and follows the plan.
+ *
+ * A first start writes the identity, then the standing, then records. So a folder with an identity but no standing
+ * is from a release without rosters if it has records. Otherwise it is unused, and a member that joins makes it anew.
+ *
+ * A member without data asks its peers whether it founds a cluster or has a place in a running one. Safety does not
+ * depend on an answer: greetings expose an emptied folder too. So a founder treats a peer with which TLS fails like
+ * one that is down.
+ */
+#ifndef DECREE_MEMBER_START_PLAN_H
+#define DECREE_MEMBER_START_PLAN_H
+
+#include "cluster_spec.h"
+#include "engine_members.h"
+#include "identity.h"
+#include "start_refusal.h"
+
+struct start_settings { /* all borrowed; host_members.h explains the second half */
+    const struct cluster_spec *cluster;
+    decree_node_id self; /* the member's place in cluster; 0: none */
+    const char *name, *token;
+    const char *folder;            /* NULL: nothing is kept */
+    struct roster_quorums quorums; /* without zeros */
+    bool can_ask;                  /* the peers */
+
+    bool can_change, join, join_exactly, force_new_cluster, has_base;
+    decree_node_id id;
+    uint64_t public_id;
+    const uint64_t *public_ids; /* may be NULL */
+};
+
+struct start_peers {
+    bool are_asked;
+    int error;               /* the questions could not be sent */
+    decree_node_id tls_peer; /* the last attempt could not ask it because of TLS; 0: none */
+    const char *tls_reason;  /* NULL: this member has no certificate */
+    struct roster latest;    /* see start_hear(); count 0: none */
+};
+
+struct start_facts {
+    struct store_error identity_error, standing_error; /* NOT_FOUND: the folder has no such file */
+    struct identity identity;
+    struct standing standing;
+    bool is_unused; /* the folder has an identity, but neither a standing nor records */
+    bool is_locked; /* by this start, which has read the standing again since then */
+    bool is_made;   /* the lock has given the folder its identity */
+    bool has_aside; /* files were set aside; known only if the standing is damaged */
+    struct start_peers peers;
+};
+
+enum start_step {                  /* all but the last bring new facts, and another decision */
+                  START_ERASE = 1, /* the unused folder */
+                  START_ASK,       /* the peers */
+                  START_LOCK,      /* the folder, which must have this token and id */
+                  START_READ       /* the plan is complete */
+};
+
+struct start_plan {
+    enum start_step step;
+    char token[IDENTITY_TEXT_MAX + 1];
+    decree_node_id id;
+    struct standing standing;
+    bool is_new;         /* the member has no data */
+    bool joins;          /* the standing is from a peer */
+    bool is_lost;        /* the stored standing is damaged, which only a recovery accepts */
+    bool was_recovering; /* an earlier run has begun a recovery */
+    bool sets_aside;     /* all files, because the member has differed from a majority */
+    struct start_refusal refusal; /* after an error; it borrows from settings and facts */
+};
+
+/* Returns 0, or the error of ret_plan->refusal. */
+int start_decide(const struct start_settings *settings, const struct start_facts *facts,
+                 struct start_plan *ret_plan);
+
+/* Keeps a peer's answer if it is the latest roster so far of a cluster that concerns this member. */
+void start_hear(const struct start_settings *settings, const struct roster *answer,
+                struct start_peers *peers);
+
+/* Reading has found damage; latest is the roster so far. Returns 0 if the journal may be set aside. */
+int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
+
+/* All is read. Returns 0 unless the member waits for a repair that no peer can give. */
+int start_decide_run(struct start_plan *plan, const struct roster *latest);
+
+/* Returns true for the roster that a recovery assumes when the folder does not know its members. */
+bool start_roster_is_guess(const struct roster *roster);
+
+/* The entry of the settings whose address replaces the member's; NULL: the roster's address counts. */
+const struct cluster_member *start_override(const struct cluster_spec *cluster,
+                                            const struct roster *roster,
+                                            const struct roster_member *member);
+
+struct start_place { /* facts that the server checks before it opens any file or port */
+    bool has_identity, has_base, has_partial_base, has_etcd_data;
+    bool is_dangling, is_file, is_forbidden;
+    unsigned user, owner, mode;
+};
+
+/* These complete a refusal that has its name and folder, and return its error. A place that can be used returns 0. A
+ * fate needs the other data too, and must not be ENGINE_FATE_FAILED. */
+int start_check_place(struct start_refusal *refusal, const struct start_place *place);
+int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
+int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
+
+#endif

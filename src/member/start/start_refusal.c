@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* start_refusal.c -- fills the marks of a sentence. */
+#include "start_refusal.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <decree/error.h>
+
+#include "sentence.h"
+
+#define CAUSE 1
+#define PART_BYTES_MAX 511 /* so that a long path leaves room for the remedy */
+#define REFUSAL_ROW(kind, error, sentence) [REFUSAL_##kind] = {error, sentence},
+
+static const struct {
+    int error;
+    const char *sentence;
+} ROWS[] = {REFUSAL_TABLE(REFUSAL_ROW)};
+
+static const struct words {
+    const char *replace, *add, *list, *recover, *again;
+} WORDS[] = {
+    [REFUSAL_IN_SERVER] = {"decree member replace", "decree member add", "decree member list",
+                           "decree recover", "start this one again"},
+    [REFUSAL_IN_LIBRARY] = {"DECREE_CHANGE_REPLACE", "DECREE_CHANGE_ADD", "decree_node_members()",
+                            "decree_node_recover()",
+                            "open this one with members.join or members.join_as"},
+    [REFUSAL_IN_LOG] = {"CHANGE REPLACE", "CHANGE ADD", "MEMBERS", "decree recover",
+                        "start this one again"},
+};
+
+static int refusal_error(const struct start_refusal *refusal)
+{
+    assert(refusal->kind != REFUSAL_NONE && refusal->kind < REFUSAL_KINDS);
+    return ROWS[refusal->kind].error == CAUSE ? refusal->cause : ROWS[refusal->kind].error;
+}
+
+int start_refuse(struct start_refusal *refusal, enum refusal_kind kind)
+{
+    refusal->kind = kind;
+    return refusal_error(refusal);
+}
+
+const char *start_replace_command(enum refusal_wording wording)
+{
+    return WORDS[wording].replace;
+}
+
+/* Writes the text for the mark at the beginning of `mark`, and returns as snprintf(). */
+static int write_mark(const struct start_refusal *refusal, const struct words *words,
+                      const char *mark, char *ret_text, size_t size)
+{
+    const char *const texts[][2] = {
+        {"{name}", refusal->name},     {"{other}", refusal->other},   {"{folder}", refusal->folder},
+        {"{detail}", refusal->detail}, {"{replace}", words->replace}, {"{add}", words->add},
+        {"{list}", words->list},       {"{recover}", words->recover}, {"{again}", words->again}};
+    const uint64_t *numbers = refusal->numbers;
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (strncmp(mark, texts[i][0], strlen(texts[i][0])) == 0)
+            return snprintf(ret_text, size, "%.*s", PART_BYTES_MAX, texts[i][1]);
+    if (strncmp(mark, "{mode}", strlen("{mode}")) == 0)
+        return snprintf(ret_text, size, "%03" PRIo64, numbers[2]);
+    if (strncmp(mark, "{agreed}", strlen("{agreed}")) == 0)
+        return numbers[1] == 0
+                   ? 0
+                   : snprintf(ret_text, size, "; they agreed at slot %" PRIu64, numbers[1]);
+    assert(mark[1] >= '0' && mark[1] <= '2');
+    return snprintf(ret_text, size, "%" PRIu64, numbers[mark[1] - '0']);
+}
+
+int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
+                        char *ret_sentence)
+{
+    int error = refusal_error(refusal);
+    size_t used = 0;
+
+    for (const char *at = ROWS[refusal->kind].sentence; *at != '\0' && used < SENTENCE_BYTES;
+         at++) {
+        if (*at != '{') {
+            ret_sentence[used++] = *at;
+            continue;
+        }
+        used += (size_t)write_mark(refusal, &WORDS[wording], at, ret_sentence + used,
+                                   SENTENCE_BYTES - used);
+        at = strchr(at, '}');
+    }
+    ret_sentence[used < SENTENCE_BYTES ? used : SENTENCE_BYTES - 1] = '\0';
+    return error;
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+/* start_refusal.h -- all reasons why a member does not start, or stops by itself, and their sentences.
+ *
+ * X(kind, error, sentence); the error CAUSE stands for that of the failed call. Marks such as {name} stand for the
+ * data of struct start_refusal, or for the words of a program. docs/refusals.md needs a row for each kind. Sentences
+ * do not change, because scripts search for them; some contain those of etcd.
+ */
+#ifndef DECREE_MEMBER_START_REFUSAL_H
+#define DECREE_MEMBER_START_REFUSAL_H
+
+#include <stdint.h>
+
+/* clang-format off */
+#define REFUSAL_RECOVER_ADVICE "restore a backup, or run `decree recover --data {folder}` to make a new cluster of the rest"
+#define REFUSAL_DIVERGENCE "at slot {0}, {name} {detail} than {other} and a majority of the voters{agreed}. "
+
+#define REFUSAL_TABLE(X) \
+    /* The settings */ \
+    X(NOT_LISTED, DECREE_INVALID, "couldn't find local name \"{name}\" in the initial cluster configuration; " \
+      "list this member with its address") \
+    X(UNSAFE_QUORUMS, DECREE_QUORUM, "prepare quorum {0} and vote quorum {1} are unsafe with {2} members: their " \
+      "sum must be larger than the number of members, and neither may be larger alone") \
+    /* The place of the folder */ \
+    X(RESTORE_INCOMPLETE, DECREE_IDENTITY, "the restore of {folder} is incomplete: empty the folder, and restore again") \
+    X(ETCD_DATA, DECREE_IDENTITY, "{folder} contains data of etcd, which decree cannot read: move it, or choose " \
+      "another --data-dir. `decree make-mirror` copies the keys of a running etcd") \
+    X(DANGLING_LINK, DECREE_IO, "the data folder '{folder}' is a link to nothing; mount or make its target") \
+    X(NOT_A_FOLDER, DECREE_IO, "'{folder}' is not a folder; choose another one with --data") \
+    X(FOLDER_FORBIDDEN, DECREE_IO, "user {0} may not use the data folder '{folder}', which has owner {1} and mode " \
+      "{mode}; change that with chown -R or chmod, or choose another folder with --data") \
+    /* Its files; the journal's text is the detail */ \
+    X(LOCKED, DECREE_LOCKED, "{detail}") \
+    X(NEWER_FORMAT, DECREE_VERSION, "{detail}") \
+    X(STRAY_FILE, DECREE_IDENTITY, "{detail}") \
+    X(DAMAGED, DECREE_CORRUPT, "{detail}") \
+    X(NO_SPACE, DECREE_IO, "{detail}") \
+    X(FILE_FORBIDDEN, DECREE_IO, "{detail}") \
+    X(FAILED, CAUSE, "{detail}") \
+    /* Its owner */ \
+    X(CHANGED_MEANWHILE, DECREE_LOCKED, "another process has just changed {folder}; try again") \
+    X(OTHER_SETTINGS, DECREE_IDENTITY, "{detail}; its token, members, quorums and base.snapshot must be the same " \
+      "as when the data directory was created; a new cluster needs another directory") \
+    X(OTHER_NAME, DECREE_IDENTITY, "{folder} belongs to member \"{other}\", not to \"{name}\"; start the member " \
+      "under its own name, or use another directory") \
+    X(EXTRA_BASE, DECREE_IDENTITY, "{name} has a base.snapshot, but its cluster began without one; remove that file") \
+    X(MISSING_BASE, DECREE_IDENTITY, "{name} lacks the base.snapshot that its cluster began with; put that file " \
+      "back, or empty the data directory and run `{replace} {name}`") \
+    X(OWNER_UNKNOWN, DECREE_CORRUPT, "{detail}; if a majority of the members runs, empty the directory, run " \
+      "`{replace} NAME` against them, and start this member again; otherwise run `{recover}` on a member whose " \
+      "file \"identity\" is whole") \
+    /* Its state */ \
+    X(NO_ENGINE, CAUSE, "cannot set up the core: {detail}") \
+    X(CANNOT_LOAD, CAUSE, "the data directory has a saved state, which this machine cannot load; give the " \
+      "machine its functions to save and load") \
+    X(CHECKPOINT_UNUSABLE, CAUSE, "the checkpoint cannot be used: {detail}") \
+    X(SALVAGE_FAILED, CAUSE, "cannot read the damaged journal: {detail}") \
+    X(CANNOT_REPAIR, DECREE_CORRUPT, "{detail}; the member cannot repair itself, because it is the only voter or " \
+      "a quorum is 1: " REFUSAL_RECOVER_ADVICE) \
+    X(ALONE_IN_DOUBT, DECREE_CORRUPT, "{folder} has lost records, and the cluster has no other member; " \
+      REFUSAL_RECOVER_ADVICE) \
+    X(NEVER_RAN, DECREE_CORRUPT, "{folder} has never been part of a running cluster; recover another member") \
+    X(TOO_LITTLE, DECREE_CORRUPT, "{folder} has too little of the state for a new cluster: the member has never " \
+      "caught up, or has lost the beginning of its data; recover another member, or restore a backup") \
+    /* The peers that a member without data asks */ \
+    X(CANNOT_ASK, CAUSE, "cannot ask the other members: {detail}") \
+    X(NO_ANSWER, DECREE_IO, "cannot fetch cluster info from peer urls: no other listed member answers; list the " \
+      "peer address of a running member, whose release can change members") \
+    X(TLS_FAILS, DECREE_IO, "cannot fetch cluster info from peer urls: TLS with {other} fails: {detail}") \
+    X(NO_CERTIFICATE, DECREE_IO, "cannot fetch cluster info from peer urls: TLS with {other} fails: it takes " \
+      "only TLS, and this member has no peer certificate") \
+    X(UNMATCHED, DECREE_INVALID, "error validating peerURLs: no match found for {other} at {detail}, port {0}, " \
+      "in the running cluster; compare with `{list}`, and run `{add}` before a new member starts") \
+    X(UNEQUAL_COUNT, DECREE_INVALID, "error validating peerURLs: member count is unequal: the running cluster " \
+      "has {0} members, and the settings list {1}; run `{add}` before a new member starts, and use the list " \
+      "that it prints") \
+    X(NAME_TAKEN, DECREE_INVALID, "the running cluster has a member named {name} at another address; choose another name") \
+    X(OTHER_BASE, DECREE_IDENTITY, "the running cluster began with a snapshot; restore the same one with the " \
+      "same token and members, or run `{replace} {name}`") \
+    X(REMOVED_EARLIER, DECREE_IDENTITY, "member {name} has already been bootstrapped, and the member has been " \
+      "permanently removed from the cluster; to bring it back, run `{add}` against the running members, and " \
+      "start it again") \
+    X(EMPTIED, DECREE_IDENTITY, "member {name} has already been bootstrapped with another data directory: this " \
+      "one was emptied, or the running cluster is another one of the same names. Without its data the member " \
+      "must not vote. Run `{replace} {name}` against the running members, and {again}; if no majority is left, " \
+      "run `{recover}` on a member that has its data") \
+    /* The fates of a running member; EMPTIED is one too */ \
+    X(REMOVED, DECREE_OK, "the member has been permanently removed from the cluster; the data directory of " \
+      "{name} can be deleted") \
+    X(FORGOTTEN, DECREE_IDENTITY, "member {name} has run in this cluster before. Without a data_dir it has " \
+      "forgotten its votes, so it cannot return. Give it a data_dir from its first start on; or use `{replace}` " \
+      "at a running member, and {again}") \
+    X(FOREIGN, DECREE_IDENTITY, "the data directory is not that of {name} in the running cluster: it is left " \
+      "over from another cluster or an earlier member, or most other members have lost their data. If they " \
+      "have the right data, move this directory away, run `{replace} {name}` against the running members, and " \
+      "start again. If this one has, stop them and run `{recover}` on it") \
+    X(SUPERSEDED, DECREE_IDENTITY, "{other} belongs to a new cluster that was recovered from this one, and " \
+      "{name} is not a member of it. Move the data directory away, since it may have writes that the new " \
+      "cluster lacks; then run `{add}` against the new cluster, and start again") \
+    X(OUTDATED, DECREE_IDENTITY, "{other} knows of records that the data directory of {name} lacks: it is an " \
+      "old copy, or has lost its end. At its next start the member repairs itself from its peers") \
+    X(DIVERGED, DECREE_IDENTITY, REFUSAL_DIVERGENCE "At its next start the member sets its files aside, and " \
+      "repairs itself from its peers") \
+    X(DIVERGED_FOR_GOOD, DECREE_IDENTITY, REFUSAL_DIVERGENCE "It cannot repair itself. Use `{replace}` at a " \
+      "running member, and start this one without its data") \
+    X(ROTTEN, DECREE_IDENTITY, "at slot {0}, the state of {name} is damaged: {detail}. At its next start the " \
+      "member builds it again from its data directory")
+
+#define REFUSAL_KIND(kind, error, sentence) REFUSAL_##kind,
+enum refusal_kind { REFUSAL_NONE, REFUSAL_TABLE(REFUSAL_KIND) REFUSAL_KINDS };
+/* clang-format on */
+
+struct start_refusal { /* the texts are borrowed */
+    enum refusal_kind kind;
+    int cause;
+    const char *name, *other; /* of the refused member; of another one */
+    const char *folder, *detail;
+    uint64_t numbers
+        [3]; /* {0}, {1}, {2}. {mode} is {2} in octal; {agreed} names the slot {1}, unless that is 0 */
+};
+
+/* The program whose commands a remedy names: decree serve, the library, or decree log. */
+enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG };
+
+/* Sets the kind, and returns the error. */
+int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
+
+/* Writes SENTENCE_BYTES at most, and returns the error. */
+int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
+                        char *ret_sentence);
+
+/* The command that replaces a member, for other advice. */
+const char *start_replace_command(enum refusal_wording wording);
+
+#endif

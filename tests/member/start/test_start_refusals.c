@@ -1,0 +1,822 @@
+/* SPDX-License-Identifier: MIT */
+/* test_start_refusals.c PAGE -- brings about each refusal, on a simulated disk, and finds its sentence and its exit
+ * status in a row of docs/refusals.md. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "checkpoint.h"
+#include "directory.h"
+#include "disk.h"
+#include "exit_status.h"
+#include "fs_util.h"
+#include "members_file.h"
+#include "segment.h"
+#include "start.h"
+
+#define FOLDER "/data"
+#define FOUNDERS "n1=10.0.0.1:2380,n2=10.0.0.2:2380,n3=10.0.0.3:2380"
+#define PAGE_BYTES 65536u
+#define OTHER_MESSAGES "\n## Other messages\n" /* e2e-refusals checks the rows after this heading */
+
+static struct bed {
+    struct disk *disk;
+    struct fs_ops ops; /* of the disk; a case may replace some */
+    struct cluster_spec cluster;
+    struct start_settings settings;
+    struct start_port port;
+    bool can_load, lacks_base;
+    struct roster running;    /* the peers' answer; count 0: none */
+    struct start_peers heard; /* the rest of what asking yields */
+    struct disk_journal *journal, *rival;
+    struct engine *engine;
+    struct start run;
+} bed;
+
+static struct start_refusal *const refusal = &bed.run.plan.refusal;
+static struct store_error failure;
+static char page[PAGE_BYTES], sentence[SENTENCE_BYTES];
+
+/* ---- the port ---- */
+
+static bool ask(void *context, struct start_peers *peers, unsigned attempt)
+{
+    (void)context;
+    if (attempt > 0)
+        return false;
+    peers->error = bed.heard.error;
+    peers->tls_peer = bed.heard.tls_peer;
+    peers->tls_reason = bed.heard.tls_reason;
+    if (bed.running.count != 0)
+        start_hear(&bed.settings, &bed.running, peers);
+    return true;
+}
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)context, (void)slot, (void)data, (void)size;
+    return NULL;
+}
+
+static int open_engine(void *context)
+{
+    static const decree_node_id alone = 1;
+    struct roster_contact contact = {.name = "n1"};
+    struct engine_members_config members = {.standing = &bed.run.plan.standing,
+                                            .contact = &contact,
+                                            .folder = 1,
+                                            .lacks_base = bed.lacks_base};
+    struct engine_config config = {.core = {.self = 1, .members = &alone, .member_count = 1},
+                                   .members = bed.settings.can_change ? &members : NULL,
+                                   .machine = {.apply = apply}};
+
+    (void)context;
+    return engine_open(&bed.engine, &config);
+}
+
+static int salvage(void *context, const struct decree_record *record)
+{
+    (void)context;
+    return engine_salvage(bed.engine, record);
+}
+
+/* The machine has no load_begin, and the engine answers like this when it comes to the machine's state. */
+static int load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+{
+    (void)context, (void)data, (void)size, (void)bytes;
+    return bed.can_load ? 0 : DECREE_VERSION;
+}
+
+static int restore(void *context, const struct decree_record *record)
+{
+    (void)context;
+    return engine_restore(bed.engine, record);
+}
+
+static void on_event(void *context, enum start_event event, uint64_t count)
+{
+    (void)context, (void)event, (void)count;
+}
+
+/* ---- the bed ---- */
+
+static void list_members(const char *list)
+{
+    assert_int_equal(cluster_spec_parse(&bed.cluster, list, false, sentence), 0);
+    bed.settings.quorums = roster_quorum_sizes((struct roster_quorums){0, 0}, bed.cluster.count);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    memset(&bed, 0, sizeof(bed));
+    assert_int_equal(disk_new(&bed.disk, 1), 0);
+    bed.ops = *disk_fs(bed.disk)->ops;
+    disk_fs(bed.disk)->ops = &bed.ops;
+    bed.port = (struct start_port){ask, open_engine, salvage, load, restore, on_event, NULL};
+    bed.settings = (struct start_settings){.cluster = &bed.cluster,
+                                           .self = 1,
+                                           .name = "n1",
+                                           .token = "decree",
+                                           .folder = FOLDER,
+                                           .can_ask = true,
+                                           .can_change = true};
+    list_members(FOUNDERS);
+    *refusal = (struct start_refusal){.name = "n1", .other = "n2", .folder = FOLDER};
+    return 0;
+}
+
+static void stop(void)
+{
+    engine_close(bed.engine);
+    disk_journal_close(bed.journal);
+    bed.engine = NULL;
+    bed.journal = NULL;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    stop();
+    disk_journal_close(bed.rival);
+    disk_free(bed.disk);
+    return 0;
+}
+
+static int start(void)
+{
+    int error;
+
+    stop();
+    bed.run = (struct start){
+        .settings = bed.settings,
+        .files = {.fs = disk_fs(bed.disk), .segment_bytes = 65536, .value_bytes_max = 1024},
+        .port = &bed.port,
+        .can_load = bed.can_load,
+        .disk = &bed.journal,
+        .engine = &bed.engine};
+    error = start_find(&bed.run);
+    return error != 0 ? error : start_read(&bed.run);
+}
+
+static void start_well(void)
+{
+    assert_int_equal(start(), 0);
+}
+
+/* Like a first start that has ended before it wrote its standing. */
+static void make_unused(const char *token, decree_node_id id)
+{
+    struct disk_journal_options options = {.fs = disk_fs(bed.disk),
+                                           .directory = FOLDER,
+                                           .cluster_token = token,
+                                           .member_name = "n1",
+                                           .member_id = id,
+                                           .segment_bytes = 65536,
+                                           .value_bytes_max = 1024};
+
+    assert_int_equal(disk_journal_open(&bed.rival, &options, &failure), 0);
+    disk_journal_close(bed.rival);
+    bed.rival = NULL;
+}
+
+static void spoil(const char *name)
+{
+    struct directory directory = {disk_fs(bed.disk), FOLDER, &failure};
+
+    stop();
+    assert_int_equal(directory_replace(&directory, name, "spoiled", 7), 0);
+}
+
+static void spoil_segment(void)
+{
+    char name[FS_NAME_MAX];
+
+    segment_name(name, 1);
+    spoil(name);
+}
+
+static void edit_identity(uint32_t version, uint64_t incarnation)
+{
+    struct identity identity;
+
+    start_well();
+    stop();
+    assert_int_equal(identity_read(disk_fs(bed.disk), FOLDER, &identity, &failure), 0);
+    identity.version = version;
+    identity.incarnation = incarnation;
+    assert_int_equal(identity_write(disk_fs(bed.disk), FOLDER, &identity, &failure), 0);
+}
+
+static void keep_standing(void)
+{
+    struct journal_members members = {.contents = standing_encode(&bed.run.plan.standing)};
+
+    assert_int_equal(members_file_write(bed.journal, &members, &failure), 0);
+    decree_value_unref(members.contents);
+}
+
+static void add_checkpoint(void)
+{
+    struct checkpoint_writer writer;
+    struct checkpoint_header header;
+    struct checkpoint_place place;
+
+    start_well();
+    memset(&writer, 0, sizeof(writer));
+    assert_int_equal(disk_journal_permit_checkpoints(bed.journal, &failure), 0);
+    disk_journal_checkpoint_place(bed.journal, &place);
+    assert_int_equal(checkpoint_writer_open(&writer, &place, &failure), 0);
+    assert_int_equal(checkpoint_writer_add(&writer, (const uint8_t *)"state", 5, &failure), 0);
+    assert_int_equal(checkpoint_writer_finish(&writer, 1, &header, &failure), 0);
+}
+
+/* The founders run, and n1 has no data. Returns its place in their roster. */
+static struct roster_member *run_founders(void)
+{
+    start_well();
+    stop();
+    bed.running = bed.run.plan.standing.roster;
+    disk_wipe(bed.disk);
+    return &bed.running.members[0];
+}
+
+/* ---- the cases; each returns the error ---- */
+
+static int not_listed(void)
+{
+    bed.settings.self = 0;
+    return start();
+}
+
+static int unsafe_quorums(void)
+{
+    bed.settings.quorums = (struct roster_quorums){1, 2};
+    return start();
+}
+
+static int restore_incomplete(void)
+{
+    assert_int_equal(start_check_place(refusal, &(struct start_place){.has_partial_base = true,
+                                                                      .has_base = true}),
+                     0);
+    return start_check_place(refusal, &(struct start_place){.has_partial_base = true});
+}
+
+static int etcd_data(void)
+{
+    assert_int_equal(start_check_place(refusal, &(struct start_place){.has_etcd_data = true,
+                                                                      .has_identity = true}),
+                     0);
+    return start_check_place(refusal, &(struct start_place){.has_etcd_data = true});
+}
+
+static int dangling_link(void)
+{
+    return start_check_place(refusal, &(struct start_place){.is_dangling = true});
+}
+
+static int not_a_folder(void)
+{
+    return start_check_place(refusal, &(struct start_place){.is_file = true, .is_forbidden = true});
+}
+
+static int folder_forbidden(void)
+{
+    return start_check_place(
+        refusal, &(struct start_place){.is_forbidden = true, .user = 1000, .mode = 0700});
+}
+
+static int locked(void)
+{
+    start_well();
+    bed.rival = bed.journal;
+    bed.journal = NULL;
+    return start();
+}
+
+static int newer_format(void)
+{
+    edit_identity(IDENTITY_VERSION_MAX + 1, 1);
+    return start();
+}
+
+static int stray_file(void)
+{
+    edit_identity(IDENTITY_VERSION, 1);
+    return start();
+}
+
+static int damaged(void)
+{
+    bed.settings.can_change = false;
+    start_well();
+    spoil_segment();
+    return start();
+}
+
+static int no_space(void)
+{
+    disk_faults(bed.disk)->full = true;
+    return start();
+}
+
+static int forbid_lock(struct fs *fs, const char *path, int *ret_file)
+{
+    (void)fs, (void)path;
+    *ret_file = -1;
+    return -EACCES;
+}
+
+static int file_forbidden(void)
+{
+    bed.ops.lock = forbid_lock;
+    return start();
+}
+
+static int disk_fails(void)
+{
+    disk_stop(bed.disk);
+    return start();
+}
+
+static bool ask_while_a_rival_starts(void *context, struct start_peers *peers, unsigned attempt)
+{
+    char token[CLUSTER_IDENTITY_BYTES];
+
+    (void)cluster_spec_identity(&bed.cluster, "decree", 2, 2, token);
+    make_unused(token, 1);
+    return ask(context, peers, attempt);
+}
+
+static int changed_meanwhile(void)
+{
+    bed.port.ask = ask_while_a_rival_starts;
+    return start();
+}
+
+static int other_cluster(void)
+{
+    start_well();
+    bed.settings.token = "other";
+    return start();
+}
+
+static int other_member(void)
+{
+    start_well();
+    bed.settings.self = 2;
+    bed.settings.name = "n2";
+    return start();
+}
+
+static int other_name(void)
+{
+    start_well();
+    bed.settings.name = "n2";
+    bed.settings.join = true;
+    return start();
+}
+
+static int extra_base(void)
+{
+    start_well();
+    bed.settings.has_base = true;
+    return start();
+}
+
+static int missing_base(void)
+{
+    bed.settings.has_base = true;
+    start_well();
+    bed.settings.has_base = false;
+    return start();
+}
+
+static int identity_damaged(void)
+{
+    start_well();
+    spoil(IDENTITY_NAME);
+    return start();
+}
+
+static int standing_damaged(void)
+{
+    start_well();
+    spoil(MEMBERS_NAME);
+    return start();
+}
+
+static int identity_missing(void)
+{
+    struct directory directory = {disk_fs(bed.disk), FOLDER, &failure};
+
+    start_well();
+    assert_int_equal(directory_remove(&directory, IDENTITY_NAME), 0);
+    return start();
+}
+
+static int lack_memory(void *context)
+{
+    (void)context;
+    return DECREE_NOMEM;
+}
+
+static int no_engine(void)
+{
+    bed.port.open_engine = lack_memory;
+    return start();
+}
+
+static int cannot_load(void)
+{
+    add_checkpoint();
+    return start();
+}
+
+static int checkpoint_unusable(void)
+{
+    add_checkpoint();
+    bed.can_load = true;
+    return start();
+}
+
+static int fail_list(struct fs *fs, const char *path, int (*entry)(void *context, const char *name),
+                     void *context)
+{
+    (void)fs, (void)path, (void)entry, (void)context;
+    return -EIO;
+}
+
+static int salvage_failed(void)
+{
+    start_well();
+    spoil_segment();
+    start_well();
+    bed.ops.list = fail_list;
+    return start();
+}
+
+static int cannot_repair(void)
+{
+    list_members("n1=10.0.0.1:2380");
+    start_well();
+    spoil_segment();
+    return start();
+}
+
+static int alone_in_doubt(void)
+{
+    list_members("n1=10.0.0.1:2380");
+    start_well();
+    standing_doubt(&bed.run.plan.standing);
+    keep_standing();
+    return start();
+}
+
+static int never_ran(void)
+{
+    make_unused("synod", 1);
+    bed.settings.force_new_cluster = true;
+    return start();
+}
+
+static int too_little(void)
+{
+    bed.settings.has_base = true;
+    start_well();
+    bed.settings.force_new_cluster = bed.lacks_base = true;
+    return start();
+}
+
+static int cannot_ask(void)
+{
+    bed.heard.error = DECREE_NOMEM;
+    return start();
+}
+
+static int no_answer(void)
+{
+    bed.settings.join = true;
+    return start();
+}
+
+static int tls_fails(void)
+{
+    bed.heard = (struct start_peers){.tls_peer = 2, .tls_reason = "REASON"};
+    start_well(); /* a founder does not need the answer */
+    stop();
+    disk_wipe(bed.disk);
+    return no_answer();
+}
+
+static int no_certificate(void)
+{
+    bed.heard.tls_peer = 2;
+    return no_answer();
+}
+
+static int unmatched(void)
+{
+    struct roster_member *member = run_founders();
+
+    member->contact.port++;
+    member->flags |= ROSTER_PINNED;
+    bed.settings.join = true;
+    return start();
+}
+
+static int unequal_count(void)
+{
+    (void)run_founders();
+    list_members(FOUNDERS ",n4=10.0.0.4:2380");
+    bed.settings.join = bed.settings.join_exactly = true;
+    return start();
+}
+
+static int name_taken(void)
+{
+    (void)run_founders();
+    memcpy(bed.running.members[1].contact.name, "n1", sizeof("n1"));
+    return start();
+}
+
+static int other_base(void)
+{
+    (void)run_founders();
+    bed.running.flags |= ROSTER_HAS_BASE;
+    bed.running.wire_id++;
+    bed.settings.join = true;
+    return start();
+}
+
+static int removed_earlier(void)
+{
+    run_founders()->flags |= ROSTER_REMOVED;
+    return start();
+}
+
+static int emptied(void)
+{
+    struct roster_member *member = run_founders();
+
+    member->flags |= ROSTER_STARTED;
+    member->folder = 7;
+    return start();
+}
+
+static int removed(void)
+{
+    return start_refuse_fate(refusal, ENGINE_FATE_REMOVED, false);
+}
+
+static int forgotten(void)
+{
+    (void)start_refuse_fate(refusal, ENGINE_FATE_EMPTIED, false);
+    assert_int_equal(refusal->kind, REFUSAL_EMPTIED);
+    refusal->folder = NULL;
+    return start_refuse_fate(refusal, ENGINE_FATE_EMPTIED, false);
+}
+
+static int foreign(void)
+{
+    return start_refuse_fate(refusal, ENGINE_FATE_FOREIGN, false);
+}
+
+static int superseded(void)
+{
+    return start_refuse_fate(refusal, ENGINE_FATE_SUPERSEDED, false);
+}
+
+static int outdated(void)
+{
+    return start_refuse_fate(refusal, ENGINE_FATE_OUTDATED, false);
+}
+
+static int diverged(void)
+{
+    refusal->detail = "has another state";
+    refusal->numbers[0] = 900;
+    refusal->numbers[1] = 800;
+    return start_refuse_fate(refusal, ENGINE_FATE_DIVERGED, true);
+}
+
+static int diverged_for_good(void)
+{
+    refusal->detail = "has applied other commands";
+    refusal->numbers[0] = 900;
+    return start_refuse_fate(refusal, ENGINE_FATE_DIVERGED, false);
+}
+
+static int rotten(void)
+{
+    refusal->detail = "REASON";
+    refusal->numbers[0] = 900;
+    return start_refuse_fate(refusal, ENGINE_FATE_ROTTEN, false);
+}
+
+static const struct row {
+    enum refusal_kind kind;
+    int (*bring_about)(void);
+    const char *status; /* NULL: the exit status of the error */
+} ROWS[] = {
+    {REFUSAL_NOT_LISTED, not_listed, NULL},
+    {REFUSAL_UNSAFE_QUORUMS, unsafe_quorums, NULL},
+    {REFUSAL_RESTORE_INCOMPLETE, restore_incomplete, NULL},
+    {REFUSAL_ETCD_DATA, etcd_data, NULL},
+    {REFUSAL_DANGLING_LINK, dangling_link, NULL},
+    {REFUSAL_NOT_A_FOLDER, not_a_folder, NULL},
+    {REFUSAL_FOLDER_FORBIDDEN, folder_forbidden, NULL},
+    {REFUSAL_LOCKED, locked, NULL},
+    {REFUSAL_NEWER_FORMAT, newer_format, NULL},
+    {REFUSAL_STRAY_FILE, stray_file, NULL},
+    {REFUSAL_DAMAGED, damaged, NULL},
+    {REFUSAL_NO_SPACE, no_space, NULL},
+    {REFUSAL_FILE_FORBIDDEN, file_forbidden, NULL},
+    {REFUSAL_FAILED, disk_fails, NULL},
+    {REFUSAL_CHANGED_MEANWHILE, changed_meanwhile, NULL},
+    {REFUSAL_OTHER_SETTINGS, other_cluster, NULL},
+    {REFUSAL_OTHER_SETTINGS, other_member, NULL},
+    {REFUSAL_OTHER_NAME, other_name, NULL},
+    {REFUSAL_EXTRA_BASE, extra_base, NULL},
+    {REFUSAL_MISSING_BASE, missing_base, NULL},
+    {REFUSAL_OWNER_UNKNOWN, identity_damaged, NULL},
+    {REFUSAL_OWNER_UNKNOWN, identity_missing, NULL},
+    {REFUSAL_OWNER_UNKNOWN, standing_damaged, NULL},
+    {REFUSAL_NO_ENGINE, no_engine, NULL},
+    {REFUSAL_CANNOT_LOAD, cannot_load, "library only"},
+    {REFUSAL_CHECKPOINT_UNUSABLE, checkpoint_unusable, NULL},
+    {REFUSAL_SALVAGE_FAILED, salvage_failed, NULL},
+    {REFUSAL_CANNOT_REPAIR, cannot_repair, NULL},
+    {REFUSAL_ALONE_IN_DOUBT, alone_in_doubt, NULL},
+    {REFUSAL_NEVER_RAN, never_ran, NULL},
+    {REFUSAL_TOO_LITTLE, too_little, NULL},
+    {REFUSAL_CANNOT_ASK, cannot_ask, NULL},
+    {REFUSAL_NO_ANSWER, no_answer, NULL},
+    {REFUSAL_TLS_FAILS, tls_fails, NULL},
+    {REFUSAL_NO_CERTIFICATE, no_certificate, NULL},
+    {REFUSAL_UNMATCHED, unmatched, NULL},
+    {REFUSAL_UNEQUAL_COUNT, unequal_count, NULL},
+    {REFUSAL_NAME_TAKEN, name_taken, NULL},
+    {REFUSAL_OTHER_BASE, other_base, NULL},
+    {REFUSAL_REMOVED_EARLIER, removed_earlier, NULL},
+    {REFUSAL_EMPTIED, emptied, NULL},
+    {REFUSAL_REMOVED, removed, NULL},
+    {REFUSAL_FORGOTTEN, forgotten, "library only"},
+    {REFUSAL_FOREIGN, foreign, NULL},
+    {REFUSAL_SUPERSEDED, superseded, NULL},
+    {REFUSAL_OUTDATED, outdated, "restarts"},
+    {REFUSAL_DIVERGED, diverged, "restarts"},
+    {REFUSAL_DIVERGED_FOR_GOOD, diverged_for_good, "restarts"},
+    {REFUSAL_ROTTEN, rotten, "restarts"},
+};
+
+#define ROW_COUNT (sizeof(ROWS) / sizeof(ROWS[0]))
+
+/* ---- tests ---- */
+
+static bool page_has_row(const char *status)
+{
+    char first[SENTENCE_BYTES + 8], last[32];
+    size_t last_size = (size_t)snprintf(last, sizeof(last), "| %s |\n", status);
+    const char *row;
+
+    (void)snprintf(first, sizeof(first), "\n| %s |", sentence);
+    row = strstr(page, first);
+    return row != NULL && strncmp(strchr(row + 1, '\n') + 1 - last_size, last, last_size) == 0;
+}
+
+static void each_case_is_refused_as_the_page_says(void **state)
+{
+    unsigned missing = 0;
+
+    for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
+        bool is_library = row->status != NULL && strcmp(row->status, "library only") == 0;
+        char number[16];
+        const char *status = row->status != NULL ? row->status : number;
+        int error;
+
+        (void)set_up(state);
+        error = row->bring_about();
+        assert_int_equal(refusal->kind, row->kind);
+        assert_int_equal(start_refusal_write(refusal,
+                                             is_library ? REFUSAL_IN_LIBRARY : REFUSAL_IN_SERVER,
+                                             sentence),
+                         error);
+        (void)snprintf(number, sizeof(number), "%d", exit_status(error));
+        if (!page_has_row(status)) {
+            printf("docs/refusals.md lacks: | %s | WHY | WHAT TO DO | %s |\n", sentence, status);
+            missing++;
+        }
+        (void)tear_down(state);
+    }
+    assert_int_equal(missing, 0);
+}
+
+static void each_kind_has_a_case(void **state)
+{
+    bool has_case[REFUSAL_KINDS] = {false};
+
+    (void)state;
+    for (size_t i = 0; i < ROW_COUNT; i++)
+        has_case[ROWS[i].kind] = true;
+    for (int kind = REFUSAL_NONE + 1; kind < REFUSAL_KINDS; kind++)
+        if (!has_case[kind])
+            fail_msg("line %d of REFUSAL_TABLE needs a case in ROWS", kind);
+}
+
+static void each_row_of_the_page_has_a_case(void **state)
+{
+    const char *end = strstr(page, OTHER_MESSAGES);
+    size_t count = 0;
+
+    (void)state;
+    assert_non_null(end);
+    for (const char *at = page; (at = strstr(at + 1, "\n| ")) != NULL && at < end;)
+        count += strncmp(at, "\n| message |", strlen("\n| message |")) != 0;
+    assert_int_equal(count, ROW_COUNT);
+}
+
+static void a_remedy_has_the_words_of_its_program(void **state)
+{
+    (void)state;
+    assert_int_equal(emptied(), DECREE_IDENTITY);
+    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
+    assert_non_null(strstr(
+        sentence, "Run `DECREE_CHANGE_REPLACE n1` against the running members, and open this one "
+                  "with members.join or members.join_as; if no majority is left, run "
+                  "`decree_node_recover()` on"));
+    (void)start_refusal_write(refusal, REFUSAL_IN_LOG, sentence);
+    assert_non_null(strstr(
+        sentence, "`CHANGE REPLACE n1` against the running members, and start this one again"));
+}
+
+static void data_are_printed_as_they_are(void **state)
+{
+    (void)state;
+    refusal->folder = "/decree member add/{name}";
+    (void)start_refuse(refusal, REFUSAL_CHANGED_MEANWHILE);
+    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
+    assert_string_equal(sentence,
+                        "another process has just changed /decree member add/{name}; try again");
+}
+
+static void long_data_are_cut(void **state)
+{
+    static char path[4000];
+
+    (void)state;
+    memset(path, 'p', sizeof(path) - 1);
+    refusal->name = refusal->other = refusal->folder = refusal->detail = path;
+    (void)start_refuse(refusal, REFUSAL_ETCD_DATA);
+    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
+    assert_non_null(strstr(sentence, "of a running etcd"));
+    (void)start_refuse(refusal, REFUSAL_OTHER_NAME);
+    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
+    assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);
+}
+
+/* Such a member must not hear that its folder is of another cluster, with a status after which nobody tries again. */
+static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **state)
+{
+    int (*list)(struct fs *, const char *, int (*)(void *, const char *), void *) = bed.ops.list;
+
+    (void)state;
+    (void)run_founders();
+    make_unused("decree-0000000000000007", 68);
+    bed.settings.join = true;
+    bed.ops.list = fail_list;
+    assert_int_equal(start(), DECREE_IO);
+    bed.ops.list = list;
+    start_well();
+    assert_true(bed.run.plan.joins);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_case_is_refused_as_the_page_says),
+        cmocka_unit_test(each_kind_has_a_case),
+        cmocka_unit_test(each_row_of_the_page_has_a_case),
+        cmocka_unit_test_setup_teardown(a_remedy_has_the_words_of_its_program, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(data_are_printed_as_they_are, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(long_data_are_cut, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failing_disk_does_not_hide_that_a_folder_is_unused,
+                                        set_up, tear_down),
+    };
+    FILE *file = argc == 2 ? fopen(argv[1], "r") : NULL;
+    size_t size;
+
+    if (file == NULL) {
+        (void)fprintf(stderr, "usage: test_start_refusals docs/refusals.md\n");
+        return 1;
+    }
+    size = fread(page, 1, sizeof(page), file);
+    (void)fclose(file);
+    return size < sizeof(page) ? cmocka_run_group_tests(tests, NULL, NULL) : 1;
+}
