@@ -125,25 +125,20 @@ static int check_options(const struct host_options *options, char *sentence)
             sentence, DECREE_INVALID,
             "the election timeout of %u ms must be longer than the heartbeat of %u ms",
             options->election_ms, options->heartbeat_ms);
-    for (uint32_t i = 0;
-         needs_addresses && options->cluster.count > 1 && i < options->cluster.count; i++)
-        if (options->cluster.members[i].port == 0)
+    for (uint32_t i = 0; i < options->cluster.count; i++) {
+        const struct cluster_member *member = &options->cluster.members[i];
+
+        if (member->port == 0 && needs_addresses && options->cluster.count > 1)
             return sentence_fail(sentence, DECREE_INVALID,
                                  "the member '%s' has no address; write name=host:port",
-                                 options->cluster.members[i].name);
-    return check_member_options(&options->members, sentence);
-}
-
-static int check_schemes(const struct host_options *options, char *sentence)
-{
-    for (uint32_t i = 0; i < options->cluster.count; i++)
-        if (options->cluster.members[i].is_https && options->tls.context == NULL &&
-            !options->is_offline)
+                                 member->name);
+        if (member->is_https && options->tls.context == NULL)
             return sentence_fail(
                 sentence, DECREE_INVALID,
                 "the address of '%s' begins with https://, but this member has no peer certificate; %s",
-                options->cluster.members[i].name, peer_certificates_advice);
-    return 0;
+                member->name, peer_certificates_advice);
+    }
+    return check_member_options(&options->members, sentence);
 }
 
 static int open_parts(struct host *host, uv_loop_t *loop, struct host_start *start, char *sentence)
@@ -240,8 +235,6 @@ int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options
     start->options = *options;
     complete_options(&start->options);
     error = check_options(&start->options, sentence);
-    if (error == 0)
-        error = check_schemes(&start->options, sentence);
     if (error == 0)
         error = open_and_start(ret_host, loop, start, sentence);
     free(start);

@@ -2,7 +2,7 @@
 /* sim_node_inside.h -- what the files of a simulated node share; only they include it.
  *
  *     sim_node.c         its life: start, crash, freeze
- *     sim_node_open.c    its engine and its journal, opened as the options of the run say
+ *     sim_node_open.c    its side of start.h
  *     sim_node_turns.c   its clock, turns and packets
  *     sim_node_calls.c   requests of clients and operators; its state
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_node_open.c -- the settings of a node's engine, and the simulator's side of start.h. */
+/* sim_node_open.c -- the simulator's side of start.h: a node's list of members, its peers' answers, and failures of power. */
 #include "sim_node_inside.h"
 
 #include <assert.h>
@@ -9,120 +9,17 @@
 #include "random_range.h"
 #include "sim_settings.h"
 #include "sim_witness.h"
-#include "start.h"
 
-#define REGISTER_REQUESTS_MAX 512u
-#define NEAR_THE_END 64u
-#define REQUESTS_END (UINT64_C(1) << 40)
 #define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
-
-static struct decree_config core_config(struct sim_node *node, const decree_node_id *members)
-{
-    const struct sim_options *options = node->cluster->options;
-
-    return (struct decree_config){
-        .self = node->id,
-        .members = members,
-        .member_count = node->cluster->node_count,
-        .prepare_quorum = (uint32_t)options->prepare_quorum,
-        .vote_quorum = (uint32_t)options->vote_quorum,
-        .proposals_max = (uint32_t)options->proposals_max,
-        .log_slots_max = (uint32_t)options->log_slots_max,
-        .reads_max = (uint32_t)options->reads_max,
-        .message_bytes_max = (uint32_t)options->message_bytes_max,
-        .value_bytes_max = (uint32_t)options->value_bytes + SIM_COMMAND_BYTES,
-        .proposal_bytes_max = options->proposal_bytes_max,
-        .log_bytes_max = options->log_bytes_max,
-        .heartbeat_every_ns = options->heartbeat,
-        .suspect_after_ns = options->election,
-        .seed = world_seed(node->cluster->world, "core", node->id * 100000 + node->life),
-        .trace = sim_witness_trace,
-        .context = node};
-}
-
-static struct decree_registers_config registers_config(const struct sim_node *node,
-                                                       const decree_node_id *members)
-{
-    const struct sim_options *options = node->cluster->options;
-
-    return (struct decree_registers_config){
-        .self = node->id,
-        .members = members,
-        .member_count = node->cluster->node_count,
-        .prepare_quorum = (uint32_t)options->prepare_quorum,
-        .vote_quorum = (uint32_t)options->vote_quorum,
-        .value_bytes_max = (uint32_t)options->value_bytes + SIM_REGISTER_BYTES,
-        .requests_max = options->roster != 0 ? REGISTER_REQUESTS_MAX : 0,
-        .keep_versions = options->keep_versions,
-        .retry_after_ns = sim_cluster_retry_ns(node->cluster),
-        .seed = world_seed(node->cluster->world, "registers", node->id * 100000 + node->life)};
-}
-
-static struct decree_machine node_machine(struct sim_node *node)
-{
-    const struct sim_guest *guest = node->cluster->options->guest;
-
-    return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
-}
-
-/* The nodes have unequal limits, and every third has none. */
-static uint64_t node_vote_bytes_max(const struct sim_node *node)
-{
-    return node->cluster->options->vote_bytes_max * (node->id % 3);
-}
-
-static void node_open_engine(struct sim_node *node, const struct engine_members_config *roster)
-{
-    decree_node_id members[SIM_NODES_MAX] = {0};
-    struct decree_registers_config registers = registers_config(node, members);
-    struct engine_config config = {.core = core_config(node, members),
-                                   .registers = &registers,
-                                   .members = roster,
-                                   .vote_bytes_max = node_vote_bytes_max(node),
-                                   .machine = node_machine(node),
-                                   .hooks = {.context = node,
-                                             .on_decision = sim_witness_decision,
-                                             .on_trouble = sim_witness_trouble,
-                                             .on_checkpoint = sim_witness_checkpoint,
-                                             .on_transfer = sim_witness_transfer}};
-    int error;
-
-    for (unsigned i = 0; i < node->cluster->node_count; i++)
-        members[i] = i + 1;
-    sim_settings_of_cores(node, &config.core, &registers);
-    error = engine_open(&node->engine, &config);
-    assert(error == 0);
-    (void)error;
-    sim_node_set_now(node);
-}
-
-/* Small numbers are easier to read in a trace, so they are random only where copies can occur. */
-static struct engine_numbers node_numbers(const struct sim_node *node,
-                                          const struct standing *standing)
-{
-    const struct sim_options *options = node->cluster->options;
-    struct engine_numbers drawn = engine_numbers_draw(
-        world_seed(node->cluster->world, "numbers", node->id * 100000 + node->life));
-    struct engine_numbers numbers = {.sequences = 0};
-
-    if (options->old_copy != 0)
-        numbers = drawn;
-    if (options->counters != 0 && standing->roster.identity != 0 &&
-        node->member.folder == SIM_FOLDER_WHOLE && drawn.ballots % 2 == 0) {
-        numbers.rounds = UINT32_MAX - drawn.rounds % NEAR_THE_END;
-        numbers.requests = REQUESTS_END - 1 - drawn.requests % NEAR_THE_END;
-    }
-    return numbers;
-}
-
-/* ---- the port of the start ---- */
 
 struct node_start {
     struct sim_node *node;
     struct cluster_spec listed;
     struct start run;
 };
+
+/* ---- the port of the start ---- */
 
 static struct sim_node *node_of(void *context)
 {
@@ -154,26 +51,11 @@ static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
 
 static int node_begin_replay(void *context)
 {
-    const struct start *run = &((struct node_start *)context)->run;
-    struct sim_node *node = node_of(context);
-    struct roster_contact contact = sim_member_contact(node->id);
-    struct engine_members_config config = {
-        .standing = &run->plan.standing,
-        .contact = &contact,
-        .folder = disk_journal_folder_id(*run->disk),
-        .numbers = node_numbers(node, &run->plan.standing),
-        .machine_slot = run->machine_slot,
-        .without_catch_up = node->cluster->options->without_catch_up,
-        .compares = node->cluster->options->compare != 0,
-        .on_event = sim_member_on_event,
-        .context = node};
-    struct engine_checks checks = sim_tally_checks(node);
+    struct node_start *start = context;
 
-    if (node->power_lost)
+    if (start->node->power_lost)
         return DECREE_IO;
-    node_open_engine(node, run->settings.can_change ? &config : NULL);
-    if (run->settings.can_change)
-        engine_set_checks(node->engine, &checks);
+    sim_settings_open_engine(start->node, &start->run);
     return 0;
 }
 
@@ -205,10 +87,10 @@ static void node_on_start_event(void *context, enum start_event event, uint64_t 
         sim_tally_on_loaded(node);
     if (event != START_SETS_DAMAGE_ASIDE && event != START_SETS_ALL_ASIDE)
         return;
-    if (event == START_SETS_DAMAGE_ASIDE && node->member.folder != SIM_FOLDER_DAMAGED)
-        sim_member_on_refusal(node, &((struct node_start *)context)->run.plan.refusal);
-    if (event == START_SETS_DAMAGE_ASIDE)
+    if (event == START_SETS_DAMAGE_ASIDE && node->member.folder == SIM_FOLDER_DAMAGED)
         sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "IN DOUBT");
+    else if (event == START_SETS_DAMAGE_ASIDE)
+        sim_member_on_refusal(node, &((struct node_start *)context)->run.plan.refusal);
     node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
     if (node->power_lost)
         disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
