@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_service.c -- etcdserverpb.KV: requests to commands and reads, outcomes to responses.
+ *
+ *     Put, DeleteRange   check -> command -> backend.propose -> kv_result -> response
+ *     Range              check -> [backend.read ->] kv_range -> response
+ *
+ * A serializable Range skips the read in brackets, and may show an old state of the store. The
+ * order of the checks and the error texts are etcd's.
+ */
+#include "services.h"
+
+#include <assert.h>
+
+#include "answer.h"
+#include "kept_call.h"
+#include "kv_checks.h"
+#include "kv_messages.h"
+#include "kv_propose.h"
+#include "rights.h"
+
+/* ---- Put and DeleteRange ---- */
+
+static void put_done(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+    const struct kv_result *outcome = kv_proposed(call, error, result);
+    struct answer answer;
+
+    (void)slot;
+    if (outcome == NULL)
+        return;
+    if (outcome->pair_count == 0) {
+        kv_reply(call, outcome->revision);
+        return;
+    }
+    answer_begin(&answer, call, outcome->revision);
+    answer_pair(&answer, 2, &outcome->pairs[0], false);
+    answer_end(&answer, NULL);
+}
+
+int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct put_request request;
+    struct command command = {.op = COMMAND_PUT};
+    enum etcd_error error;
+
+    if (!put_request_read(message, size, &request)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    error = check_put(&request);
+    if (error == ETCD_OK && size > call_services(call)->request_bytes_max)
+        error = ETCD_TOO_LARGE;
+    if (error != ETCD_OK) {
+        etcd_fail(call, error);
+        return 0;
+    }
+    command.u.put = (struct command_put){request.key,          request.value,
+                                         request.lease,        request.prev_kv,
+                                         request.ignore_value, request.ignore_lease};
+    return kv_propose(call, &command, put_done);
+}
+
+/* In the state of the call; its bytes are borrowed until it is answered. */
+static struct delete_range_request *deletion_of(struct grpc_call *call)
+{
+    return (struct delete_range_request *)(void *)call->state;
+}
+
+static void delete_range_done(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+    const struct kv_result *outcome = kv_proposed(call, error, result);
+    struct answer answer;
+
+    (void)slot;
+    if (outcome == NULL)
+        return;
+    answer_begin(&answer, call, outcome->revision);
+    number_write(answer.out, 2, outcome->deleted);
+    for (size_t i = 0; i < outcome->pair_count; i++)
+        answer_pair(&answer, 3, &outcome->pairs[i], false);
+    if (outcome->unread != 0)
+        answer_deleted(&answer, deletion_of(call)->key, deletion_of(call)->range_end,
+                       outcome->unread);
+    answer_end(&answer, NULL);
+}
+
+int kv_delete_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct delete_range_request request;
+    struct command command = {.op = COMMAND_DELETE_RANGE};
+
+    if (!delete_range_request_read(message, size, &request)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    if (request.key.size == 0 || size > call_services(call)->request_bytes_max) {
+        etcd_fail(call, request.key.size == 0 ? ETCD_EMPTY_KEY : ETCD_TOO_LARGE);
+        return 0;
+    }
+    command.u.delete_range = (struct command_delete_range){request.key, request.range_end,
+                                                           request.prev_kv};
+    *deletion_of(call) = request;
+    return kv_propose(call, &command, delete_range_done);
+}
+
+/* ---- Range ---- */
+
+/* The rights are judged at the state that the answer shows; later slices read that same state. */
+static void reply_range(struct grpc_call *call)
+{
+    const struct range_request *request = (const struct range_request *)(const void *)call->state;
+    enum etcd_error verdict = rights_on_keys(call, AUTH_READ, request->key, request->range_end);
+    struct answer answer;
+    enum kv_error error;
+
+    if (verdict != ETCD_OK) {
+        if (!request->serializable || !rights_postpone(call, verdict))
+            etcd_fail(call, verdict);
+        return;
+    }
+    answer_begin(&answer, call, kv_revision(call_kv(call)));
+    error = answer_range(&answer, request, 0);
+    if (error == KV_OK)
+        answer_end(&answer, reply_range);
+    else
+        answer_fail(&answer, error);
+}
+
+static void range_done(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+
+    (void)slot;
+    (void)result;
+    if (kept_call_resume(call, error))
+        grpc_answer_in_turn(call, reply_range);
+}
+
+int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct range_request *request = (struct range_request *)(void *)call->state;
+    enum etcd_error error;
+
+    _Static_assert(sizeof(*request) <= GRPC_STATE_BYTES,
+                   "a call has room for the request of a read");
+    if (!range_request_read(message, size, request)) {
+        grpc_fail_malformed(call);
+        return 0;
+    }
+    error = check_range(request);
+    if (error != ETCD_OK) {
+        etcd_fail(call, error);
+        return 0;
+    }
+    if (request->serializable) {
+        reply_range(call);
+        return 0;
+    }
+    return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
+}
