@@ -40,6 +40,7 @@
 #include "services.h"
 #include "snapshot_file.h"
 #include "spinner.h"
+#include "start.h"
 #include "start_report.h"
 #include "store_checks.h"
 
@@ -611,10 +612,12 @@ static int member_run(struct member *member, char *error_text)
 /* A repair that has not ended may have set the checkpoint aside. */
 static bool base_is_replaced(const char *data_dir)
 {
+    struct store_error ignored;
     struct standing standing;
 
     return data_files_have_checkpoint(data_dir) ||
-           (snapshot_base_is_shrunk(data_dir) && host_read_standing(data_dir, &standing) == 0 &&
+           (snapshot_base_is_shrunk(data_dir) &&
+            start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
             standing.doubt != 0);
 }
 

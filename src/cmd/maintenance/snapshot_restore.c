@@ -187,7 +187,6 @@ static int make_directory(struct restoring *restoring)
 static int make_journal(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;
-    uint32_t majority = options->cluster.count / 2 + 1;
     char token[SNAPSHOT_TOKEN_BYTES], identity[CLUSTER_IDENTITY_BYTES];
     struct disk_journal_options disk = {
         .fs = restoring->fs,
@@ -203,10 +202,8 @@ static int make_journal(struct restoring *restoring)
 
     if (error != 0)
         return error;
-    (void)cluster_spec_identity(
-        &options->cluster, token,
-        options->settings.prepare_quorum > 0 ? options->settings.prepare_quorum : majority,
-        options->settings.vote_quorum > 0 ? options->settings.vote_quorum : majority, identity);
+    (void)cluster_spec_identity(&options->cluster, token, options->settings.prepare_quorum,
+                                options->settings.vote_quorum, identity);
     error = disk_journal_open(&journal, &disk, &store_error);
     if (error != 0)
         return sentence_fail(restoring->sentence, error, "%s", store_error.text);

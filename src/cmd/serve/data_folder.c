@@ -16,7 +16,7 @@
 
 #include "directory.h"
 #include "logger.h"
-#include "start_plan.h"
+#include "start.h"
 
 #define ENTRIES_MAX 4096u /* of one directory */
 #define FOUNDERS_NAME "founders"
@@ -104,7 +104,7 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
     struct identity identity;
 
     if (identity_read(fs_system(), folder, &identity, &error) != 0 ||
-        host_read_standing(folder, &standing) != 0)
+        start_read_standing(fs_system(), folder, &standing, &error) != 0)
         return false;
     *members = (struct folder_members){.self = 0};
     for (uint32_t i = 0; i < standing.roster.count; i++) {
@@ -124,7 +124,6 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
 /* Whether the member would accept the folder as its own: the journal compares the same. */
 static bool data_folder_is_own(const char *folder, const struct serve_options *options)
 {
-    uint32_t majority = options->cluster.count / 2 + 1;
     char token[SNAPSHOT_TOKEN_BYTES], cluster[CLUSTER_IDENTITY_BYTES], error_text[SENTENCE_BYTES];
     struct store_error error;
     struct identity identity;
@@ -133,10 +132,8 @@ static bool data_folder_is_own(const char *folder, const struct serve_options *o
     if (identity_read(fs_system(), folder, &identity, &error) != 0 ||
         snapshot_base_find(folder, options->cluster_token, token, &is_restored, error_text) != 0)
         return false;
-    (void)cluster_spec_identity(
-        &options->cluster, token,
-        options->settings.prepare_quorum > 0 ? options->settings.prepare_quorum : majority,
-        options->settings.vote_quorum > 0 ? options->settings.vote_quorum : majority, cluster);
+    (void)cluster_spec_identity(&options->cluster, token, options->settings.prepare_quorum,
+                                options->settings.vote_quorum, cluster);
     return strcmp(identity.cluster_token, cluster) == 0 &&
            strcmp(identity.member_name, cluster_spec_name(&options->cluster, options->self)) == 0;
 }

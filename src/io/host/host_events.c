@@ -56,14 +56,6 @@ static const char *difference_text(const struct host *host)
                                                          : "has another state";
 }
 
-static void note_peer_differs(const struct host *host, const char *peer, decree_slot slot)
-{
-    log_warn(host->logger, "peer_diverged",
-             "node=%s peer=%s slot=%" PRIu64
-             " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
-             host->name, peer, slot, difference_text(host));
-}
-
 static void note_dispute(struct host *host, const char *peer, decree_slot slot)
 {
     char text[SENTENCE_BYTES];
@@ -221,7 +213,11 @@ void host_on_event(void *context, const struct engine_event *event)
         note_recovered(host);
         break;
     case ENGINE_EVENT_PEER_DIFFERS:
-        note_peer_differs(host, peer, event->slot);
+        log_warn(
+            host->logger, "peer_diverged",
+            "node=%s peer=%s slot=%" PRIu64
+            " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
+            host->name, peer, event->slot, difference_text(host));
         break;
     case ENGINE_EVENT_DISPUTE:
         note_dispute(host, peer, event->slot);

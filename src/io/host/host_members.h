@@ -55,9 +55,6 @@ const struct roster *host_roster(const struct host *host);
 
 struct engine_progress host_progress(const struct host *host, decree_node_id member);
 
-/* Reads the standing of a data directory without locking it. Errors: as start_read_standing(). */
-int host_read_standing(const char *data_dir, struct standing *standing);
-
 struct host_recovery {
     struct engine_recovery log;
     struct roster before; /* count 0: the folder does not know its members */

@@ -141,18 +141,6 @@ static int check_options(const struct host_options *options, char *sentence)
     return check_member_options(&options->members, sentence);
 }
 
-static int open_parts(struct host *host, uv_loop_t *loop, struct host_start *start, char *sentence)
-{
-    const char *data_dir = start->options.data_dir;
-    int error = host_common_init(&host->common, loop, free_host, host, sentence);
-
-    host->roster = calloc(1, sizeof(*host->roster));
-    host->data_dir = data_dir == NULL ? NULL : strdup(data_dir);
-    if (host->roster == NULL || (data_dir != NULL && host->data_dir == NULL))
-        return sentence_explain(sentence, DECREE_NOMEM);
-    return error != 0 ? error : host_start_parts(host, start, sentence);
-}
-
 static int start_engine(struct host *host, char *sentence)
 {
     host->erases_folder = false; /* the node may vote from here on */
@@ -169,7 +157,7 @@ static void on_turn(void *context)
     host_notify(context);
 }
 
-/* NULL without memory. */
+/* Without memory, the host, its roster or its data_dir is NULL. */
 static struct host *new_host(const struct host_options *options)
 {
     struct host *host = calloc(1, sizeof(*host));
@@ -181,6 +169,8 @@ static struct host *new_host(const struct host_options *options)
     host->thread = uv_thread_self();
     host->timer_at_ns = UINT64_MAX;
     host->cluster = options->cluster;
+    host->roster = calloc(1, sizeof(*host->roster));
+    host->data_dir = options->data_dir == NULL ? NULL : strdup(options->data_dir);
     host->is_tls_only = options->tls.context != NULL && !options->tls.allows_plain;
     (void)snprintf(host->name, sizeof(host->name), "%s",
                    options->self == 0 ? options->members.name
@@ -210,7 +200,11 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
 
     if (host == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
-    error = open_parts(host, loop, start, sentence);
+    error = host_common_init(&host->common, loop, free_host, host, sentence);
+    if (host->roster == NULL || (start->options.data_dir != NULL && host->data_dir == NULL))
+        error = sentence_explain(sentence, DECREE_NOMEM);
+    if (error == 0)
+        error = host_start_parts(host, start, sentence);
     if (error == 0)
         error = start_engine(host, sentence);
     if (error != 0) {

@@ -267,10 +267,3 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
         return start_refusal_write(refusal, host->members.wording, error_text);
     return start_journal(host, start, error_text);
 }
-
-int host_read_standing(const char *data_dir, struct standing *standing)
-{
-    struct store_error ignored;
-
-    return start_read_standing(fs_system(), data_dir, standing, &ignored);
-}

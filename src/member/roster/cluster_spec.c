@@ -267,7 +267,9 @@ uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text)
 {
-    uint64_t id = cluster_spec_id(spec, token, prepare_quorum, vote_quorum);
+    struct roster_quorums given = {prepare_quorum, vote_quorum};
+    struct roster_quorums sizes = roster_quorum_sizes(given, spec->count);
+    uint64_t id = cluster_spec_id(spec, token, sizes.prepare, sizes.vote);
 
     cluster_identity_write(token, id, ret_text);
     return id;

@@ -72,7 +72,7 @@ const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id
 uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
                          uint32_t prepare_quorum, uint32_t vote_quorum);
 
-/* The same as text, for data directories; returns the number. ret_text has CLUSTER_IDENTITY_BYTES. */
+/* The same as text, for data directories; returns the number. A quorum of 0 is a majority. ret_text has CLUSTER_IDENTITY_BYTES. */
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 
