@@ -16,17 +16,13 @@
 #include "rights.h"
 #include "services.h"
 #include "snapshot_pump.h"
-#include "txn_request.h"
 #include "watch_hub.h"
 
-#define WATCH_PROGRESS_MS (10u * 60 * 1000)
 #define LEASE_SECONDS_MIN 2u
 #define REQUEST_TIMEOUT_MS 7000u
-#define ELECTION_MS 1000u
 #define LEADERLESS_ELECTIONS 3u /* without a leader; they end the streams that require one */
 #define LEADERLESS_CHECKS 10u   /* in that time */
 #define LEADERLESS_LOG_MS 60000u
-#define REQUEST_BYTES_DEFAULT ((size_t)3 * 512 * 1024)
 #define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024) /* as etcd: beyond the limit of a request */
 
 struct etcd {
@@ -145,6 +141,7 @@ static void fill_services(struct etcd *etcd)
         .backend = options->backend,
         .tasks = &etcd->tasks,
         .ports = &options->ports,
+        .settings = &options->settings,
         .auth = &etcd->auth,
         .rights = &etcd->rights,
         .snapshots = &etcd->snapshots,
@@ -155,9 +152,6 @@ static void fill_services(struct etcd *etcd)
         .shared_flags = options->shared_flags,
         .lease_seconds_min = options->lease_seconds_min > 0 ? options->lease_seconds_min
                                                             : LEASE_SECONDS_MIN,
-        .request_bytes_max = options->request_bytes_max > 0 ? options->request_bytes_max
-                                                            : REQUEST_BYTES_DEFAULT,
-        .txn_ops_max = options->txn_ops_max > 0 ? options->txn_ops_max : TXN_OPS_DEFAULT,
         .request_timeout_ms = options->request_timeout_ms > 0 ? options->request_timeout_ms
                                                               : REQUEST_TIMEOUT_MS};
 }
@@ -167,20 +161,19 @@ static int make_parts(struct etcd *etcd)
 {
     const struct etcd_options *options = &etcd->options;
     struct services *services = &etcd->services;
-    uint32_t progress_ms = options->watch_progress_ms > 0 ? options->watch_progress_ms
-                                                          : WATCH_PROGRESS_MS;
+    uint32_t progress_ms = (uint32_t)options->settings.watch_progress_ms;
     int error;
 
     list_init(&etcd->contenders.all);
-    etcd->rights.public_member_list = options->auth.public_member_list;
     rights_barrier_init(&etcd->rights.barrier, &etcd->tasks, options->backend);
     snapshot_pump_init(&etcd->snapshots, services, options->snapshot_timeout_ms);
     etcd->auth.backend = options->backend;
     etcd->auth.tasks = &etcd->tasks;
     etcd->auth.ports = &options->ports;
+    etcd->auth.settings = &options->settings;
     etcd->auth.logger = options->logger;
     etcd->auth.root_hash = options->root_hash;
-    error = auth_state_init(&etcd->auth, &options->auth);
+    error = auth_state_init(&etcd->auth);
     progress_ms += (uint32_t)(etcd_random(&options->ports) % (progress_ms / 10 + 1));
     services->watch_hub = watch_hub_new(options->backend, &etcd->tasks,
                                         etcd_random(&options->ports), progress_ms);
@@ -209,7 +202,8 @@ static int make_calls(struct etcd *etcd)
         .stream_routes = STREAM_ROUTES,
         .admit = admit,
         .dismiss = call_dismiss,
-        .message_bytes_max = (uint32_t)(etcd->services.request_bytes_max + MESSAGE_OVERHEAD_BYTES),
+        .message_bytes_max = (uint32_t)(etcd->options.settings.request_bytes_max +
+                                        MESSAGE_OVERHEAD_BYTES),
         .request_timeout_ms = etcd->services.request_timeout_ms,
         .stream_unsent_bytes_max = etcd->options.stream_unsent_bytes_max};
 
@@ -222,6 +216,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
     int error;
 
     assert(options->backend != NULL);
+    assert(options->settings.txn_ops_max > 0);
     if (etcd == NULL)
         return DECREE_NOMEM;
     etcd->options = *options;
@@ -236,8 +231,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
         return error;
     }
     assert(has_rows_in_order(etcd->calls));
-    etcd->leaderless_ms = LEADERLESS_ELECTIONS *
-                          (options->election_ms > 0 ? options->election_ms : ELECTION_MS);
+    etcd->leaderless_ms = LEADERLESS_ELECTIONS * options->settings.election_ms;
     task_init(&etcd->leader_check, check_for_leader, NULL);
     tasks_add_in(&etcd->tasks, &etcd->leader_check, etcd->leaderless_ms / LEADERLESS_CHECKS + 1);
     *ret_etcd = etcd;

@@ -8,6 +8,7 @@
 #include "etcd_ports.h"
 #include "grpc.h"
 #include "method_table.h"
+#include "setting_table.h"
 
 struct auth_state;
 struct rights;
@@ -22,6 +23,7 @@ struct services {
     struct backend *backend;
     struct tasks *tasks;
     const struct etcd_ports *ports;
+    const struct settings *settings;
     struct auth_state *auth;
     struct rights *rights;
     struct watch_hub *watch_hub;
@@ -33,8 +35,6 @@ struct services {
     const char *shared_flags; /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;
-    size_t request_bytes_max; /* of a request that goes into the log */
-    size_t txn_ops_max;
     uint32_t request_timeout_ms;
 };
 
@@ -46,6 +46,11 @@ static inline const struct services *call_services(const struct grpc_call *call)
 static inline const struct method *call_method(const struct grpc_call *call)
 {
     return &method_table[grpc_method_index(call)];
+}
+
+static inline const struct settings *call_settings(const struct grpc_call *call)
+{
+    return call_services(call)->settings;
 }
 
 static inline struct backend *call_backend(const struct grpc_call *call)

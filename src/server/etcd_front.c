@@ -49,24 +49,13 @@ static void bound_connections(struct http2_limits *limits, uint32_t taken)
 static int make_services(struct etcd_front *front, uv_loop_t *loop,
                          const struct etcd_front_options *options, char *error_text)
 {
-    const struct member_memory *memory = options->backend->memory;
-    struct etcd_options etcd = {
-        .backend = options->backend,
-        .ports.clock = task_loop_init(&front->task_loop, loop),
-        .logger = options->logger,
-        .request_timeout_ms = options->request_timeout_ms,
-        .election_ms = options->election_ms,
-        .lease_seconds_min = options->lease_seconds_min,
-        .snapshot_timeout_ms = options->snapshot_timeout_ms,
-        .watch_progress_ms = options->watch_progress_ms,
-        .request_bytes_max = options->request_bytes_max,
-        .txn_ops_max = options->txn_ops_max,
-        .stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0,
-        .shared_flags = options->shared_flags,
-        .auth = options->auth,
-        .compaction = options->compaction};
-    int error = system_ports_init(&front->system, loop, &etcd, error_text);
+    const struct member_memory *memory = options->etcd.backend->memory;
+    struct etcd_options etcd = options->etcd;
+    int error;
 
+    etcd.ports.clock = task_loop_init(&front->task_loop, loop);
+    etcd.stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0;
+    error = system_ports_init(&front->system, loop, &etcd, error_text);
     if (error != 0)
         return error;
     error = etcd_new(&front->etcd, &etcd);
@@ -108,7 +97,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
     struct http2_limits limits = options->limits != NULL ? *options->limits
                                                          : (struct http2_limits){0};
     struct grpc_port_options port = {
-        .inflate = request_inflate, .limits = &limits, .logger = options->logger};
+        .inflate = request_inflate, .limits = &limits, .logger = options->etcd.logger};
     int error;
 
     if (front == NULL)

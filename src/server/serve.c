@@ -101,29 +101,23 @@ static void close_handles(struct member *member)
     signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
 }
 
-static void on_log_closed(void *context)
+/* Closes the next part, which calls this again. The node comes first, because it completes what the log's
+ * service waits for. */
+static void member_close_next(void *context)
 {
     struct member *member = context;
+    struct host *host = member->host;
+    struct log_service *log_service = member->log_service;
 
-    member->log_service = NULL;
-    close_handles(member);
-}
-
-/* Called when the node has completed everything. */
-static void close_log_service(struct member *member)
-{
-    if (member->log_service != NULL)
-        log_service_close(member->log_service, on_log_closed, member);
-    else
+    if (host != NULL) {
+        member->host = NULL;
+        host_close(host, member_close_next, member);
+    } else if (log_service != NULL) {
+        member->log_service = NULL;
+        log_service_close(log_service, member_close_next, member);
+    } else {
         close_handles(member);
-}
-
-static void on_member_node_closed(void *context)
-{
-    struct member *member = context;
-
-    member->host = NULL;
-    close_log_service(member);
+    }
 }
 
 static void on_front_closed(void *context)
@@ -135,10 +129,7 @@ static void on_front_closed(void *context)
         return;
     member->backend.host = NULL; /* completions must not ask a host that is being freed */
     log_backend_detach(&member->log_backend);
-    if (member->host != NULL)
-        host_close(member->host, on_member_node_closed, member);
-    else
-        close_log_service(member);
+    member_close_next(member);
 }
 
 static bool member_has_front(const struct member *member)
@@ -452,25 +443,19 @@ static int open_front(struct member *member, char *error_text)
         .connection_answer_bytes_max = (size_t)budget->connection_answers,
         .request_ms = options->settings.request_read_ms};
     struct etcd_front_options front = {
-        .backend = &member->backend.base,
-        .logger = options->logger,
+        .etcd = {.backend = &member->backend.base,
+                 .settings = options->settings,
+                 .logger = options->logger,
+                 .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
+                 .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
+                 .shared_flags = options->shared_flags,
+                 .compaction = options->compaction},
         .limits = &limits,
         .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
-        .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
-        .election_ms = election_ms,
-        .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
-        .watch_progress_ms = (uint32_t)options->settings.watch_progress_ms,
-        .request_bytes_max = options->settings.request_bytes_max,
-        .txn_ops_max = options->settings.txn_ops_max,
-        .shared_flags = options->shared_flags,
         .client_tls = member->tls.clients.context,
         .peer_tls = member->tls.peers.context,
-        .cors = options->settings.cors,
-        .host_whitelist = options->settings.host_whitelist,
         .console = options->console,
         .data_dir = options->data_dir,
-        .auth = options->auth,
-        .compaction = options->compaction,
     };
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 

@@ -3,7 +3,6 @@
 #ifndef DECREE_SERVER_SERVE_OPTIONS_H
 #define DECREE_SERVER_SERVE_OPTIONS_H
 
-#include "auth_options.h"
 #include "auto_compaction.h"
 #include "host.h"
 #include "memory_limit.h"
@@ -50,8 +49,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL: it is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
-    struct auth_options auth;
-    const char *shared_flags; /* see etcd_front_options.h */
+    const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
 };
 

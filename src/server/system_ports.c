@@ -90,7 +90,7 @@ static const char *tokens_options_of(const char *text, const char *kind)
 static int read_token_option(struct jwt_keys *keys, const char *text, const struct logger *logger,
                              char *error_text)
 {
-    if (text == NULL || text[0] == '\0' || tokens_options_of(text, "simple") != NULL)
+    if (tokens_options_of(text, "simple") != NULL)
         return 0;
     if (tokens_options_of(text, "jwt") != NULL)
         return jwt_keys_init(keys, tokens_options_of(text, "jwt"), logger, error_text);
@@ -131,26 +131,16 @@ static int read_root_password(const char *path, uint32_t cost, char *ret_hash, c
     return error;
 }
 
-int auth_options_check(const struct auth_options *options, char *error_text)
+int system_ports_check(const struct settings *settings, char *error_text)
 {
     struct jwt_keys keys = {0};
     char hash[PASSWORD_HASH_BYTES + 1];
-    int error = read_token_option(&keys, options->token, NULL, error_text);
+    int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
 
     jwt_keys_release(&keys);
-    if (error != 0 || options->root_password_file == NULL)
+    if (error != 0 || settings->root_password_file == NULL)
         return error;
-    return read_root_password(options->root_password_file, PASSWORD_COST_MIN, hash, error_text);
-}
-
-static uint32_t auth_bcrypt_cost(uint32_t given, const struct logger *logger)
-{
-    if (given >= PASSWORD_COST_MIN && given <= PASSWORD_COST_MAX)
-        return given;
-    if (given != 0)
-        log_warn(logger, "bcrypt_cost_ignored", "given=%u used=%u reason=\"the range is %u to %u\"",
-                 given, BCRYPT_COST_DEFAULT, PASSWORD_COST_MIN, PASSWORD_COST_MAX);
-    return BCRYPT_COST_DEFAULT;
+    return read_root_password(settings->root_password_file, PASSWORD_COST_MIN, hash, error_text);
 }
 
 /* ---- opening and closing ---- */
@@ -158,9 +148,9 @@ static uint32_t auth_bcrypt_cost(uint32_t given, const struct logger *logger)
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text)
 {
-    struct auth_options *auth = &options->auth;
+    const struct settings *settings = &options->settings;
     struct etcd_ports *ports = &options->ports;
-    int error = read_token_option(&system->jwt, auth->token, options->logger, error_text);
+    int error = read_token_option(&system->jwt, settings->auth_token, options->logger, error_text);
 
     *ports = (struct etcd_ports){.clock = ports->clock,
                                  .context = system,
@@ -173,15 +163,14 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
         ports->jwt = (struct etcd_jwt){
             &system->jwt,   system->jwt.can_sign, system->jwt.life_seconds,
             jwt_token_make, jwt_token_has_form,   jwt_token_verify};
-    auth->bcrypt_cost = auth_bcrypt_cost(auth->bcrypt_cost, options->logger);
-    if (error == 0 && auth->root_password_file != NULL) {
+    if (error == 0 && settings->root_password_file != NULL) {
         options->root_hash = system->root_hash;
-        error = read_root_password(auth->root_password_file, auth->bcrypt_cost, system->root_hash,
-                                   error_text);
+        error = read_root_password(settings->root_password_file, settings->bcrypt_cost,
+                                   system->root_hash, error_text);
     }
     if (error != 0)
         return error;
-    return audit_log_init(&system->audit, loop, auth->audit_file, options->logger, error_text);
+    return audit_log_init(&system->audit, loop, settings->audit_file, options->logger, error_text);
 }
 
 void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner)

@@ -20,10 +20,10 @@ extern const struct etcd_crypto system_crypto;
 
 /* Checks the token option, its keys and the password file, and changes nothing. Errors, with a sentence:
  * INVALID, IO, NOMEM. */
-int auth_options_check(const struct auth_options *options, char *error_text);
+int system_ports_check(const struct settings *settings, char *error_text);
 
-/* Reads the files that options->auth names. Sets root_hash and all ports but the clock, and corrects the
- * cost of bcrypt. system is all zero, and is to be released after an error too. Errors: as above. */
+/* Reads the files that the settings name. Sets root_hash and all ports but the clock.
+ * system is all zero, and is to be released after an error too. Errors: as above. */
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text);
 

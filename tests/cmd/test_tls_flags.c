@@ -133,20 +133,20 @@ static void members_allow_plaintext_only_on_request(void **state)
 
 static void flags_for_users_reach_the_options(void **state)
 {
-    const struct auth_options *auth = &settings.options.auth;
+    const struct settings *auth = &settings.options.settings;
 
     (void)state;
     options_of(PAIR "--trusted-ca-file=a --auth-token=jwt --auth-token-ttl=7 --bcrypt-cost=4 "
                     "--audit-log=audit --reset-root-password=secret --max-user-requests=9");
-    assert_string_equal(auth->token, "jwt");
+    assert_string_equal(auth->auth_token, "jwt");
     assert_int_equal(auth->token_seconds, 7);
     assert_int_equal(auth->bcrypt_cost, 4);
     assert_string_equal(auth->audit_file, "audit");
     assert_string_equal(auth->root_password_file, "secret");
     assert_int_equal(auth->user_requests_max, 9);
-    assert_false(auth->common_names);
+    assert_false(auth->cert_auth);
     options_of(PAIR "--client-cert-auth --bcrypt-cost=32");
-    assert_true(auth->common_names);
+    assert_true(auth->cert_auth);
     assert_int_equal(auth->bcrypt_cost, 10);
 }
 

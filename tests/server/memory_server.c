@@ -11,7 +11,7 @@
  * that is asked of the backend is ever done. fail: of what the front allocates while it serves, the
  * Nth allocation finds no memory; the store is spared, for it may not go on without. step: so many
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
- * checkpoint. token, token_seconds, cost, audit, user_requests: see auth_options.h. old_member: the
+ * checkpoint. token, token_seconds, cost, audit, user_requests: see setting_table.h. old_member: the
  * name of a member that does not know users. cut_off: the member hears no other one. repairing,
  * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
  *
@@ -177,14 +177,26 @@ static const char *text_option(char **argv, const char *name)
     return NULL;
 }
 
-static struct auth_options auth_options_of(char **argv)
+static uint32_t option_or(char **argv, const char *name, uint64_t otherwise)
 {
-    return (struct auth_options){
-        .token = text_option(argv, "token"),
-        .token_seconds = (uint32_t)option(argv, "token_seconds"),
-        .bcrypt_cost = option(argv, "cost") != 0 ? (uint32_t)option(argv, "cost") : 4,
-        .audit_file = text_option(argv, "audit"),
-        .user_requests_max = (uint32_t)option(argv, "user_requests")};
+    return (uint32_t)(option(argv, name) != 0 ? option(argv, name) : otherwise);
+}
+
+static struct settings settings_of(char **argv)
+{
+    struct settings settings = {SETTINGS_DEFAULTS};
+
+    if (text_option(argv, "token") != NULL)
+        settings.auth_token = text_option(argv, "token");
+    settings.token_seconds = option_or(argv, "token_seconds", settings.token_seconds);
+    settings.bcrypt_cost = option_or(argv, "cost", 4);
+    settings.audit_file = text_option(argv, "audit");
+    settings.user_requests_max = option_or(argv, "user_requests", settings.user_requests_max);
+    settings.cors = text_option(argv, "cors");
+    settings.host_whitelist = text_option(argv, "hosts");
+    settings.watch_progress_ms = option_or(argv, "progress", settings.watch_progress_ms);
+    settings.election_ms = option_or(argv, "election", settings.election_ms);
+    return settings;
 }
 
 static void set_standing(struct memory_backend *backend, char **argv)
@@ -203,22 +215,19 @@ int main(int argc, char **argv)
     struct logger logger = {.level = DECREE_LOG_INFO, .write = write_line};
     struct program *program = calloc(1, sizeof(*program));
     struct http2_limits limits = {.request_bytes_max = option(argv, "budget")};
-    struct etcd_front_options options = {
-        .backend = &program->backend.base, .logger = &logger, .limits = &limits};
+    struct etcd_front_options options = {.etcd = {.backend = &program->backend.base,
+                                                  .settings = settings_of(argv),
+                                                  .logger = &logger},
+                                         .limits = &limits};
     struct kv_options store = {.resize = resize_of_store};
     uint16_t port = (uint16_t)option(argv, "port");
     char error_text[SENTENCE_BYTES];
     int error;
 
     (void)argc;
-    options.auth = auth_options_of(argv);
     store.keys_per_step = (uint32_t)option(argv, "step");
-    options.request_timeout_ms = (uint32_t)option(argv, "timeout");
-    options.cors = text_option(argv, "cors");
-    options.host_whitelist = text_option(argv, "hosts");
-    options.watch_progress_ms = (uint32_t)option(argv, "progress");
-    options.election_ms = (uint32_t)option(argv, "election");
-    options.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
+    options.etcd.request_timeout_ms = (uint32_t)option(argv, "timeout");
+    options.etcd.snapshot_timeout_ms = (uint32_t)option(argv, "snapshot_timeout");
     signal(SIGPIPE, SIG_IGN);
     etcd_front_raise_descriptors();
     uv_loop_init(&program->loop);

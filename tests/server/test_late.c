@@ -63,7 +63,8 @@ static void run_until(struct world *world, const bool *flag)
 static void complete_late(const char *path, const char *body)
 {
     struct world *world = test_calloc(1, sizeof(*world));
-    struct etcd_front_options options = {.backend = &world->backend.base};
+    struct etcd_front_options options = {
+        .etcd = {.backend = &world->backend.base, .settings = {SETTINGS_DEFAULTS}}};
     struct sockaddr_in address;
     uint16_t port;
 

@@ -128,6 +128,8 @@ static void turn(void *tasks)
     tasks_turn(tasks);
 }
 
+static struct settings settings = {SETTINGS_DEFAULTS};
+
 static void member_open(void)
 {
     static const ProtobufCServiceDescriptor *const SERVICES[] = {&etcdserverpb__kv__descriptor,
@@ -135,7 +137,6 @@ static void member_open(void)
     static const struct grpc_route RANGE[] = {{"/etcdserverpb.KV/Range", note_caller},
                                               {NULL, NULL}};
     static const struct grpc_route *const ROUTES[] = {RANGE, NULL};
-    struct auth_options options = {.common_names = true};
     struct grpc_options grpc = {.context = &member.services,
                                 .services = SERVICES,
                                 .routes = ROUTES,
@@ -156,8 +157,10 @@ static void member_open(void)
         .backend = &member.backend.base, .tasks = &member.tasks, .auth = &member.auth};
     member.auth.backend = &member.backend.base;
     member.auth.tasks = &member.tasks;
+    settings.cert_auth = true;
+    member.auth.settings = &settings;
     member.auth.ports = &member.ports;
-    assert_int_equal(auth_state_init(&member.auth, &options), 0);
+    assert_int_equal(auth_state_init(&member.auth), 0);
     assert_int_equal(grpc_server_new(&member.grpc, &member.tasks, &grpc), 0);
     task_loop_start(&member.task_loop, &member.tasks, turn, &member.tasks);
 }
@@ -259,7 +262,7 @@ static void test_a_common_name_counts_only_without_token_and_gateway(void **stat
     assert_int_equal(caller_identify(&member.auth, &both, &caller), ETCD_INVALID_AUTH_TOKEN);
     assert_int_equal(caller.kind, CALLER_NOBODY);
     assert_int_equal(caller_with(NULL), CALLER_NOBODY);
-    member.auth.common_names = false;
+    settings.cert_auth = false;
     assert_int_equal(caller_identify(&member.auth, &name, &caller), ETCD_OK);
     assert_int_equal(caller.kind, CALLER_NOBODY);
     member_close();

@@ -98,7 +98,7 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     if (error == 0)
         error = data_folder_check(settings.options.data_dir, sentence);
     if (error == 0)
-        error = auth_options_check(&settings.options.auth, sentence);
+        error = system_ports_check(&settings.options.settings, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
     if (!setting_has_own(flags, SETTING(cluster)))

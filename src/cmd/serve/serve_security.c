@@ -91,20 +91,6 @@ static const char *list_auto_hosts(char *hosts, const struct serve_options *opti
     return hosts + 1;
 }
 
-static struct auth_options auth_options_of(const struct serve_options *options)
-{
-    const struct settings *settings = &options->settings;
-
-    return (struct auth_options){.token = settings->auth_token,
-                                 .token_seconds = settings->token_seconds,
-                                 .bcrypt_cost = settings->bcrypt_cost,
-                                 .common_names = options->tls.clients.client_cert_auth,
-                                 .public_member_list = settings->public_member_list,
-                                 .audit_file = settings->audit_file,
-                                 .root_password_file = settings->root_password_file,
-                                 .user_requests_max = settings->user_requests_max};
-}
-
 int serve_security_read(struct serve_security *security, struct serve_options *options,
                         const struct serve_flags *flags, char *error_text)
 {
@@ -125,7 +111,7 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
         return error;
     tls->clients.auto_hosts = tls->peers.auto_hosts = list_auto_hosts(security->auto_hosts,
                                                                       options);
-    options->auth = auth_options_of(options);
+    options->settings.cert_auth = tls->clients.client_cert_auth; /* --certs implies it */
     return 0;
 }
 

@@ -49,7 +49,7 @@ int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
         return 0;
     }
     error = check_put(&request);
-    if (error == ETCD_OK && size > call_services(call)->request_bytes_max)
+    if (error == ETCD_OK && size > call_settings(call)->request_bytes_max)
         error = ETCD_TOO_LARGE;
     if (error != ETCD_OK) {
         etcd_fail(call, error);
@@ -95,7 +95,7 @@ int kv_delete_range_call(struct grpc_call *call, const uint8_t *message, size_t 
         grpc_fail_malformed(call);
         return 0;
     }
-    if (request.key.size == 0 || size > call_services(call)->request_bytes_max) {
+    if (request.key.size == 0 || size > call_settings(call)->request_bytes_max) {
         etcd_fail(call, request.key.size == 0 ? ETCD_EMPTY_KEY : ETCD_TOO_LARGE);
         return 0;
     }

@@ -13,7 +13,6 @@
 #include "etcd_errors.h"
 #include "kv_messages.h"
 
-#define TXN_OPS_DEFAULT 128u /* of a level, less those of the levels above; etcd's default */
 #define TXN_TREE_OPS_MIN \
     4096u /* of all levels, compares too: this, or twice the limit of a level */
 

@@ -250,7 +250,7 @@ static void answer_query(struct grpc_call *call)
         return;
     }
     arena_init_small(pending.arena, TXN_ARENA_BYTES_MAX);
-    (void)txn_request_read(pending.arena, call_services(call)->txn_ops_max, request->message,
+    (void)txn_request_read(pending.arena, call_settings(call)->txn_ops_max, request->message,
                            request->size, &pending.txn);
     if (pending.txn != NULL)
         txn_query(call, pending.txn);
@@ -303,7 +303,7 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct pending pending = {.arena = malloc(sizeof(*pending.arena))};
     const struct services *services = call_services(call);
-    enum etcd_error error = size > services->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
+    enum etcd_error error = size > services->settings->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
     int status = 0;
 
     if (pending.arena == NULL) {
@@ -312,7 +312,8 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
     }
     arena_init_small(pending.arena, TXN_ARENA_BYTES_MAX);
     if (error == ETCD_OK)
-        error = txn_request_read(pending.arena, services->txn_ops_max, message, size, &pending.txn);
+        error = txn_request_read(pending.arena, services->settings->txn_ops_max, message, size,
+                                 &pending.txn);
     if (error != ETCD_OK)
         etcd_fail(call, error);
     else if (pending.txn == NULL && pending.arena->exhausted)

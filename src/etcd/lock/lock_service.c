@@ -70,7 +70,7 @@ static int lock_call_begin(struct grpc_call *call, size_t size, const struct loc
 
     if (state->begun)
         return 0;
-    if (size > services->request_bytes_max) {
+    if (size > services->settings->request_bytes_max) {
         etcd_fail_bare(call, ETCD_TOO_LARGE);
         return 0;
     }
@@ -184,7 +184,7 @@ int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size
 
     if (request == NULL)
         return 0;
-    if (request->key.len == 0 || size > call_services(call)->request_bytes_max) {
+    if (request->key.len == 0 || size > call_settings(call)->request_bytes_max) {
         etcd_fail_bare(call, request->key.len == 0 ? ETCD_EMPTY_KEY : ETCD_TOO_LARGE);
         return 0;
     }
@@ -271,7 +271,7 @@ static enum etcd_error check_leader_key(const struct grpc_call *call,
         return ETCD_LEADER_MISSING;
     if (leader->key.len == 0)
         return ETCD_EMPTY_KEY;
-    return size > call_services(call)->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
+    return size > call_settings(call)->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
 }
 
 static void proclaim_done(void *argument, int error, decree_slot slot, void *result)

@@ -448,7 +448,7 @@ static uint32_t login_decoy_cost(const struct auth_task *task)
 
     (void)kv_user(auth_task_kv(task), (struct kv_bytes){(const uint8_t *)"root", 4}, &root);
     cost = password_hash_cost(root.password_hash);
-    return cost != 0 ? cost : task->auth->bcrypt_cost;
+    return cost != 0 ? cost : task->auth->settings->bcrypt_cost;
 }
 
 static enum deferred_state auth_login_begin(struct auth_task *task)
@@ -557,7 +557,7 @@ static enum deferred_state change_import_hash(struct auth_task *task)
         cost = password_hash_cost((struct kv_bytes){hash, size});
     if (cost == 0)
         return auth_task_fail(task, ETCD_HASH_MALFORMED);
-    if (cost > IMPORTED_COST_MAX && cost > task->auth->bcrypt_cost)
+    if (cost > IMPORTED_COST_MAX && cost > task->auth->settings->bcrypt_cost)
         return auth_task_fail(task, ETCD_HASH_TOO_COSTLY);
     memcpy(task->password.hash, hash, PASSWORD_HASH_BYTES);
     task->next = change_propose;
@@ -575,7 +575,7 @@ static enum deferred_state change_take_password(struct auth_task *task)
     if (!password_is_usable(request->password))
         return auth_task_fail(task, ETCD_PASSWORD_UNUSABLE);
     password_work_init(&task->password, request->password, (struct kv_bytes){NULL, 0},
-                       task->auth->bcrypt_cost);
+                       task->auth->settings->bcrypt_cost);
     task->job = (struct auth_job){
         .lane = ADMINISTRATORS_LANE, .is_wanted = auth_task_is_awaited, .done = change_on_hashed};
     return auth_task_hash(task);

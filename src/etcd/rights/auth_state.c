@@ -2,7 +2,6 @@
 /* auth_state.c -- see auth_state.h. */
 #include "auth_state.h"
 
-#define USER_REQUESTS_DEFAULT 65536u /* a quarter of the calls that the port holds */
 #define SWEEP_MS 5000u
 #define ROOT_RESET_MS 50u
 
@@ -80,17 +79,14 @@ static void auth_state_keep_up(struct task *task)
     auth_state_schedule(auth);
 }
 
-int auth_state_init(struct auth_state *auth, const struct auth_options *options)
+int auth_state_init(struct auth_state *auth)
 {
-    auth->common_names = options->common_names;
-    auth->bcrypt_cost = options->bcrypt_cost > 0 ? options->bcrypt_cost : BCRYPT_COST_DEFAULT;
-    auth->user_requests_max = options->user_requests_max > 0 ? options->user_requests_max
-                                                             : USER_REQUESTS_DEFAULT;
     auth->backend->on_auth_command = auth_tokens_on_command;
     auth->backend->auth_context = &auth->tokens;
     task_init(&auth->upkeep, auth_state_keep_up, NULL);
     auth_state_schedule(auth);
-    return auth_tokens_init(&auth->tokens, auth->backend, auth->ports, options->token_seconds);
+    return auth_tokens_init(&auth->tokens, auth->backend, auth->ports,
+                            auth->settings->token_seconds);
 }
 
 void auth_state_release(struct auth_state *auth)

@@ -10,23 +10,23 @@
 #include "auth_tokens.h"
 #include "logger.h"
 #include "login_cache.h"
+#include "setting_table.h"
 
 struct auth_state {
-    struct backend *backend; /* the owner sets these five, and zeros the rest */
+    struct backend *backend; /* the owner sets these six, and zeros the rest */
     struct tasks *tasks;
     const struct etcd_ports *ports;
+    const struct settings *settings;
     const struct logger *logger;
     const char *root_hash; /* NULL: root gets no new password, or that is proposed already */
     struct task upkeep;
-    bool common_names;
-    uint32_t bcrypt_cost, user_requests_max;
     uint64_t logins, logins_refused, logins_hashed, requests_over_limit;
     struct auth_tokens tokens;
     struct login_cache login_cache;
 };
 
 /* It is to be released after an error too, and after the tasks have stopped. Errors: NOMEM. */
-int auth_state_init(struct auth_state *auth, const struct auth_options *options);
+int auth_state_init(struct auth_state *auth);
 void auth_state_release(struct auth_state *auth);
 
 static inline void auth_audit(const struct auth_state *auth, const struct audit_entry *entry)

@@ -7,7 +7,6 @@
 
 #define SIMPLE_TOKENS_MAX 131072u
 #define CACHED_JWTS_MAX 32768u
-#define TOKEN_SECONDS_DEFAULT 300u
 #define WASTED_NS_MAX UINT64_C(100000000) /* in a second */
 
 static uint64_t tokens_uptime_ms(const struct auth_tokens *tokens)
@@ -168,8 +167,7 @@ int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
 {
     *tokens = (struct auth_tokens){.ports = ports,
                                    .backend = backend,
-                                   .life_ms = (seconds > 0 ? seconds : TOKEN_SECONDS_DEFAULT) *
-                                              UINT64_C(1000),
+                                   .life_ms = seconds * UINT64_C(1000),
                                    .started_ns = etcd_now_ns(ports)};
     return token_table_init(&tokens->table,
                             auth_tokens_are_jwts(tokens) ? CACHED_JWTS_MAX : SIMPLE_TOKENS_MAX,

@@ -6,7 +6,6 @@
 #ifndef DECREE_ETCD_AUTH_TOKENS_H
 #define DECREE_ETCD_AUTH_TOKENS_H
 
-#include "auth_options.h"
 #include "backend.h"
 #include "caller.h"
 #include "etcd_ports.h"
@@ -22,7 +21,7 @@ struct auth_tokens {
     uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
 };
 
-/* seconds: the life of a simple token; 0: the default. The table is to be released after an error too.
+/* seconds: the life of a simple token. The table is to be released after an error too.
  * Errors: NOMEM. */
 int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
                      const struct etcd_ports *ports, uint32_t seconds);

@@ -40,7 +40,9 @@ static bool auth_is_on(const struct auth_state *auth)
 enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller)
 {
-    size_t size = auth->common_names && proof->common_name != NULL ? strlen(proof->common_name) : 0;
+    size_t size = auth->settings->cert_auth && proof->common_name != NULL
+                      ? strlen(proof->common_name)
+                      : 0;
 
     caller_reset(ret_caller, CALLER_NOBODY);
     if (!auth_is_on(auth))
@@ -119,7 +121,7 @@ static enum etcd_error call_prove(const struct grpc_call *call, struct caller *r
         caller_reset(ret_caller, auth_is_on(auth) ? CALLER_SERVER : CALLER_NOBODY);
         return ETCD_OK;
     }
-    if (proof.token.size == 0 && auth->common_names)
+    if (proof.token.size == 0 && auth->settings->cert_auth)
         proof.common_name = grpc_call_peer(call)->common_name;
     return caller_identify(auth, &proof, ret_caller);
 }
@@ -185,7 +187,7 @@ static bool call_count(struct grpc_call *call, struct admission *admission)
         etcd_fail(call, ETCD_NO_MEMORY);
         return false;
     }
-    if (account->open_calls < auth->user_requests_max || call_method(call)->is_probe) {
+    if (account->open_calls < auth->settings->user_requests_max || call_method(call)->is_probe) {
         account->open_calls++;
         admission->account = account;
         return true;

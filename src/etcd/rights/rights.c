@@ -9,8 +9,7 @@ static enum rights_need rights_need_of(const struct grpc_call *call)
 {
     enum rights_need need = call_method(call)->need;
 
-    return need == RIGHTS_LISTING && call_services(call)->rights->public_member_list ? RIGHTS_NOBODY
-                                                                                     : need;
+    return need == RIGHTS_LISTING && call_settings(call)->public_member_list ? RIGHTS_NOBODY : need;
 }
 
 /* ---- verdicts ---- */

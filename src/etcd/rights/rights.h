@@ -15,8 +15,7 @@
 #include "caller.h"
 #include "rights_barrier.h"
 
-struct rights { /* all zero before the barrier is started */
-    bool public_member_list;
+struct rights {    /* all zero before the barrier is started */
     bool is_built; /* this member was not rebuilding its store at the last check */
     struct rights_barrier barrier;
 };

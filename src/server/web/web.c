@@ -67,7 +67,8 @@ static bool web_refuses_common_name(const struct web *web, struct http_call *cal
 {
     const char *path = http_call_request(call)->path;
 
-    return web->auth->common_names && kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
+    return web->auth->settings->cert_auth &&
+           kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
            http_call_peer(call)->common_name[0] != '\0' &&
            (strncmp(path, "/v3/", 4) == 0 || strncmp(path, "/v3beta/", 8) == 0);
 }
@@ -94,11 +95,12 @@ static uint32_t body_bytes_max(size_t request_bytes_max)
 
 static struct http1_limits web_limits(const struct etcd_front_options *options)
 {
-    struct http1_limits limits = {.body_bytes_max = body_bytes_max(options->request_bytes_max)};
+    struct http1_limits limits = {
+        .body_bytes_max = body_bytes_max(options->etcd.settings.request_bytes_max)};
 
-    if (options->backend->memory != NULL) {
-        limits.request_bytes_max = (size_t)options->backend->memory->budget.requests;
-        limits.unsent_bytes_max = (size_t)options->backend->memory->budget.stream_answers;
+    if (options->etcd.backend->memory != NULL) {
+        limits.request_bytes_max = (size_t)options->etcd.backend->memory->budget.requests;
+        limits.unsent_bytes_max = (size_t)options->etcd.backend->memory->budget.stream_answers;
     }
     if (options->limits != NULL) {
         limits.header_bytes_max = options->limits->header_bytes_max;
@@ -114,17 +116,18 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
     struct http1_options http1 = {.context = web,
                                   .routes = ROUTES,
                                   .limits = &limits,
-                                  .logger = options->logger,
+                                  .logger = options->etcd.logger,
                                   .admit = web_admit};
-    int error = web_access_open(&web->access, options->cors, options->host_whitelist);
+    int error = web_access_open(&web->access, options->etcd.settings.cors,
+                                options->etcd.settings.host_whitelist);
 
-    web->backend = options->backend;
+    web->backend = options->etcd.backend;
     web->console = options->console;
     web->limits = limits;
     web->client_tls = options->client_tls;
     web->peer_tls = options->peer_tls;
     web->loop = loop;
-    web->logger = options->logger;
+    web->logger = options->etcd.logger;
     if (error != 0)
         return error;
     error = http1_open(&web->http1, loop, &http1);

@@ -7,10 +7,12 @@
  * configuration file, checks, --help, and from that the manual page and the completions. flag_rows.h in
  * src/cmd/serve/ explains the fields of a row, and CONTRIBUTING.md shows how to add one.
  *
+ * The table is here because the services read it too, as call_settings(call), also in the simulator.
+ *
  * The order of the rows is that of the flags in the command that `decree member add` prints.
  */
-#ifndef DECREE_SERVER_SETTING_TABLE_H
-#define DECREE_SERVER_SETTING_TABLE_H
+#ifndef DECREE_ETCD_SETTING_TABLE_H
+#define DECREE_ETCD_SETTING_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -127,6 +129,7 @@
     X(connection_streams_max, NUMBER, 8192, .etcd = "max-concurrent-streams", .word = "N", .most = UINT32_MAX, \
       .zero_is_default = true, .cap = 262144, .sharing = SHARED_AS_USED, \
       .help = "Limit of open calls for each client connection") \
+    /* The default is a quarter of the calls that the port holds. */ \
     X(user_requests_max, NUMBER, 65536, .own = "max-user-requests", .word = "N", .least = 1, .most = 1000000, \
       .group = GROUP_LIMITS, .sharing = SHARED_AS_USED, .help = "Limit of open calls of one user at this member") \
     X(header_bytes_max, NUMBER, 0, .own = "max-header-bytes", .word = "N", .least = 1024, .most = 65536, \
