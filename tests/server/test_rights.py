@@ -77,9 +77,13 @@ def reflected_methods(caller):
                         if f"{file.package}.{service.name}" == listed.name)
 
 
+def source_text(path):
+    with open(os.path.join(os.environ["DECREE_SOURCE"], "src", path), encoding="utf-8") as file:
+        return file.read()
+
+
 def gateway_routes():
-    with open(os.path.join(os.environ["DECREE_SOURCE"], "src/server/method_table.h"), encoding="utf-8") as file:
-        text = file.read()
+    text = source_text("etcd/method_table.h")
     rows = re.findall(r'\("/\S+\.(\w+/\w+)",[^()]*\.json = \{(.*?)\}', text)
     return [(path, method) for method, paths in rows for path in re.findall(r'"(\S+)"', paths)]
 
@@ -103,6 +107,15 @@ def stranger(request, root):
     root.call("KV/Put", key=b"k", lease=7)
     callers = {NO_USER: root.with_token(None), BAD_TOKEN: root.with_token("x"), DENIED: root.user("eve")}
     return callers[request.param], request.param
+
+
+def test_every_service_of_the_protos_is_on_the_port(nobody):
+    """test_method_table.c checks the rows of these services. decree.proto is for the members' port."""
+    names = [name for name in os.listdir(os.path.join(os.environ["DECREE_SOURCE"], "src/proto")) if name.endswith(".proto")]
+    texts = [source_text(f"proto/{name}") for name in names if name != "decree.proto"]
+    services = {f"/{package}.{service}" for text in texts for package in re.findall(r"^package (\S+);", text, re.M)
+                for service in re.findall(r"^service (\w+)", text, re.M)}
+    assert services == {path.rpartition("/")[0] for path in reflected_methods(nobody)}
 
 
 def test_every_method_refuses_strangers(stranger):
