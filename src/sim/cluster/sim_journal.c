@@ -83,10 +83,11 @@ static void carry_out(struct sim_journal *journal, enum worker worker)
     if (job->type == JOB_MEMBERS)
         members = decree_value_ref(job->u.members.members.contents);
     (void)driver_work(&journal->executor->driver, worker);
-    if (members != NULL && job->outcome.result == 0)
+    if (members == NULL)
+        return;
+    journal->members_are_unknown = job->outcome.result != 0;
+    if (job->outcome.result == 0)
         journal->owner.kept(journal->owner.context, members);
-    if (members != NULL)
-        journal->members_are_unknown = job->outcome.result != 0;
     decree_value_unref(members);
 }
 
@@ -412,37 +413,4 @@ void sim_journal_thaw(struct sim_journal *journal)
     journal->frozen = false;
     if (journal->is_poll_owed)
         owner_poll(journal);
-}
-
-int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     struct store_error *ret_error)
-{
-    sim_journal_begin(journal);
-    return disk_journal_open(&journal->journal, options, ret_error);
-}
-
-int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
-                       const struct sim_journal_replay *replay, struct store_error *error)
-{
-    uint64_t bytes;
-    int result = disk_journal_load_checkpoint(journal->journal, replay->load, replay->context,
-                                              &bytes, error);
-
-    if (result == 0 && bytes > 0 && (result = replay->load_end(replay->context)) != 0)
-        store_error_set(error, result, 0, "the checkpoint cannot be used");
-    if (result == 0)
-        result = disk_journal_recover(journal->journal, replay->restore, replay->context, error);
-    if (result == 0)
-        sim_journal_start(journal, sink);
-    return result;
-}
-
-int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
-                              struct store_error *ret_error)
-{
-    int error = members_file_write(journal->journal, members, ret_error);
-
-    if (error == 0)
-        journal->owner.kept(journal->owner.context, members->contents);
-    return error;
 }

@@ -42,13 +42,6 @@ struct sim_journal {
     decree_lsn appended_lsn;  /* the last that was queued */
 };
 
-struct sim_journal_replay { /* takes in what an earlier run has left */
-    void *context;
-    disk_journal_load *load;
-    int (*load_end)(void *context); /* only if there was a checkpoint */
-    disk_journal_restore *restore;
-};
-
 /* Once per node. world, disk and options are borrowed. */
 void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
                       uint64_t seed, const struct sim_options *options,
@@ -60,19 +53,6 @@ void sim_journal_begin(struct sim_journal *journal);
 
 /* All records are restored. */
 void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink);
-
-/* A run begins: opens the directory. Errors: as disk_journal_open(). After any error of
- * the start, the owner calls sim_journal_kill(). */
-int sim_journal_open(struct sim_journal *journal, const struct disk_journal_options *options,
-                     struct store_error *ret_error);
-
-/* Then replays it. Errors: as disk_journal_recover(). */
-int sim_journal_replay(struct sim_journal *journal, const struct journal_sink *sink,
-                       const struct sim_journal_replay *replay, struct store_error *ret_error);
-
-/* Writes the file "members" at once. Errors: as members_file_write(). */
-int sim_journal_write_members(struct sim_journal *journal, const struct journal_members *members,
-                              struct store_error *ret_error);
 
 /* Ends the run in order, on a disk that works. */
 void sim_journal_close(struct sim_journal *journal);
