@@ -16,30 +16,19 @@
 
 #define MAGIC UINT64_C(0x0a43656572636564) /* "decreeC\n" */
 #define CHECKPOINT_NEW_NAME "checkpoint.new"
-#define NAME_END ".checkpoint"
 #define SUMMED_BYTES (CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES)
 
 /* ---- names ---- */
 
 void checkpoint_name(char *name, uint64_t number)
 {
-    fs_numbered_name(name, number, NAME_END);
-}
-
-uint64_t checkpoint_number(const char *name)
-{
-    return fs_name_number(name, NAME_END);
+    fs_numbered_name(name, number, CHECKPOINT_ENDING);
 }
 
 int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
                     struct store_error *ret_error)
 {
-    return fs_find_numbered(fs, directory, NAME_END, UINT64_MAX, ret_number, ret_error);
-}
-
-void checkpoint_remove_old(const struct checkpoint_place *place, uint64_t number)
-{
-    fs_remove_numbered(place->fs, place->directory, NAME_END, number);
+    return fs_find_numbered(fs, directory, CHECKPOINT_ENDING, UINT64_MAX, ret_number, ret_error);
 }
 
 void checkpoint_remove_unfinished(struct fs *fs, const char *directory)
@@ -211,17 +200,12 @@ void checkpoint_reader_close(struct checkpoint_reader *reader)
 #define CACHED_BYTES_MAX (UINT64_C(1) << 20)
 #define FREED_BYTES_MAX (UINT64_C(16) << 20) /* in one step */
 
-static void new_path(const struct checkpoint_writer *writer, char *path)
-{
-    fs_path(path, writer->place.directory, CHECKPOINT_NEW_NAME);
-}
-
 static int writer_fail(const struct checkpoint_writer *writer, int result, const char *what,
                        struct store_error *error)
 {
     char path[FS_PATH_MAX];
 
-    new_path(writer, path);
+    fs_path(path, writer->place.directory, CHECKPOINT_NEW_NAME);
     return fs_fail(error, result, what, path);
 }
 
@@ -274,7 +258,7 @@ int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkp
     assert(writer->stage == CHECKPOINT_NONE);
     *writer = (struct checkpoint_writer){
         .place = *place, .at = CHECKPOINT_PIECES_AT, .header.incarnation = place->incarnation};
-    new_path(writer, path);
+    fs_path(path, writer->place.directory, CHECKPOINT_NEW_NAME);
     result = place->fs->ops->open(place->fs, path, FS_OPEN_CREATE, &writer->file);
     if (result != 0)
         return writer_fail(writer, result, "make", ret_error);
@@ -376,7 +360,7 @@ static int writer_name(struct checkpoint_writer *writer, struct store_error *err
     char name[FS_NAME_MAX], from[FS_PATH_MAX], to[FS_PATH_MAX];
     int result;
 
-    new_path(writer, from);
+    fs_path(from, writer->place.directory, CHECKPOINT_NEW_NAME);
     checkpoint_name(name, writer->header.number);
     fs_path(to, writer->place.directory, name);
     if ((result = fs->ops->rename(fs, from, to)) != 0)
@@ -410,7 +394,7 @@ static void writer_remove(struct checkpoint_writer *writer)
         if (fs->ops->open(fs, path, FS_OPEN_WRITE, &writer->file) == 0)
             writer->stage = CHECKPOINT_FREE;
     }
-    checkpoint_remove_old(&writer->place, writer->header.number);
+    fs_remove_numbered(fs, writer->place.directory, CHECKPOINT_ENDING, writer->header.number);
 }
 
 static void writer_free(struct checkpoint_writer *writer, uint64_t read_number)

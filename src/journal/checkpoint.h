@@ -36,6 +36,7 @@
 #include "fs.h"
 #include "store_error.h"
 
+#define CHECKPOINT_ENDING ".checkpoint"
 #define CHECKPOINT_VERSION 1u
 #define CHECKPOINT_HEADER_BYTES 64u
 #define CHECKPOINT_SUM_BYTES 8u
@@ -54,16 +55,12 @@ struct checkpoint_place { /* where checkpoints are; fs and directory are borrowe
     uint64_t incarnation;
 };
 
-/* The name of a file, into name[FS_NAME_MAX], and back; 0: not the name of a checkpoint. */
+/* The name of a file, into name[FS_NAME_MAX]. */
 void checkpoint_name(char *name, uint64_t number);
-uint64_t checkpoint_number(const char *name);
 
 /* The number of the latest checkpoint; 0: there is none. Errors: IO. */
 int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
                     struct store_error *ret_error);
-
-/* Deletes the checkpoints before this one. */
-void checkpoint_remove_old(const struct checkpoint_place *place, uint64_t number);
 
 /* Deletes what a crash may have left of an unfinished checkpoint. */
 void checkpoint_remove_unfinished(struct fs *fs, const char *directory);

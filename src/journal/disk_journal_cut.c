@@ -7,8 +7,6 @@
  * at the segment that it needs, and deletes what is left before it.
  */
 #include <assert.h>
-#include <inttypes.h>
-#include <string.h>
 
 #include "checkpoint.h"
 #include "checkpoint_policy.h"
@@ -67,60 +65,6 @@ int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load
     *ret_bytes = journal->checkpoint_bytes = reader.header.bytes;
     checkpoint_reader_close(&reader);
     return result;
-}
-
-/* ---- where the journal begins ---- */
-
-/* Reads the header of a segment's first frame. Returns false if there is none: the segment is not in
- * use, is damaged or missing. */
-static bool read_first_frame(const struct disk_journal *journal, uint64_t number,
-                             struct frame_header *ret_header)
-{
-    uint8_t data[FRAME_HEADER_BYTES];
-    char path[FS_PATH_MAX];
-    uint64_t sum;
-    ssize_t got;
-    int file;
-
-    disk_journal_path(journal, number, path);
-    if (journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file) != 0)
-        return false;
-    got = fs_read_all(journal->fs, file, data, sizeof(data), SEGMENT_FRAMES_AT);
-    journal->fs->ops->close(journal->fs, file);
-    return got == (ssize_t)sizeof(data) &&
-           frame_header_decode(data, journal->identity.incarnation,
-                               position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum);
-}
-
-int disk_journal_find_needed(const struct disk_journal *journal, uint64_t highest,
-                             uint64_t *ret_number, struct frame_header *ret_header,
-                             struct store_error *ret_error)
-{
-    *ret_number = 1;
-    if (journal->needed_lsn == 1)
-        return 0;
-    for (uint64_t number = highest; number > 0; number--) {
-        if (!read_first_frame(journal, number, ret_header) ||
-            ret_header->first_lsn > journal->needed_lsn)
-            continue;
-        *ret_number = number;
-        return 0;
-    }
-    return store_error_set(ret_error, DECREE_CORRUPT, 0,
-                           "%s lacks a part of the journal: no segment has record %" PRIu64
-                           ", which the checkpoint needs",
-                           journal->directory, journal->needed_lsn);
-}
-
-void disk_journal_remove_old(const struct disk_journal *journal, uint64_t first_segment)
-{
-    struct checkpoint_place place;
-
-    disk_journal_checkpoint_place(journal, &place);
-    checkpoint_remove_unfinished(journal->fs, journal->directory);
-    if (journal->checkpoint > 1)
-        checkpoint_remove_old(&place, journal->checkpoint);
-    fs_remove_numbered(journal->fs, journal->directory, SEGMENT_ENDING, first_segment);
 }
 
 /* ---- permission ---- */

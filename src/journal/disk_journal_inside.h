@@ -104,24 +104,11 @@ static inline struct end_mark disk_journal_end_mark(const struct disk_journal *j
 void disk_journal_note_record(struct disk_journal *journal, const struct decree_record *record,
                               uint64_t position);
 
-/* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
-int disk_journal_finish_erasing(const struct directory *directory);
-
 /* Syncs the current file; a failure is fatal. recovery.c uses it too. */
 int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
 
 /* Writes the seal for what is synced, if it lies in the current segment. */
 int disk_journal_write_seal(struct disk_journal *journal);
-
-/* Finds the segment with the first record that is needed. If it is not the first of all, ret_header is
- * that of its first frame. Errors: CORRUPT. */
-int disk_journal_find_needed(const struct disk_journal *journal, uint64_t highest,
-                             uint64_t *ret_number, struct frame_header *ret_header,
-                             struct store_error *ret_error);
-
-/* Deletes segments before this one, older checkpoints and an unfinished one, which a crash or an
- * earlier cut have left. */
-void disk_journal_remove_old(const struct disk_journal *journal, uint64_t first_segment);
 
 void fetch_window_release(struct fetch_window *window, struct fs *fs);
 

@@ -12,7 +12,7 @@
  *     synced                  see end_mark.h
  *     NAME.1.aside            set aside after damage; see salvage.h and aside.h
  *     NAME.1.kept             the same after a recovery; only for the operator
- *     salvaging, erasing      work that was interrupted; see salvage.c and disk_journal_erase.c
+ *     salvaging, erasing      work that was interrupted; see salvage.c and disk_journal_open.c
  *     NAME.new                being made; worthless after a crash
  *
  * All numbers are little-endian. A varint has 7 bits a byte, lowest first, high bit set if more

@@ -151,11 +151,6 @@ bool schedule_has_ended(const struct journal_schedule *schedule, enum worker wor
            (worker != WORKER_WRITER || !schedule->segment.is_awaited || schedule->is_dead);
 }
 
-static uint64_t again_ns(const struct journal_schedule *schedule, uint64_t at_ns)
-{
-    return due_if(!schedule->is_stopping, at_ns);
-}
-
 /* (7) Returns true if the disk is full. */
 static bool seek_room(struct journal_schedule *schedule, const struct store_error *error)
 {
@@ -315,7 +310,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
 
         schedule->trouble.error = job->error;
         schedule->trouble.pause_ns = least(pause_ns, schedule->limits.second_ns);
-        schedule->trouble.again_ns = again_ns(schedule, now_ns + schedule->trouble.pause_ns);
+        schedule->trouble.again_ns = due_if(!schedule->is_stopping,
+                                            now_ns + schedule->trouble.pause_ns);
         if (!seek_room(schedule, &job->error))
             set_stuck(schedule, true);
     }
@@ -455,8 +451,8 @@ static void done_members(struct journal_schedule *schedule, const struct job *jo
         schedule->members = job->u.members;
     else
         members_supersede(&schedule->members.members, &job->u.members.members);
-    schedule->members_ns = again_ns(schedule,
-                                    now_ns + schedule->limits.second_ns / MEMBERS_PER_SECOND);
+    schedule->members_ns = due_if(!schedule->is_stopping,
+                                  now_ns + schedule->limits.second_ns / MEMBERS_PER_SECOND);
     (void)seek_room(schedule, &job->error);
 }
 

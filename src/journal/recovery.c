@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checkpoint.h"
 #include "disk_journal_inside.h"
 #include "record.h"
 #include "segment_scan.h"
@@ -437,18 +438,67 @@ static int mend(struct recovery *recovery)
     return disk_journal_sync_file(journal, recovery->error);
 }
 
-/* The first frame of the first segment says how the chain and the numbers go on from the one before,
- * which may be gone. */
+/* Reads the header of a segment's first frame. Returns false if there is none: the segment is not in
+ * use, is damaged or missing. */
+static bool read_first_frame(const struct disk_journal *journal, uint64_t number,
+                             struct frame_header *ret_header)
+{
+    uint8_t data[FRAME_HEADER_BYTES];
+    char path[FS_PATH_MAX];
+    uint64_t sum;
+    ssize_t got;
+    int file;
+
+    disk_journal_path(journal, number, path);
+    if (journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file) != 0)
+        return false;
+    got = fs_read_all(journal->fs, file, data, sizeof(data), SEGMENT_FRAMES_AT);
+    journal->fs->ops->close(journal->fs, file);
+    return got == (ssize_t)sizeof(data) &&
+           frame_header_decode(data, journal->identity.incarnation,
+                               position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum);
+}
+
+/* Finds the segment with the first record that is needed. Its first frame says how the chain and the numbers continue
+ * from the one before, which may be gone. */
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
+    const struct disk_journal *journal = recovery->journal;
     struct frame_header header;
-    int result = disk_journal_find_needed(recovery->journal, highest, &recovery->first, &header,
-                                          recovery->error);
 
-    if (result != 0 || recovery->first == 1)
-        return result;
-    recovery->chain = header.previous;
-    recovery->next_lsn = header.first_lsn;
+    recovery->first = 1;
+    if (journal->needed_lsn == 1)
+        return 0;
+    for (uint64_t number = highest; number > 0; number--) {
+        if (!read_first_frame(journal, number, &header) || header.first_lsn > journal->needed_lsn)
+            continue;
+        recovery->first = number;
+        if (number > 1) {
+            recovery->chain = header.previous;
+            recovery->next_lsn = header.first_lsn;
+        }
+        return 0;
+    }
+    return store_error_set(recovery->error, DECREE_CORRUPT, 0,
+                           "%s lacks a part of the journal: no segment has record %" PRIu64
+                           ", which the checkpoint needs",
+                           journal->directory, journal->needed_lsn);
+}
+
+/* Deletes what a crash or an earlier cut has left. The process before may have ended between the checkpoint's rename
+ * and the sync that makes its name durable, so that sync comes first. */
+static int remove_leftovers(const struct recovery *recovery)
+{
+    const char *directory = recovery->journal->directory;
+    struct fs *fs = recovery->journal->fs;
+    int result = recovery->journal->checkpoint != 0 ? fs->ops->sync_directory(fs, directory) : 0;
+
+    if (result != 0)
+        return fs_fail(recovery->error, result, "sync directory", directory);
+    segment_remove_unfinished(fs, directory);
+    checkpoint_remove_unfinished(fs, directory);
+    fs_remove_numbered(fs, directory, CHECKPOINT_ENDING, recovery->journal->checkpoint);
+    fs_remove_numbered(fs, directory, SEGMENT_ENDING, recovery->first);
     return 0;
 }
 
@@ -474,13 +524,8 @@ static int recovery_run(struct recovery *recovery)
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
         return recovery_corrupt(recovery, recovery->end,
                                 "the records that the checkpoint needs are missing");
-    /* The process before may have ended between the checkpoint's rename and the sync that makes its name durable. */
-    if (journal->checkpoint != 0 &&
-        (result = journal->fs->ops->sync_directory(journal->fs, journal->directory)) != 0)
-        return fs_fail(recovery->error, result, "sync directory", journal->directory);
-    segment_remove_unfinished(journal->fs, journal->directory);
-    disk_journal_remove_old(journal, recovery->first);
-    return mend(recovery);
+    result = remove_leftovers(recovery);
+    return result != 0 ? result : mend(recovery);
 }
 
 int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,

@@ -1,13 +1,315 @@
 /* SPDX-License-Identifier: MIT */
-/* salvage_read.c -- reads the files that were set aside, and hands out their whole records. */
+/* salvage_read.c -- finds the whole records in the files that were set aside, in linear time.
+ *
+ * A right checksum does not prove a record, because a value may hold a copy of a journal. But the header
+ * of a frame checks only at its own position. So a record counts if its checksum is right, and
+ *
+ *  1. a chain of records leads to it from the beginning of a frame; or
+ *  2. a chain leads from it to the end of a frame. A chain inside a value ends too early for that; or
+ *  3. it lies between two such chains, and the lengths of the records there add up to the bytes and to
+ *     the number of records that the frame's header names.
+ *
+ * A checksum is the seed of the next record. If only the checksum has rotted, it is computed again, and
+ * a lost frame header is rebuilt from the frame before. Two kinds of untouched records cannot be proven,
+ * and are left out: the one after damage that took both a checksum and the bytes that it covers; and
+ * those between two damaged places of a frame, if a length or the frame's header is lost.
+ */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "aside.h"
+#include "checksum.h"
 #include "disk_journal_inside.h"
+#include "record.h"
 #include "salvage.h"
-#include "salvage_scan.h"
+#include "segment_scan.h"
+
+#define UNPROVEN_MAX 16u /* records in a row with a wrong checksum, before a chain is given up */
+#define PASSES_MAX 64u   /* a backward search sums at most so many times the bytes of its range */
+
+struct salvage_scan { /* the caller sets the first two fields, and zeros the others */
+    int (*found)(void *context, const struct record_image *image); /* not 0 ends the scan */
+    void *context;
+    int result;
+    struct segment_scan segment;
+    struct frame_header next; /* first_lsn, previous and synced, as the last frame left them */
+    uint64_t last_end;        /* position after that frame */
+};
+
+struct run { /* records without gaps, at bytes [start, end) of the segment */
+    uint64_t start, end;
+    uint32_t count;
+};
+
+struct candidate { /* bytes that have the form of a record */
+    uint64_t start, end;
+    struct record_image image;
+};
+
+/* ---- records ---- */
+
+static uint64_t sum_before(const struct salvage_scan *scan, uint64_t at)
+{
+    struct reader reader;
+
+    assert(at >= RECORD_CHECKSUM_BYTES);
+    assert(at <= scan->segment.bytes);
+    reader_init(&reader, scan->segment.data + at - RECORD_CHECKSUM_BYTES, RECORD_CHECKSUM_BYTES);
+    return read_u64(&reader);
+}
+
+static bool candidate_at(const struct salvage_scan *scan, uint64_t at, uint64_t limit,
+                         struct candidate *ret_candidate)
+{
+    struct record_image image;
+    struct reader reader;
+
+    assert(limit <= scan->segment.bytes);
+    if (at >= limit)
+        return false;
+    reader_init(&reader, scan->segment.data + at, limit - at);
+    if (!record_read_header(&reader, &image))
+        return false;
+    image.value = read_bytes(&reader, image.value_size);
+    read_bytes(&reader, RECORD_CHECKSUM_BYTES);
+    if (reader.failed)
+        return false;
+    *ret_candidate = (struct candidate){at, limit - reader_left(&reader), image};
+    return true;
+}
+
+static uint64_t candidate_sum(const struct salvage_scan *scan, const struct candidate *candidate,
+                              uint64_t seed)
+{
+    const struct record_image *image = &candidate->image;
+    const uint8_t *header = scan->segment.data + candidate->start;
+
+    return record_checksum_bytes(header, (size_t)(image->value - header),
+                                 image->has_value ? image->value : NULL, image->value_size, seed);
+}
+
+static void run_hand_out(struct salvage_scan *scan, struct run run)
+{
+    struct candidate record = {.end = run.start};
+
+    while (scan->result == 0 && candidate_at(scan, record.end, run.end, &record))
+        scan->result = scan->found(scan->context, &record.image);
+}
+
+/* Rule 1. The seeds are computed, so a right checksum proves all records before it too. */
+static struct run run_forward(const struct salvage_scan *scan, uint64_t start, uint64_t limit,
+                              uint64_t seed)
+{
+    struct run run = {start, start, 0};
+    struct candidate record = {.end = start};
+
+    for (uint32_t count = 1; count - run.count <= UNPROVEN_MAX; count++) {
+        if (!candidate_at(scan, record.end, limit, &record) || !record_known(&record.image))
+            break;
+        seed = candidate_sum(scan, &record, seed);
+        if (seed == sum_before(scan, record.end))
+            run = (struct run){start, record.end, count};
+    }
+    return run;
+}
+
+/* Rule 2. The last record ends at most padding bytes before end. */
+static struct run run_backward(const struct salvage_scan *scan, uint64_t lowest, uint64_t end,
+                               uint64_t padding)
+{
+    struct run run = {end, end, 0};
+    struct candidate record;
+    uint64_t summed = 0;
+
+    assert(lowest <= end);
+    assert(padding < RECORD_CHECKSUM_BYTES);
+    for (uint64_t at = end; at-- > lowest && summed <= PASSES_MAX * (end - lowest);) {
+        if (!candidate_at(scan, at, run.start, &record) || !record_known(&record.image) ||
+            record.end + padding < run.start)
+            continue;
+        summed += record.end - at;
+        if (candidate_sum(scan, &record, sum_before(scan, at)) != sum_before(scan, record.end))
+            continue;
+        run = (struct run){at, run.count == 0 ? record.end : run.end, run.count + 1};
+        padding = 0;
+    }
+    return run;
+}
+
+static bool lengths_add_up(const struct salvage_scan *scan, struct run gap)
+{
+    struct candidate record = {.end = gap.start};
+    uint32_t count = 0;
+
+    while (candidate_at(scan, record.end, gap.end, &record))
+        count++;
+    return record.end == gap.end && count == gap.count;
+}
+
+/* Rule 3. */
+static void scan_gap(struct salvage_scan *scan, struct run gap)
+{
+    struct run run = {.end = gap.start};
+    struct candidate damaged;
+
+    if (!lengths_add_up(scan, gap))
+        return;
+    while (candidate_at(scan, run.end, gap.end, &damaged)) {
+        run = run_forward(scan, damaged.end, gap.end, sum_before(scan, damaged.end));
+        run_hand_out(scan, run);
+    }
+}
+
+/* ---- frames ---- */
+
+static void note_frame_end(struct salvage_scan *scan, uint64_t end, uint32_t record_count)
+{
+    scan->next.first_lsn += record_count;
+    scan->next.previous = sum_before(scan, end);
+    scan->last_end = position_make(scan->segment.number, frame_align(end));
+}
+
+static bool whole_header_at(const struct salvage_scan *scan, uint64_t at,
+                            struct frame_header *ret_header)
+{
+    const struct segment_scan *segment = &scan->segment;
+    uint64_t sum;
+
+    return at + FRAME_HEADER_BYTES <= segment->bytes &&
+           frame_header_decode(segment->data + at, segment->incarnation,
+                               position_make(segment->number, at), ret_header, &sum);
+}
+
+/* Returns where the next frame begins. */
+static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
+                                 const struct frame_header *header)
+{
+    uint64_t body = at + FRAME_HEADER_BYTES, end = body + header->body_bytes;
+    uint64_t limit = end < scan->segment.bytes ? end : scan->segment.bytes;
+    struct run front = run_forward(scan, body, limit, sum_before(scan, body)), back;
+
+    run_hand_out(scan, front);
+    if (limit < end)
+        return limit;
+    back = run_backward(scan, front.end, end, 0);
+    scan_gap(scan,
+             (struct run){front.end, back.start, header->record_count - front.count - back.count});
+    run_hand_out(scan, back);
+    scan->next = *header;
+    note_frame_end(scan, end, header->record_count);
+    return frame_align(end);
+}
+
+/* Guesses the header at this place; the checksum of the first record shows if the guess is right. */
+static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint64_t at,
+                                          uint64_t limit, uint64_t synced)
+{
+    uint64_t body = at + FRAME_HEADER_BYTES, position = position_make(scan->segment.number, at);
+    struct frame_header header = scan->next;
+    uint8_t data[FRAME_HEADER_BYTES];
+    struct candidate first;
+    struct run rest;
+
+    if (synced > position || !candidate_at(scan, body, limit, &first))
+        return (struct run){body, body, 0};
+    rest = run_forward(scan, first.end, limit, sum_before(scan, first.end));
+    header.body_bytes = (uint32_t)(rest.end - body);
+    header.record_count = rest.count + 1;
+    header.synced = synced;
+    return run_forward(scan, body, limit,
+                       frame_header_encode(&header, scan->segment.incarnation, position, data));
+}
+
+/* Tries each seed that a damaged header may have had. The stored one does not depend on the position, so
+ * it counts only where a frame is known to begin. */
+static struct run run_after_damaged_header(const struct salvage_scan *scan, uint64_t at,
+                                           uint64_t limit, bool is_frame)
+{
+    const struct segment_scan *segment = &scan->segment;
+    uint64_t body = at + FRAME_HEADER_BYTES, sum_at = body - RECORD_CHECKSUM_BYTES;
+    uint64_t computed = checksum(segment->data + at, sum_at - at,
+                                 segment->incarnation ^ position_make(segment->number, at));
+    struct run run = run_forward(scan, body, limit, computed);
+
+    if (run.count == 0 && (is_frame || sum_before(scan, sum_at) == scan->next.previous))
+        run = run_forward(scan, body, limit, sum_before(scan, body));
+    if (run.count == 0)
+        run = run_with_rebuilt_header(scan, at, limit, scan->last_end);
+    if (run.count == 0)
+        run = run_with_rebuilt_header(scan, at, limit, scan->next.synced);
+    return run;
+}
+
+/* Scans frames without a whole header, from their beginnings. Returns the end of the last record. */
+static uint64_t scan_without_headers(struct salvage_scan *scan, uint64_t start, uint64_t limit)
+{
+    uint64_t done = start;
+
+    while (frame_align(done) + FRAME_HEADER_BYTES < limit) {
+        struct run run = run_after_damaged_header(scan, frame_align(done), limit, done == start);
+
+        if (run.count == 0)
+            break;
+        run_hand_out(scan, run);
+        note_frame_end(scan, run.end, run.count);
+        done = run.end;
+    }
+    return done;
+}
+
+/* Scans from a damaged header to the next place where a frame is known to end, and returns that. */
+static uint64_t scan_to_next_frame(struct salvage_scan *scan, uint64_t start, uint64_t known_end)
+{
+    const struct segment_scan *segment = &scan->segment;
+    struct frame_header header;
+    uint64_t sealed = 0;
+
+    (void)seal_decode(segment->incarnation, segment->number, segment->data + SEGMENT_SEAL_AT,
+                      &sealed);
+    for (uint64_t at = start + FRAME_HEADER_BYTES; at <= segment->bytes; at += FRAME_ALIGNMENT) {
+        uint64_t position = position_make(segment->number, at), done;
+
+        if (position != known_end && position != sealed && !whole_header_at(scan, at, &header))
+            continue;
+        done = scan_without_headers(scan, start, at);
+        run_hand_out(scan, run_backward(scan, done, at, FRAME_ALIGNMENT - 1));
+        return at;
+    }
+    scan_without_headers(scan, start, segment->bytes);
+    return segment->bytes;
+}
+
+static bool is_another_segment(const struct segment_scan *segment)
+{
+    struct segment_header header;
+
+    return segment_header_decode(segment->data, &header) &&
+           (header.incarnation != segment->incarnation || header.number != segment->number);
+}
+
+/* Hands out the records of the next segment, which may have any length. known_end is a position where a
+ * frame ends, or 0. Returns 0, or the error of found(). */
+static int salvage_scan_segment(struct salvage_scan *scan, const struct segment_scan *segment,
+                                uint64_t known_end)
+{
+    uint64_t at = SEGMENT_FRAMES_AT;
+    struct frame_header header;
+
+    if (segment->bytes <= at || is_another_segment(segment))
+        return 0;
+    scan->segment = *segment;
+    if (segment->number == 1) {
+        scan->next = (struct frame_header){.first_lsn = 1, .previous = segment->incarnation};
+        scan->last_end = position_make(1, at);
+    }
+    while (scan->result == 0 && at < segment->bytes)
+        at = whole_header_at(scan, at, &header) ? scan_with_header(scan, at, &header)
+                                                : scan_to_next_frame(scan, at, known_end);
+    return scan->result;
+}
+
+/* ---- files ---- */
 
 struct salvage {
     struct directory directory;

@@ -15,6 +15,7 @@
 #include "checkpoint.h"
 #include "checksum.h"
 #include "fake_disk.h"
+#include "fs_util.h"
 
 #define DIRECTORY "data"
 #define FIRST DIRECTORY "/0000000001.checkpoint"
@@ -243,9 +244,9 @@ static void test_names(void **state)
     (void)state;
     checkpoint_name(name, 4000000000);
     assert_string_equal(name, "4000000000.checkpoint");
-    assert_int_equal(checkpoint_number(name), 4000000000);
+    assert_int_equal(fs_name_number(name, CHECKPOINT_ENDING), 4000000000);
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        assert_int_equal(checkpoint_number(others[i]), 0);
+        assert_int_equal(fs_name_number(others[i], CHECKPOINT_ENDING), 0);
 }
 
 static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
@@ -261,7 +262,6 @@ static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
         assert_int_equal(write_checkpoint(&bed, 20 * i, 1000), 0);
     assert_int_equal(checkpoint_find(bed.place.fs, DIRECTORY, &number, &bed.error), 0);
     assert_int_equal(number, 4);
-    checkpoint_remove_old(&bed.place, 4);
     for (uint64_t i = 1; i <= 3; i++)
         assert_int_equal(read_checkpoint(&bed, i, 20 * i), DECREE_IO);
     assert_int_equal(read_checkpoint(&bed, 4, 80), 0);

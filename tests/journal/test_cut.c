@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "checkpoint.h"
+#include "fs_util.h"
 #include "journal_fixture.h"
 #include "segment.h"
 
@@ -39,7 +40,7 @@ static struct names list_names(const struct fake_disk *disk)
             continue;
         name += DIRECTORY_LENGTH;
         segment = segment_number(name);
-        names.checkpoints += checkpoint_number(name) != 0;
+        names.checkpoints += fs_name_number(name, CHECKPOINT_ENDING) != 0;
         names.unfinished |= strcmp(name, "checkpoint.new") == 0;
         if (segment == 0)
             continue;

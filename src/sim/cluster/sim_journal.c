@@ -97,7 +97,6 @@ static void owner_poll(struct sim_journal *journal)
     decree_lsn before = driver->delivered;
     bool has_news;
 
-    journal->is_poll_owed = journal->frozen;
     if (journal->frozen)
         return;
     has_news = driver_poll(driver);
@@ -231,11 +230,6 @@ static void port_keep_members(struct journal *port, const struct journal_members
     journal->executor->shipped.keep_members(port, members);
 }
 
-static void port_close(struct journal *port)
-{
-    sim_journal_kill(journal_of(port));
-}
-
 /* ---- lives ---- */
 
 void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
@@ -321,7 +315,6 @@ void sim_journal_start(struct sim_journal *journal, const struct journal_sink *s
     ops->fetch = port_fetch;
     ops->wants_checkpoint = port_wants_checkpoint;
     ops->keep_members = port_keep_members;
-    ops->close = port_close;
     for (enum worker worker = WORKER_OWNER; worker < WORKERS_END; worker++)
         executor->timer_ns[worker] = SCHEDULE_NEVER;
     executor->runs = true;
@@ -338,7 +331,7 @@ static void journal_end(struct sim_journal *journal)
     disk_journal_close(journal->journal);
     disk_stop(journal->disk);
     journal->journal = NULL;
-    journal->executor->runs = journal->frozen = journal->is_poll_owed = false;
+    journal->executor->runs = journal->frozen = false;
     journal->life++;
 }
 
@@ -411,6 +404,5 @@ void sim_journal_freeze(struct sim_journal *journal)
 void sim_journal_thaw(struct sim_journal *journal)
 {
     journal->frozen = false;
-    if (journal->is_poll_owed)
-        owner_poll(journal);
+    owner_poll(journal);
 }

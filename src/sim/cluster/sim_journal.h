@@ -25,7 +25,7 @@ struct sim_journal_owner {
 };
 
 struct sim_journal {
-    struct journal *port;
+    struct journal *port; /* without close(): the functions below end a run */
     struct sim_executor *executor;
     struct world *world;
     struct disk *disk;
@@ -37,7 +37,7 @@ struct sim_journal {
     struct prng luck;                      /* for all other choices */
     uint64_t life; /* grows with every opening and closing: events of before are void */
     uint64_t stalled_until_ns;
-    bool frozen, is_poll_owed;
+    bool frozen;
     bool members_are_unknown; /* to the owner */
     decree_lsn appended_lsn;  /* the last that was queued */
 };

@@ -10,7 +10,7 @@
 #include "sim_settings.h"
 #include "sim_witness.h"
 
-#define SET_ASIDE_CHANGES 12u      /* of names, about, while a journal is set aside */
+#define SET_ASIDE_OPERATIONS 36u   /* of the disk, about, while a journal is set aside */
 #define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
 
 struct node_start {
@@ -93,7 +93,7 @@ static void node_on_start_event(void *context, enum start_event event, uint64_t 
         sim_member_on_refusal(node, &((struct node_start *)context)->run.plan.refusal);
     node->power_lost = prng_chance(&node->prng, (uint32_t)node->cluster->options->change_crash / 2);
     if (node->power_lost)
-        disk_stop_after(node->disk, (unsigned)random_between(&node->prng, 1, SET_ASIDE_CHANGES));
+        disk_allow(node->disk, (unsigned)random_between(&node->prng, 0, SET_ASIDE_OPERATIONS));
 }
 
 static void node_on_kept(void *context, const struct decree_value *standing)

@@ -25,8 +25,7 @@ struct disk {
     struct prng prng;
     struct disk_faults faults;
     bool stopped;
-    unsigned changes_left;    /* until it stops; 0: no limit */
-    unsigned operations_left; /* likewise */
+    unsigned operations_left; /* until it stops; 0: no limit */
     struct disk_file **files;
     unsigned file_count;
     struct disk_names seen, platter;
@@ -63,8 +62,6 @@ static void disk_change(struct disk *disk, const char *from, const char *to, str
     change = &disk->changes[disk->change_count++];
     disk_change_make(change, from, to, file);
     disk_names_change(&disk->seen, change);
-    if (disk->changes_left > 0 && --disk->changes_left == 0)
-        disk->stopped = true;
 }
 
 static struct disk_file *disk_new_file(struct disk *disk, bool is_directory)
@@ -504,18 +501,13 @@ static void disk_drop_nameless(struct disk *disk)
     disk->file_count = kept;
 }
 
-static void disk_forget_processes(struct disk *disk)
+void disk_restart(struct disk *disk)
 {
     memset(disk->handles, 0, sizeof(disk->handles));
     for (unsigned i = 0; i < disk->file_count; i++)
         disk->files[i]->locked = disk->files[i]->ignores_syncs = false;
     disk->stopped = false;
-    disk->changes_left = disk->operations_left = 0;
-}
-
-void disk_restart(struct disk *disk)
-{
-    disk_forget_processes(disk);
+    disk->operations_left = 0;
 }
 
 void disk_crash(struct disk *disk)
@@ -528,14 +520,9 @@ void disk_crash(struct disk *disk)
     disk_names_drop_orphans(&disk->platter);
     disk_names_copy(&disk->seen, &disk->platter);
     disk_drop_nameless(disk);
-    disk_forget_processes(disk);
+    disk_restart(disk);
     for (unsigned i = 0; i < disk->file_count; i++)
         disk_file_crash(disk->files[i], disk->faults.loses_all ? NULL : &disk->prng);
-}
-
-void disk_stop_after(struct disk *disk, unsigned changes)
-{
-    disk->changes_left = changes;
 }
 
 const struct disk_names *disk_flush(struct disk *disk)
@@ -543,7 +530,7 @@ const struct disk_names *disk_flush(struct disk *disk)
     disk->change_count = 0;
     disk_names_copy(&disk->platter, &disk->seen);
     disk_drop_nameless(disk);
-    disk_forget_processes(disk);
+    disk_restart(disk);
     for (unsigned i = 0; i < disk->file_count; i++)
         disk_file_sync(disk->files[i]);
     return &disk->seen;

@@ -41,7 +41,7 @@ struct disk_faults *disk_faults(struct disk *disk);
 void disk_stop(struct disk *disk);
 
 /* The disk works for so many more writes, syncs and changes of names, and then stops. A direct write counts twice, so
- * it can be torn. */
+ * it can be torn. A restart or a crash cancels the limit. */
 void disk_allow(struct disk *disk, unsigned operations);
 
 /* Carries out the direct write that was begun, if there is one. */
@@ -54,9 +54,6 @@ void disk_restart(struct disk *disk);
 /* The power is back: what the platter holds is what there is. Files and locks of before are gone.
  */
 void disk_crash(struct disk *disk);
-
-/* The disk stops by itself after so many changes of names. A restart or a crash cancels that. */
-void disk_stop_after(struct disk *disk, unsigned changes);
 
 /* For a disk that no process uses: makes everything durable. Returns the files, which the caller may damage. */
 const struct disk_names *disk_flush(struct disk *disk);
