@@ -32,6 +32,10 @@ test('mutants-leases', import('python').find_installation(), suite: 'mutants', t
 test('mutants-users', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/kv/auth_test'],
   depends: auth_stories)
+test('mutants-offers', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('offers.txt'),
+    'tests/member/test_engine_offers'],
+  depends: test_engine_offers)
 test('mutants-synod', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('synod.txt'), 'tests/paxos/test_synod'],
   depends: test_synod)

@@ -133,6 +133,13 @@ void host_on_difference(void *context, enum engine_difference difference, decree
                   "load_begin and the other functions that save and load\"",
                   host->name, peer);
         break;
+    case ENGINE_WITHHOLDS:
+        log_warn(host->logger, "checkpoint_withheld",
+                 "node=%s peer=%s reason=\"the peer needs a checkpoint, but this node has differed "
+                 "from a voter, and no majority has confirmed its state since. Start that voter, "
+                 "or replace it if its state is the wrong one\"",
+                 host->name, peer);
+        break;
     }
 }
 

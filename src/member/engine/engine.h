@@ -56,7 +56,8 @@ struct engine_members_config;
 enum engine_difference { /* between this node and a peer; see engine_abilities.h */
                          ENGINE_PEER_CANNOT_LOAD = 1,
                          ENGINE_PEER_WITHOUT_REGISTERS,
-                         ENGINE_NEEDS_LOAD /* this node lacks slots that the peer has only in a checkpoint */
+                         ENGINE_NEEDS_LOAD, /* this node lacks slots that the peer has only in a checkpoint */
+                         ENGINE_WITHHOLDS /* the peer needs this node's checkpoint, but a voter has another state */
 };
 
 struct engine_hooks { /* each may be NULL */
@@ -70,7 +71,7 @@ struct engine_hooks { /* each may be NULL */
     void (*on_checkpoint)(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
     /* The state machine has refused to save its state for a minute, so the journal grows. */
     void (*on_checkpoint_refused)(void *context);
-    /* Called once for each peer, but ENGINE_NEEDS_LOAD is repeated from time to time. */
+    /* Called once for each peer, but the last two differences are repeated from time to time. */
     void (*on_difference)(void *context, enum engine_difference difference, decree_node_id peer);
     /* This node begins to receive a peer's checkpoint. */
     void (*on_transfer_begin)(void *context, decree_node_id from, uint64_t bytes);

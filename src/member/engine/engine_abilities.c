@@ -88,12 +88,13 @@ bool abilities_may_offer(const struct engine *engine, decree_node_id to)
     return (engine->loading_peers & engine_member_bit(to)) != 0 || abilities_have_identity(engine);
 }
 
-void abilities_on_useless_offer(struct engine *engine, decree_node_id from)
+void abilities_report_rarely(struct engine *engine, enum engine_difference difference,
+                             decree_node_id peer)
 {
     if (engine->now_ns < engine->abilities.report_ns)
         return;
     engine->abilities.report_ns = engine->now_ns + REPORT_NS;
-    abilities_report(engine, ENGINE_NEEDS_LOAD, from);
+    abilities_report(engine, difference, peer);
 }
 
 bool abilities_lack_registers(const struct engine *engine, enum decree_register_operation operation)

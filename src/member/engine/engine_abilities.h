@@ -20,7 +20,7 @@ struct engine_abilities { /* sets are by engine_member_bit() */
     uint32_t unable;      /* peers that cannot load */
     uint32_t without_registers;
     bool peer_has_checkpoint;
-    uint64_t report_ns; /* the earliest time for the next ENGINE_NEEDS_LOAD */
+    uint64_t report_ns; /* the earliest time for the next rare report */
 };
 
 /* For the field count of this node's heartbeats. */
@@ -36,8 +36,9 @@ bool abilities_delay_cut(const struct engine *engine);
 /* Returns true if the peer knows the messages of a checkpoint. One that cannot load then reports what it lacks. */
 bool abilities_may_offer(const struct engine *engine, decree_node_id to);
 
-/* A peer offers a checkpoint, and this node cannot load it. */
-void abilities_on_useless_offer(struct engine *engine, decree_node_id from);
+/* For the differences that each request of a peer shows anew. */
+void abilities_report_rarely(struct engine *engine, enum engine_difference difference,
+                             decree_node_id peer);
 
 /* Returns true if so many voters run without registers that the operation cannot get its quorums. */
 bool abilities_lack_registers(const struct engine *engine,

@@ -51,11 +51,6 @@ struct engine_comparison engine_comparison(const struct engine *engine)
     return status;
 }
 
-bool compare_may_offer(const struct engine *engine)
-{
-    return engine->compare == NULL || !engine->compare->is_unbacked;
-}
-
 /* ---- samples ---- */
 
 /* Before the first slot, the machine may lack its base. A machine that has loaded a state is ahead of the core

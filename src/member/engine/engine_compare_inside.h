@@ -21,6 +21,13 @@ struct compare_witness { /* the last note of a peer */
     struct samples_note note;
 };
 
+struct
+    objection { /* a voter has differed from this node, and no majority has backed this node since */
+    decree_node_id id; /* 0: none */
+    decree_slot slot;  /* the latest that differed */
+    uint64_t doubt;    /* the voter's latest one at that time */
+};
+
 struct scrub_pace {
     uint64_t sliced_ns, decisions; /* at the last slice */
     uint64_t rate;                 /* of commands in 1000 seconds, smoothed */
@@ -35,8 +42,9 @@ struct engine_compare {
     uint64_t every_ns, sample_ns;
     uint64_t passed_ns[SLOT_BITS]; /* when the last slot with so many zero bits was applied */
     uint32_t count;
-    struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */
-    struct compare_witness witnesses[DECREE_MEMBERS_MAX]; /* by seat */
+    struct sample samples[SAMPLES_KEPT];                           /* in the order of slots */
+    struct compare_witness witnesses[DECREE_MEMBERS_MAX];          /* by seat */
+    struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX]; /* by seat */
     bool is_unbacked;     /* it differs from a voter, and no side has a majority ... */
     uint64_t unbacked_ns; /* ... since this time */
     struct scrub_pace pace;
@@ -64,9 +72,11 @@ bool compare_on_note(struct engine *engine, const struct decree_message *message
 /* Called at least once in a heartbeat. */
 void compare_turn(struct engine *engine);
 
-bool compare_may_offer(const struct engine *engine);
-
 /* ---- engine_verdict.c ---- */
+
+/* Returns true while a voter differs or objects; and if the node may give its checkpoint to a peer. */
+bool compare_is_contradicted(const struct engine *engine);
+bool compare_may_offer(const struct engine *engine);
 
 /* Returns the parts of a sample of this node that a majority has too, as in struct sample. Only those
  * count that differ in the last note of the receiver. */

@@ -25,9 +25,12 @@ void engine_transfer_offer(struct engine *engine, decree_node_id to)
 {
     struct journal *journal = engine->journal;
 
-    if (journal->ops->read_checkpoint != NULL && compare_may_offer(engine) &&
-        abilities_may_offer(engine, to))
+    if (journal->ops->read_checkpoint == NULL || !abilities_may_offer(engine, to))
+        return;
+    if (compare_may_offer(engine))
         journal->ops->read_checkpoint(journal, to, 0, 0);
+    else if (compare_is_contradicted(engine))
+        abilities_report_rarely(engine, ENGINE_WITHHOLDS, to);
 }
 
 void engine_transfer_offer_base(struct engine *engine, decree_node_id to)
@@ -60,7 +63,9 @@ static void transfer_on_ask(struct engine *engine, const struct decree_message *
     struct journal *journal = engine->journal;
     uint32_t count = message->count < TRANSFER_PIECES_MAX ? message->count : TRANSFER_PIECES_MAX;
 
-    for (uint32_t i = 0; i < count && journal->ops->read_checkpoint != NULL; i++)
+    if (journal->ops->read_checkpoint == NULL || !compare_may_offer(engine))
+        return;
+    for (uint32_t i = 0; i < count; i++)
         journal->ops->read_checkpoint(journal, message->from, message->round,
                                       message->last + i * PIECE_BYTES);
 }
@@ -155,7 +160,7 @@ static bool transfer_begin(struct engine *engine, const struct decree_message *m
     if (engine_loader_peek(engine->paxos, piece->data, piece->size) <= engine->applied)
         return false;
     if (!engine_can_load(engine)) {
-        abilities_on_useless_offer(engine, message->from);
+        abilities_report_rarely(engine, ENGINE_NEEDS_LOAD, message->from);
         return false;
     }
     engine_checkpoint_abandon(engine);

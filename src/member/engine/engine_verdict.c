@@ -175,6 +175,67 @@ static void verdict_adopt_base(struct engine *engine)
     }
 }
 
+/* ---- objections ---- */
+
+/* Each doubt of a member has a higher number than the one before. */
+static uint64_t verdict_latest_doubt(const struct engine *engine,
+                                     const struct roster_member *member)
+{
+    const struct engine_peer *peer = peers_find(engine->members, member->id);
+
+    return peer != NULL && peer->greeting.doubt > member->renewed ? peer->greeting.doubt
+                                                                  : member->renewed;
+}
+
+static void verdict_note_objections(struct engine *engine, uint32_t set, decree_slot slot,
+                                    enum sample_part part)
+{
+    for (set &= verdict_voters(engine); set != 0; set &= set - 1) {
+        const struct roster_member *member = &engine_roster(engine)->members[__builtin_ctz(set)];
+        struct objection *objection =
+            &engine->compare->objections[part][roster_seat(member->id) - 1];
+
+        if (objection->id != member->id || objection->slot <= slot)
+            *objection = (struct objection){member->id, slot, verdict_latest_doubt(engine, member)};
+    }
+}
+
+/* agreed: a majority has this node's digest there. */
+static void verdict_drop_objections(struct engine *engine, decree_slot agreed,
+                                    enum sample_part part)
+{
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        struct objection *objection = &engine->compare->objections[part][i];
+        const struct roster_member *member;
+
+        if (objection->id == 0)
+            continue;
+        member = roster_find(engine_roster(engine), objection->id);
+        if (objection->slot <= agreed || member == NULL ||
+            (member->flags & (ROSTER_LEAVING | ROSTER_REPLACED | ROSTER_REMOVED)) != 0 ||
+            verdict_latest_doubt(engine, member) > objection->doubt)
+            objection->id = 0;
+    }
+}
+
+bool compare_is_contradicted(const struct engine *engine)
+{
+    const struct engine_compare *compare = engine->compare;
+
+    if (compare == NULL)
+        return false;
+    for (enum sample_part part = 0; part < SAMPLE_PARTS; part++)
+        for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+            if (compare->objections[part][i].id != 0)
+                return true;
+    return compare->is_unbacked;
+}
+
+bool compare_may_offer(const struct engine *engine)
+{
+    return engine_comparison(engine).is_checked && !compare_is_contradicted(engine);
+}
+
 /* ---- findings ---- */
 
 static void verdict_note_difference(struct engine *engine, decree_slot slot, enum sample_part part)
@@ -218,10 +279,12 @@ static struct finding verdict_examine(struct engine *engine, enum sample_part pa
         }
         if (tally.winner == 0 && (tally.different & verdict_voters(engine)) == 0)
             continue;
+        verdict_note_objections(engine, tally.different, own->slot, part);
         finding.slot = own->slot;
         if (finding.tally.winner == 0)
             finding.tally = tally;
     }
+    verdict_drop_objections(engine, finding.agreed, part);
     return finding;
 }
 
