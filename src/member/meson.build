@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: MIT
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
-engine_inc = include_directories('engine', 'roster')
-engine_lib = static_library('engine',
-  'engine/engine.c', 'engine/engine_checkpoint.c', 'engine/engine_loader.c', 'engine/engine_open.c', 'engine/engine_registers.c', 'engine/engine_transfer.c', 'engine/lsn_map.c',
-  'engine/engine_catch_up.c', 'engine/engine_change.c', 'engine/engine_follow.c', 'engine/engine_greet.c', 'engine/engine_marks.c', 'engine/engine_members.c', 'engine/engine_peers.c',
-  'engine/engine_repair.c', 'engine/engine_steward.c', 'engine/engine_survey.c', 'engine/engine_votes.c', 'engine/salvaged_votes.c',
-  'engine/engine_abilities.c', 'engine/engine_compare.c', 'engine/engine_scrub.c', 'engine/engine_verdict.c', 'roster/samples.c',
-  'roster/greeting.c', 'roster/lineage.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/roster_move.c', 'roster/standing.c',
+engine_inc = include_directories('.', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
+engine_lib = static_library('engine', 'messages.c',
+  'change/steward.c',
+  'checkpoint/loader.c', 'checkpoint/saver.c',
+  'compare/compare.c', 'compare/scrubber.c',
+  'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_core.c',
+  'engine/engine.c', 'engine/engine_effects.c', 'engine/engine_members.c', 'engine/engine_open.c',
+  'peers/abilities.c', 'peers/greet.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c',
+  'repair/member_repair.c',
+  'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/standing.c',
+  'transfer/follow.c', 'transfer/transfer.c',
   include_directories: [public_inc, engine_inc],
   dependencies: [base_dep, paxos_dep, register_dep, port_dep], kwargs: library_rules)
 engine_dep = declare_dependency(link_with: engine_lib, include_directories: [public_inc, engine_inc],

@@ -131,7 +131,8 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
-    /* As engine_all_know_users(). */
+    /* Returns false if a member may run a release that skips the commands of users. *ret_name is then its name, or
+     * NULL if the cluster only lacks its identity, which locks out such releases. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
 
     /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a

@@ -183,7 +183,8 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
     const struct engine *engine = backend_engine(backend);
 
     *ret_name = NULL;
-    return engine != NULL && engine_all_know_users(engine, ret_name);
+    return engine != NULL && engine_level(engine, ret_name) >= FEATURES_USERS &&
+           engine_roster(engine)->identity != 0;
 }
 
 static bool room(struct backend *backend, size_t size)

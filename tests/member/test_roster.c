@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "greeting.h"
+#include "messages.h"
 #include "roster_change.h"
 #include "standing.h"
 

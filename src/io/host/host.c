@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "engine_registers.h"
 #include "host_inside.h"
 
 #define ROUNDS_PER_TURN_MAX \

@@ -51,10 +51,9 @@ bool host_is_disputed(const struct host *host)
     return host->dispute[0] != '\0';
 }
 
-static const char *difference_text(const struct host *host)
+static const char *difference_text(enum sample_part part)
 {
-    return host_comparison(host).part == SAMPLE_COMMANDS ? "has applied other commands"
-                                                         : "has another state";
+    return part == SAMPLE_COMMANDS ? "has applied other commands" : "has another state";
 }
 
 static void describe_divergence(struct host *host, const char *witness)
@@ -67,19 +66,20 @@ static void describe_divergence(struct host *host, const char *witness)
     (void)snprintf(
         host->fate, sizeof(host->fate),
         "at slot %" PRIu64 ", %s %s than %s and a majority of the voters%s. %s", comparison.differs,
-        host->name, difference_text(host), witness, agreed,
+        host->name, difference_text(comparison.part), witness, agreed,
         host->data_dir != NULL && comparison.is_repaired_next
             ? "At its next start the member sets its files aside, and repairs itself "
               "from its peers"
             : "It cannot repair itself. Use `decree member replace` at a running member, and start this one without its data");
 }
 
-static void note_peer_differs(const struct host *host, const char *peer, decree_slot slot)
+static void note_peer_differs(const struct host *host, const char *peer,
+                              const struct engine_event *event)
 {
     log_warn(host->logger, "peer_diverged",
              "node=%s peer=%s slot=%" PRIu64
              " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
-             host->name, peer, slot, difference_text(host));
+             host->name, peer, event->slot, difference_text(event->part));
 }
 
 static void note_dispute(struct host *host, const char *peer, decree_slot slot)
@@ -90,7 +90,7 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
                    "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
                    "all members; or stop the wrong one, move its data directory away, and use "
                    "`decree member replace`",
-                   slot, host->name, difference_text(host), peer);
+                   slot, host->name, difference_text(host_comparison(host).part), peer);
     host_reword(&host->members, text);
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
@@ -298,7 +298,7 @@ void host_on_event(void *context, const struct engine_event *event)
         note_recovered(host);
         break;
     case ENGINE_EVENT_PEER_DIFFERS:
-        note_peer_differs(host, peer, event->slot);
+        note_peer_differs(host, peer, event);
         break;
     case ENGINE_EVENT_DISPUTE:
         note_dispute(host, peer, event->slot);

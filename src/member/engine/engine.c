@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* engine.c -- the turns of an engine: step, take, hand out. engine.h has the picture; engine_open.c
- * opens and closes it.
+/* engine.c -- the turns of an engine: step, take, hand out. engine.h has the picture.
  *
  * The order in which the effects of a take are handed out only affects latency: the core itself
  * holds back every message that needs a durable record.
@@ -11,249 +10,327 @@
  *   5. Fetches for peers. Their answers may arrive during the call, so nothing may use the effects
  *      after it.
  *
- * Open proposals are in a ring, by sequence. The core numbers them without gaps and bounds the
- * number of undecided ones, so each has its own place. If the place of the next sequence is still
- * taken, because its decision has not been handed out, the proposal is refused as FULL. Open reads
- * are in a table with a list of free places. The index of the place is the read's name in the core.
+ * Then the other parts get their turn. Most takes find them idle, and that test reads a few fields and calls nothing.
  */
-#include "engine_cores.h"
 #include "engine_inside.h"
-#include "engine_votes.h"
 
-#include <assert.h>
-
-#include "repair.h"
+#include "numbers.h"
+#include "register_members.h"
+#include "registers_core.h"
 
 #define TAKES_PER_TURN_MAX 64u /* then the loop serves its sockets first */
+#define RECORDS_AT_ONCE 64u    /* of the registers */
 
-/* ---- stepping the core ---- */
+/* ---- checkpoints ---- */
 
-int engine_step(struct engine *engine, struct decree_event *event)
+/* The journal is cut only when all members can catch up by a checkpoint (abilities.h). */
+static bool engine_wants_checkpoint(struct engine *engine)
 {
-    int error;
+    struct journal *journal = engine->journal;
+    struct saver *saver = &engine->saver;
+    bool is_smaller = false;
+    uint64_t bytes;
 
-    assert(!engine->busy);
-    event->now_ns = engine->now_ns;
-    error = decree_paxos_step(engine->paxos, event);
-    if (error == 0) {
-        engine->stepped = true;
-        engine->full_reported = false;
+    if (abilities_permit_cut(&engine->abilities) || saver->is_needed)
+        journal->ops->permit_checkpoints(journal);
+    if (engine->machine.save_size != NULL &&
+        engine->view.now_ns - saver->sized_ns >= SAVER_SIZE_NS) {
+        is_smaller = saver_measure(saver, &bytes);
+        if (journal->ops->note_state_size != NULL)
+            journal->ops->note_state_size(
+                journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
     }
-    return error;
+    return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
+           (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }
 
-void engine_step_surely(struct engine *engine, struct decree_event *event)
+/* Steps both cores, so that the next take returns the records again that outlive the cut. */
+static void engine_begin_checkpoint(struct engine *engine)
 {
-    int error = engine_step(engine, event);
+    struct decree_event event = {.type = DECREE_EVENT_REWRITE};
 
-    assert(error == 0);
-    (void)error;
-}
-
-/* Reports to the core how far its records are durable, by its own lsns. */
-static void engine_step_persisted(struct engine *engine)
-{
-    decree_lsn own = lsn_map_persisted(&engine->lsns, engine->persisted);
-    struct decree_event event = {.type = DECREE_EVENT_PERSISTED, .u.persisted = own};
-
-    engine->persisted_seen = engine->persisted;
-    if (own == engine->persisted_stepped)
-        return;
-    engine->persisted_stepped = own;
-    engine_step_surely(engine, &event);
-}
-
-static void engine_step_due(struct engine *engine)
-{
-    if (engine->persisted > engine->persisted_seen)
-        engine_step_persisted(engine);
-    if (engine->now_ns >= engine->wake_at_ns) {
-        struct decree_event event = {.type = DECREE_EVENT_WAKE};
-
-        engine_step_surely(engine, &event);
-    }
-    engine_registers_step_due(engine);
-}
-
-/* ---- handing out effects ---- */
-
-/* Completes the proposal, if the command was proposed at this node in this run. */
-static void engine_complete_proposal(struct engine *engine, const struct decree_pvalue *decision,
-                                     int error, void *result)
-{
-    const struct decree_command *command = &decision->command;
-    struct waiter *place = &engine->proposals[command->sequence & (engine->proposals_max - 1)];
-    struct waiter waiter = *place;
-
-    if (command->origin != engine->self ||
-        (command->incarnation & ~DECREE_CONFIGURES) != engine->incarnation)
-        return;
-    if (waiter.done == NULL || waiter.sequence != command->sequence)
-        return;
-    place->done = NULL;
-    assert(engine->proposals_open > 0);
-    engine->proposals_open--;
-    waiter.done(waiter.argument, error, error == 0 ? decision->slot : 0, result);
-}
-
-void engine_hand_out_decision(struct engine *engine, const struct decree_pvalue *decision)
-{
-    const struct decree_value *value = decision->command.value;
-    void *result = NULL;
-
-    assert(decision->slot == engine->applied + 1);
-    if ((decision->command.incarnation & DECREE_CONFIGURES) != 0 && value != NULL &&
-        engine->members != NULL)
-        members_on_configuration(engine, value);
-    if (decision->slot <= engine->machine_slot) { /* the loaded state contains it */
-        engine->applied = decision->slot;
-        if (decision->command.origin != 0)
-            engine_complete_proposal(engine, decision, DECREE_LOST, NULL);
-        return;
-    }
-    if (engine->hooks.on_decision != NULL)
-        engine->hooks.on_decision(engine->hooks.context, decision->slot, &decision->command);
-    engine->applied = decision->slot;
-    engine->counters.decisions++;
-    if (decision->command.origin == 0)
-        return;
-    assert(value != NULL);
-    if ((decision->command.incarnation & DECREE_CONFIGURES) == 0)
-        result = engine->machine.apply(engine->machine.context, decision->slot, value->data,
-                                       value->size);
-    if (engine->proposals_open > 0)
-        engine_complete_proposal(engine, decision, 0, result);
-}
-
-static void engine_hand_out_read(struct engine *engine, uint64_t name)
-{
-    struct waiter *place, waiter;
-
-    if (name == MARKS_READ) {
-        marks_on_read(engine);
-        return;
-    }
-    assert(name < engine->reads_max);
-    place = &engine->reads[name];
-    waiter = *place;
-    assert(waiter.done != NULL);
-    *place = (struct waiter){.next_free = engine->reads_free};
-    engine->reads_free = (uint32_t)name;
-    engine->reads_open--;
-    /* The machine may lack commands. */
-    if (engine_fate(engine) == ENGINE_FATE_EMPTIED || engine->machine_slot == UINT64_MAX)
-        waiter.done(waiter.argument, DECREE_LOST, 0, NULL);
+    if (!saver_begin(&engine->saver))
+        engine_carry_out(engine);
+    else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
+             !register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_REWRITE))
+        saver_abandon(&engine->saver);
     else
-        waiter.done(waiter.argument, 0, engine->applied, NULL);
+        saver_write_head(
+            &engine->saver, engine->log.paxos,
+            engine->config.compares && members_know_sums(engine) ? &engine->compare.commands : NULL,
+            engine->lsns.appended + 1);
 }
 
-static void engine_count_sent(struct engine *engine, const struct decree_message *message)
+static void engine_turn_saver(struct engine *engine)
 {
-    engine->counters.sent[message->type]++;
-    if (message->type != DECREE_HEARTBEAT || message->round == engine->round)
-        return;
-    engine->round = message->round;
-    engine->round_sent_ns = engine->now_ns;
+    if (engine->saver.saving.state != SAVER_NONE) {
+        bool is_rewriting = engine->log.stepped || register_core_is_rewriting(&engine->registers);
+
+        saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
+        engine_carry_out(engine);
+    } else if (engine->can_save && engine->transfer.from == 0 && saver_is_ready(&engine->saver) &&
+               engine_wants_checkpoint(engine)) {
+        engine_begin_checkpoint(engine);
+    }
 }
 
-static void engine_count_received(struct engine *engine, const struct decree_message *message)
+static void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
 {
-    engine->counters.messages_in++;
-    if (message->type == DECREE_HEARTBEAT)
-        abilities_on_heartbeat(engine, message);
-    if (message->type == DECREE_CATCH_UP && message->count > 0)
-        engine->asking_again |= engine_member_bit(message->from);
-    else if (message->type == DECREE_CATCH_UP)
-        engine->asking_again &= ~engine_member_bit(message->from);
-    if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
-        return;
-    engine->counters.received[message->type]++;
-    if (message->type == DECREE_HEARTBEAT_ACK && message->round == engine->round &&
-        roster_seat(message->from) != 0)
-        histogram_add(&engine->round_trips[roster_seat(message->from) - 1],
-                      engine->now_ns - engine->round_sent_ns);
+    struct engine *engine = context;
+    const struct saving *saving = &engine->saver.saving;
+
+    (void)what;
+    engine->view.is_writing = false;
+    if (engine->transfer.begun) {
+        transfer_on_written(&engine->transfer, bytes, error);
+    } else if (saver_on_written(&engine->saver, error)) {
+        engine->counters.checkpoints++;
+        if (engine->hooks.on_checkpoint != NULL)
+            engine->hooks.on_checkpoint(engine->hooks.context, saving->slot, bytes,
+                                        engine->view.now_ns - saving->began_ns);
+    }
 }
 
-const struct histogram *engine_round_trips(const struct engine *engine, decree_node_id member)
-{
-    assert(roster_seat(member) != 0);
-    return &engine->round_trips[roster_seat(member) - 1];
-}
+/* ---- checkpoints for peers ---- */
 
-/* A journal in memory has no place for a checkpoint. */
-bool engine_can_load(const struct engine *engine)
+/* A copy of a wrong state would count as a witness for it (engine_compare.h). */
+static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
 {
-    return engine->machine.load_begin != NULL && engine->journal->ops->write_checkpoint != NULL;
-}
-
-bool engine_send(struct engine *engine, const struct peer_message *message)
-{
-    if (engine->members != NULL && !members_may_send(engine, message))
+    if (engine->journal->ops->read_checkpoint == NULL)
         return false;
-    engine->transport->ops->send(engine->transport, message);
+    if (!compare_is_contradicted(&engine->compare))
+        return engine->compare.status.is_checked || !engine->config.compares;
+    engine_warn(engine, ENGINE_WITHHOLDS, to);
+    return false;
+}
+
+static void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
+{
+    if (abilities_may_offer(&engine->abilities, to) && engine_may_give_checkpoint(engine, to))
+        engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0);
+}
+
+/* The peer lacks the state before the first slot, so this node writes a checkpoint if it has none. */
+static void engine_offer_base(struct engine *engine, decree_node_id to)
+{
+    if (engine->saver.has_checkpoint)
+        engine_offer_checkpoint(engine, to);
+    else if (engine->view.applied > 0)
+        engine->saver.is_needed = true;
+}
+
+static void engine_on_piece_ask(struct engine *engine, decree_node_id from, struct piece_ask ask)
+{
+    if (!engine_may_give_checkpoint(engine, from))
+        return;
+    for (uint64_t i = 0; i < ask.count && i < TRANSFER_PIECES_MAX; i++)
+        engine->journal->ops->read_checkpoint(engine->journal, from, ask.digest,
+                                              ask.offset + i * PIECE_BYTES);
+}
+
+static void engine_on_checkpoint_read(void *context, decree_node_id to,
+                                      const struct journal_piece *piece)
+{
+    engine_send_now(context, piece_pack(to, piece));
+}
+
+/* ---- checkpoints of peers ---- */
+
+static void engine_on_piece(struct engine *engine, decree_node_id from,
+                            const struct journal_piece *piece)
+{
+    if (transfer_wants(&engine->transfer, piece)) {
+        if (!engine->view.can_load) {
+            engine_warn(engine, ENGINE_NEEDS_LOAD, from);
+            return;
+        }
+        saver_abandon(&engine->saver);
+        engine->journal->ops->permit_checkpoints(
+            engine->journal); /* the peer has one, so all members know them */
+        transfer_begin(&engine->transfer, from, piece);
+        if (engine->hooks.on_transfer_begin != NULL)
+            engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
+    }
+    transfer_on_piece(&engine->transfer, from, piece);
+    engine_carry_out(engine);
+}
+
+int engine_follow_loader(struct engine *engine)
+{
+    struct decree_event event = {
+        .type = DECREE_EVENT_LOAD,
+        .u.load = {.data = engine->loader.saved, .size = engine->loader.saved_size}};
+    int error = log_core_step(&engine->log, &event);
+
+    if (error != 0)
+        return error;
+    engine->view.applied = engine->loader.slot;
+    engine->saver.has_checkpoint = true;
+    if (engine->view.has_roster)
+        members_on_load(engine);
+    if (engine->config.compares)
+        compare_on_load(&engine->compare, &engine->loader);
+    return 0;
+}
+
+static void engine_turn_transfer(struct engine *engine)
+{
+    if (engine->transfer.durable) {
+        int error = engine_follow_loader(engine);
+
+        if (error == 0)
+            log_core_lose_dropped(&engine->log);
+        engine->counters.transfers += error != DECREE_FULL;
+        transfer_on_followed(&engine->transfer, error);
+    } else if (transfer_turn(&engine->transfer)) {
+        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
+        members_check_twin(engine);
+        if (transfer_accept(&engine->transfer)) {
+            if (engine->view.machine_slot < engine->loader.slot)
+                engine->view.machine_slot = engine->loader.slot;
+            engine->saver.saved_bytes = 0;
+        }
+    }
+    engine_carry_out(engine);
+}
+
+/* ---- handing out the effects of the cores ---- */
+
+/* Returns true if the records need a sync. */
+static bool engine_append_foreign(struct engine *engine,
+                                  const struct decree_register_effects *effects)
+{
+    struct decree_record records[RECORDS_AT_ONCE];
+    struct register_core *registers = &engine->registers;
+    uint32_t filled = 0;
+
+    if (effects->record_count > 0)
+        lsn_map_append_foreign(&engine->lsns, effects->record_count);
+    for (uint32_t i = 0; i < effects->record_count; i++) {
+        const struct decree_register_record *record = &effects->records[i];
+
+        assert(record->number == registers->records + 1);
+        registers->records = record->number;
+        saver_count(&engine->saver, record->value, true);
+        records[filled++] = (struct decree_record){.type = DECREE_RECORD_FOREIGN,
+                                                   .pvalue.command.value = record->value};
+        if (filled < RECORDS_AT_ONCE && i + 1 < effects->record_count)
+            continue;
+        engine->journal->ops->append(engine->journal, records, filled, 0);
+        filled = 0;
+    }
+    engine->counters.records += effects->record_count;
+    if (effects->sync_number <= registers->sync_asked)
+        return false;
+    registers->sync_asked = effects->sync_number;
     return true;
 }
 
-void engine_send_now(struct engine *engine, struct decree_message *message)
+/* A sync covers all records appended so far, because the journal writes them in one piece. */
+static void engine_append(struct engine *engine, const struct decree_effects *effects, bool sync)
 {
-    struct peer_message wrapped = {PEER_PAXOS, {.paxos = message}};
+    struct log_core *log = &engine->log;
+    decree_lsn wanted = effects->sync_lsn > log->sync_wanted ? effects->sync_lsn : log->sync_wanted;
 
-    message->from = engine->self;
-    if (engine_send(engine, &wrapped))
-        engine->transport->ops->flush(engine->transport);
+    if (wanted > log->sync_asked) {
+        log->sync_asked = wanted;
+        sync = true;
+    }
+    for (uint32_t i = 0; i < effects->record_count; i++)
+        if (effects->records[i].type != DECREE_RECORD_BOOT)
+            saver_count(&engine->saver, effects->records[i].pvalue.command.value, false);
+    if (engine->saver.saving.appends_again)
+        engine->saver.saving.appends_again = register_core_is_rewriting(&engine->registers);
+    if (effects->record_count == 0 && !sync)
+        return;
+    lsn_map_append_own(&engine->lsns, effects->record_count);
+    if (sync)
+        engine->view.awaited = engine->lsns.appended;
+    engine->journal->ops->append(engine->journal, effects->records, effects->record_count,
+                                 sync ? engine->lsns.appended : 0);
+    engine->counters.records += effects->record_count;
 }
 
-void engine_send_note(struct engine *engine, decree_node_id to, struct decree_value *bytes)
+/* Returns true if the transport needs a flush. Messages without a receiver answer outside proposers. */
+static bool engine_send_foreign(struct engine *engine,
+                                const struct decree_register_effects *effects)
 {
-    struct decree_pvalue pvalue = {.slot = 1,
-                                   .ballot = {1, engine->self},
-                                   .command = {.origin = engine->self, .value = bytes}};
-    struct decree_message message = {
-        .type = DECREE_HEARTBEAT_ACK, .to = to, .pvalue_count = 1, .pvalues = &pvalue};
-
-    engine_send_now(engine, &message);
-}
-
-decree_lsn engine_sync_decided(struct engine *engine)
-{
-    if (!paxos_has_recorded(engine->paxos))
-        return 0;
-    if (engine->persisted < engine->lsns.appended)
-        engine->journal->ops->append(engine->journal, NULL, 0, engine->lsns.appended);
-    return engine->lsns.appended;
-}
-
-static void engine_hand_out_messages(struct engine *engine, const struct decree_effects *effects,
-                                     const struct decree_register_effects *registers)
-{
-    struct transport *transport = engine->transport;
-    bool flush = engine_registers_send(engine, registers);
+    uint32_t sent = 0;
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
-        struct decree_message completed;
-        struct peer_message message = {PEER_PAXOS, {.paxos = &effects->messages[i]}};
+        struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
+        struct decree_register_message vote;
 
-        if (message.u.paxos->type == DECREE_CATCH_UP && engine_transfer_is_moving(engine))
-            continue; /* these slots come with the checkpoint */
-        if (message.u.paxos->type == DECREE_HEARTBEAT) {
-            completed = *message.u.paxos;
-            completed.count = abilities_describe(engine);
-            completed.last = engine->members != NULL ? HEARTBEAT_GREETS : 0;
-            message.u.paxos = &completed;
-        } else if (marks_travel_with(message.u.paxos->type)) {
-            completed = *message.u.paxos;
-            marks_stamp(engine, &completed.last, &completed.age_ns);
-            message.u.paxos = &completed;
+        if (message.u.reg->type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks) {
+            vote = *message.u.reg;
+            stamp_pack_accepted(marks_stamp(&engine->marks), &vote);
+            message.u.reg = &vote;
         }
-        if (engine_send(engine, &message))
-            engine_count_sent(engine, message.u.paxos);
+        sent += message.u.reg->to != 0 && engine_send(engine, &message);
     }
-    if (flush || effects->message_count > 0)
-        transport->ops->flush(transport);
-    engine->counters.messages_out += effects->message_count;
+    engine->counters.messages_out += sent;
+    return sent > 0;
 }
 
-static void engine_hand_out_fetches(struct engine *engine, const struct decree_effects *effects)
+static void engine_send_own(struct engine *engine, struct decree_message own)
+{
+    struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
+
+    if (own.type == DECREE_CATCH_UP && transfer_is_moving(&engine->transfer))
+        return; /* these slots come with the checkpoint */
+    if (own.type == DECREE_HEARTBEAT)
+        heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
+                                                      engine->view.can_load,
+                                                      engine->saver.has_checkpoint},
+                             &own);
+    else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
+        stamp_pack(marks_stamp(&engine->marks), &own);
+    if (!engine_send(engine, &message))
+        return;
+    engine->counters.sent[own.type]++;
+    if (own.type == DECREE_HEARTBEAT && own.round != engine->round) {
+        engine->round = own.round;
+        engine->round_sent_ns = engine->view.now_ns;
+    }
+}
+
+void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
+{
+    const struct decree_command *command = &decision->command;
+    bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
+    bool is_loaded = decision->slot <=
+                     engine->view.machine_slot; /* the machine's state contains it */
+    void *result = NULL;
+
+    assert(decision->slot == engine->view.applied + 1);
+    assert(command->origin == 0 || command->value != NULL);
+    if (configures && command->value != NULL && engine->view.has_roster)
+        members_on_configuration(engine, command->value);
+    if (!is_loaded && engine->hooks.on_decision != NULL)
+        engine->hooks.on_decision(engine->hooks.context, decision->slot, command);
+    engine->view.applied = decision->slot;
+    engine->counters.decisions += !is_loaded;
+    if (!is_loaded && !configures && command->origin != 0)
+        result = engine->machine.apply(engine->machine.context, decision->slot,
+                                       command->value->data, command->value->size);
+    if (engine->log.proposals_open > 0)
+        log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
+    if (engine->config.compares)
+        compare_on_decision(&engine->compare, decision);
+}
+
+static void engine_complete_read(struct engine *engine, uint64_t name)
+{
+    bool lacks_commands = engine->view.fate == ENGINE_FATE_EMPTIED ||
+                          engine->view.machine_slot == UINT64_MAX;
+
+    if (name == MARKS_READ)
+        marks_on_read(&engine->marks);
+    else
+        log_core_complete_read(&engine->log, name, lacks_commands ? DECREE_LOST : 0);
+}
+
+static void engine_fetch(struct engine *engine, const struct decree_effects *effects)
 {
     struct decree_fetch fetches[DECREE_MEMBERS_MAX];
     uint32_t count = effects->fetch_count;
@@ -261,152 +338,320 @@ static void engine_hand_out_fetches(struct engine *engine, const struct decree_e
     assert(count <= DECREE_MEMBERS_MAX);
     for (uint32_t i = 0; i < count; i++)
         fetches[i] = effects->fetches[i];
-    engine->busy = false; /* nothing uses the effects from here on */
     for (uint32_t i = 0; i < count; i++)
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* A sync covers all records appended so far, because the journal writes them in one piece. */
-static void engine_append_records(struct engine *engine, const struct decree_effects *effects,
-                                  const struct decree_register_effects *registers)
-{
-    struct journal *journal = engine->journal;
-    bool sync = engine_registers_append(engine, registers);
-
-    if (effects->sync_lsn > engine->sync_asked) {
-        engine->sync_asked = effects->sync_lsn;
-        sync = true;
-    }
-    if (engine->sync_wanted > engine->sync_asked) {
-        engine->sync_asked = engine->sync_wanted;
-        sync = true;
-    }
-    for (uint32_t i = 0; i < effects->record_count; i++)
-        if (effects->records[i].type != DECREE_RECORD_BOOT)
-            engine_checkpoint_count(engine, effects->records[i].pvalue.command.value, false);
-    engine_checkpoint_appended(engine);
-    if (effects->record_count == 0 && !sync)
-        return;
-    lsn_map_append_own(&engine->lsns, effects->record_count);
-    if (sync)
-        engine->awaited = engine->lsns.appended;
-    journal->ops->append(journal, effects->records, effects->record_count,
-                         sync ? engine->lsns.appended : 0);
-    engine->counters.records += effects->record_count;
-}
-
+/* foreign: the effects of the registers; NULL: none. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
-                            const struct decree_register_effects *registers)
+                            const struct decree_register_effects *foreign)
 {
-    assert(!engine->busy);
-    engine->busy = true;
-    engine_append_records(engine, effects, registers);
-    engine_hand_out_messages(engine, effects, registers);
+    bool flush;
+
+    engine->view.is_busy = true;
+    engine_append(engine, effects, foreign != NULL && engine_append_foreign(engine, foreign));
+    flush = foreign != NULL && engine_send_foreign(engine, foreign);
+    for (uint32_t i = 0; i < effects->message_count; i++)
+        engine_send_own(engine, effects->messages[i]);
+    if (flush || effects->message_count > 0)
+        engine->transport->ops->flush(engine->transport);
+    engine->counters.messages_out += effects->message_count;
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
-        marks_check_twin(engine);
-    for (uint32_t i = 0; i < effects->decision_count; i++) {
-        engine_hand_out_decision(engine, &effects->decisions[i]);
-        compare_on_decision(engine, &effects->decisions[i]);
-    }
+        members_check_twin(engine);
+    for (uint32_t i = 0; i < effects->decision_count; i++)
+        engine_apply(engine, &effects->decisions[i]);
     for (uint32_t i = 0; i < effects->read_count; i++)
-        engine_hand_out_read(engine, effects->reads[i]);
-    engine_registers_answer(engine, registers);
-    engine_hand_out_fetches(engine, effects);
-    assert(!engine->busy);
+        engine_complete_read(engine, effects->reads[i]);
+    if (foreign != NULL)
+        register_core_answer(&engine->registers, foreign);
+    engine->view.is_busy = false;
+    if (effects->fetch_count > 0)
+        engine_fetch(engine, effects);
 }
 
-static bool engine_is_due(const struct engine *engine)
+/* ---- turns ---- */
+
+/* Reports to the cores how far their records are durable, each by its own numbers, and the time. */
+static void engine_step_due(struct engine *engine)
 {
-    return engine->stepped || engine->persisted != engine->persisted_seen ||
-           engine->now_ns >= engine->wake_at_ns || engine_registers_due(engine) ||
-           engine_checkpoint_due(engine) || engine->now_ns >= engine_transfer_wake_at(engine) ||
-           engine->now_ns >= members_wake_at(engine);
+    struct log_core *log = &engine->log;
+
+    if (engine->view.persisted > engine->persisted_seen) {
+        decree_lsn own = lsn_map_persisted(&engine->lsns, engine->view.persisted);
+
+        engine->persisted_seen = engine->view.persisted;
+        if (own != log->persisted) {
+            log->persisted = own;
+            log_core_step_surely(
+                log, &(struct decree_event){.type = DECREE_EVENT_PERSISTED, .u.persisted = own});
+        }
+    }
+    if (engine->view.now_ns >= log->wake_at_ns)
+        log_core_step_surely(log, &(struct decree_event){.type = DECREE_EVENT_WAKE});
+    if (register_core_has_persisted(&engine->registers) ||
+        engine->view.now_ns >= engine->registers.wake_at_ns)
+        register_core_step_due(&engine->registers);
+}
+
+static void engine_take(struct engine *engine)
+{
+    struct decree_register_effects foreign;
+    struct decree_effects effects;
+    bool has_foreign;
+
+    engine_step_due(engine);
+    engine->log.stepped = false;
+    decree_paxos_take(engine->log.paxos, &effects);
+    engine->counters.takes++;
+    engine->log.wake_at_ns = effects.wake_at_ns;
+    has_foreign = engine->registers.stepped && register_core_take(&engine->registers, &foreign);
+    if (has_foreign && engine->registers.core->catch_up.has_notes)
+        engine->out.wants |= WANT_TURN;
+    engine_hand_out(engine, &effects, has_foreign ? &foreign : NULL);
+    engine_turn_saver(engine);
+    if (engine->transfer.from != 0)
+        engine_turn_transfer(engine);
+    if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine))
+        members_turn(engine);
+}
+
+uint64_t engine_wake_at(const struct engine *engine)
+{
+    uint64_t wake_ns = engine->log.wake_at_ns;
+
+    if (engine->log.stepped || engine->view.persisted > engine->persisted_seen)
+        return engine->view.now_ns;
+    wake_ns = engine_earliest(wake_ns, members_wake_at(engine));
+    wake_ns = engine_earliest(wake_ns, register_core_wake_at(&engine->registers));
+    if (engine->saver.saving.state != SAVER_NONE)
+        wake_ns = engine_earliest(wake_ns, saver_wake_at(&engine->saver));
+    if (engine->transfer.from != 0)
+        wake_ns = engine_earliest(wake_ns, transfer_wake_at(&engine->transfer));
+    return wake_ns;
 }
 
 bool engine_turn(struct engine *engine)
 {
-    struct decree_register_effects registers;
-    struct decree_effects effects;
+    uint32_t takes = 0;
 
-    assert(engine->started);
-    assert(!engine->busy);
-    if (!engine_is_due(engine))
-        return false;
-    engine->counters.turns++;
-    for (uint32_t takes = 0; takes < TAKES_PER_TURN_MAX; takes++) {
-        engine_step_due(engine);
-        engine->stepped = false;
-        decree_paxos_take(engine->paxos, &effects);
-        engine->counters.takes++;
-        engine->wake_at_ns = effects.wake_at_ns;
-        engine_registers_take(engine, &registers);
-        engine_hand_out(engine, &effects, &registers);
-        engine_checkpoint_turn(engine);
-        engine_transfer_turn(engine);
-        members_turn(engine);
-        if (!engine_is_due(engine))
-            break;
-    }
-    return true;
+    assert(engine->view.is_started);
+    assert(!engine->view.is_busy);
+    for (; takes < TAKES_PER_TURN_MAX && engine_wake_at(engine) <= engine->view.now_ns; takes++)
+        engine_take(engine);
+    engine->counters.turns += takes > 0;
+    return takes > 0;
 }
 
-/* ---- messages and requests ---- */
+/* ---- messages ---- */
+
+static void engine_note_received(struct engine *engine, const struct decree_message *message)
+{
+    uint32_t seat = roster_seat(message->from);
+
+    engine->counters.messages_in++;
+    if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
+        return;
+    engine->counters.received[message->type]++;
+    if (message->type == DECREE_HEARTBEAT) {
+        abilities_on_heartbeat(
+            &engine->abilities, message,
+            engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
+        engine_carry_out(engine);
+    } else if (message->type == DECREE_CATCH_UP) {
+        engine->asking_again &= ~roster_seat_bit(message->from);
+        if (slots_ask_unpack(message).is_repeated)
+            engine->asking_again |= roster_seat_bit(message->from);
+    } else if (message->type == DECREE_HEARTBEAT_ACK && message->round == engine->round &&
+               seat != 0) {
+        histogram_add(&engine->round_trips[seat - 1], engine->view.now_ns - engine->round_sent_ns);
+    }
+}
 
 void engine_on_message(struct engine *engine, const struct decree_message *message)
 {
     struct decree_event event = {.type = DECREE_EVENT_MESSAGE, .u.message = *message};
-    int error = engine_votes_have_room(engine, message) ? engine_step(engine, &event) : DECREE_FULL;
+    struct log_core *log = &engine->log;
+    int error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
 
-    assert(engine->started);
-    engine_count_received(engine, message);
+    assert(engine->view.is_started);
+    engine_note_received(engine, message);
     if (error == DECREE_FULL) {
-        engine->stepped = true; /* take, to make room in the core */
+        log->stepped = true; /* take, to make room in the core */
         engine_turn(engine);
-        error = engine_votes_have_room(engine, message) ? engine_step(engine, &event) : DECREE_FULL;
+        error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
     }
     if (error != 0)
         engine->counters.messages_refused++;
 }
 
-/* On FULL, schedules one take to drain the core. Only one: a caller that retries after each turn
- * must not keep the loop spinning. */
-static int engine_refuse(struct engine *engine, int error)
+static void engine_on_register_message(struct engine *engine,
+                                       const struct decree_register_message *message)
 {
-    if (!engine->full_reported)
-        engine->stepped = true;
-    engine->full_reported = true;
-    return error;
-}
+    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
+                                          .u.message = *message};
+    int error = register_core_step(&engine->registers, &event);
 
-/* event: a PROPOSE or CONFIGURE. */
-static int engine_offer(struct engine *engine, struct decree_event *event, decree_done *done,
-                        void *argument)
-{
-    uint64_t sequence = decree_paxos_last_sequence(engine->paxos) + 1;
-    struct waiter *place = &engine->proposals[sequence & (engine->proposals_max - 1)];
-    int error;
-
-    assert(engine->started);
-    assert(done != NULL);
-    if (place->done != NULL)
-        return engine_refuse(engine, DECREE_FULL);
-    error = engine_step(engine, event);
+    engine->counters.messages_in++;
+    if (error == DECREE_FULL) {
+        engine_turn(engine);
+        error = register_core_step(&engine->registers, &event);
+    }
     if (error != 0)
-        return engine_refuse(engine, error);
-    assert(decree_paxos_last_sequence(engine->paxos) == sequence);
-    *place = (struct waiter){.done = done, .argument = argument, .sequence = sequence};
-    engine->proposals_open++;
-    engine->counters.proposals++;
-    return 0;
+        engine->counters.messages_refused++;
 }
+
+static void engine_on_survey(struct engine *engine, const struct decree_message *message)
+{
+    struct survey_ask ask = survey_ask_unpack(message);
+    struct decree_pvalue votes[SURVEY_SLOTS];
+    struct survey_answer answer;
+
+    if (message->type == DECREE_SURVEY && engine->view.is_repairing) {
+        answer = survey_answer_unpack(message);
+        repair_on_answer(&engine->repair, message->from, &answer);
+    } else if (message->type == DECREE_SURVEY_ASK && ask.first <= INT64_MAX &&
+               ask.epoch == engine->view.standing.roster.epoch) {
+        answer = repair_answer(&engine->repair, ask, votes);
+        engine_send_now(engine, survey_answer_pack(message->from, &answer));
+    }
+}
+
+/* With a roster. Returns true if the message is for the core or a transfer; else it was handled here, or dropped. */
+static bool engine_admit(struct engine *engine, const struct decree_message *message)
+{
+    const struct peer *peer = peers_find(&engine->peers, message->from);
+    bool takes_part = view_takes_part(&engine->view);
+
+    if (message->type == DECREE_HEARTBEAT)
+        members_on_heartbeat(engine, message);
+    if (!engine_works_with(engine, peer))
+        return false;
+    if (stamp_travels_with(message->type))
+        marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));
+    if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
+        engine_on_survey(engine, message);
+    else if (message->type == DECREE_CATCH_UP &&
+             view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
+                             slots_ask_unpack(message).first))
+        engine_offer_base(engine, peer->id);
+    else if (message->type == DECREE_DECISION &&
+             (!takes_part || !membership_has(&engine->view.configured, peer->id)))
+        follow_on_decision(&engine->follow, message);
+    else
+        return takes_part || engine_is_about_the_past(message->type);
+    return false;
+}
+
+static void engine_on_paxos_message(struct engine *engine, const struct decree_message *message)
+{
+    struct journal_piece piece;
+
+    if (engine->view.has_roster && !engine_admit(engine, message))
+        return;
+    if (message->type != DECREE_CHECKPOINT && message->type != DECREE_CHECKPOINT_ASK)
+        engine_on_message(engine, message);
+    else if (message->to != engine->view.self ||
+             (engine->view.seats & roster_seat_bit(message->from)) == 0)
+        return;
+    else if (message->type == DECREE_CHECKPOINT_ASK)
+        engine_on_piece_ask(engine, message->from, piece_ask_unpack(message));
+    else if (piece_unpack(message, &piece))
+        engine_on_piece(engine, message->from, &piece);
+}
+
+static void engine_on_other_message(struct engine *engine, const struct peer_message *message)
+{
+    decree_node_id from = peer_message_from(message);
+
+    if (engine->view.has_roster && !engine_works_with(engine, peers_find(&engine->peers, from)))
+        return;
+    if (engine->view.has_roster && message->protocol == PEER_REGISTER &&
+        message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+        marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
+    if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
+        engine_on_register_message(engine, message->u.reg);
+    else
+        engine->counters.messages_foreign++;
+}
+
+static void engine_on_peer_message(void *context, const struct peer_message *message)
+{
+    struct engine *engine = context;
+
+    if (engine->view.has_roster &&
+        (engine_is_silent(engine) || peer_message_to(message) != engine->view.self))
+        return;
+    if (message->protocol != PEER_PAXOS)
+        engine_on_other_message(engine, message);
+    else if (peer_message_is_greeting(message) && engine->view.has_roster)
+        members_on_note(engine, message->u.paxos);
+    else
+        engine_on_paxos_message(engine, message->u.paxos);
+}
+
+static void engine_on_unreachable(void *context, decree_node_id peer)
+{
+    struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE, .u.unreachable = peer};
+    struct engine *engine = context;
+
+    peers_on_unreachable(&engine->peers, peer);
+    log_core_step_surely(&engine->log, &event);
+}
+
+/* ---- the journal ---- */
+
+/* May be called during append(), so it only notes the lsn. The next turn reports it to the core. */
+static void engine_on_persisted(void *context, decree_lsn lsn)
+{
+    struct engine *engine = context;
+
+    assert(lsn >= engine->view.persisted);
+    engine->view.persisted = lsn;
+}
+
+/* A checkpoint is expensive, and another member may still have the slots. So only a repeated request gets one. */
+static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
+                              uint32_t count)
+{
+    struct decree_event event = {.type = DECREE_EVENT_FETCHED,
+                                 .u.fetched = {.to = to, .pvalues = pvalues, .count = count}};
+    struct engine *engine = context;
+
+    if (count > 0)
+        (void)log_core_step(&engine->log, &event); /* no room: the peer asks again */
+    else if ((engine->asking_again & roster_seat_bit(to)) != 0)
+        engine_offer_checkpoint(engine, to);
+}
+
+static void engine_on_trouble(void *context, int system_errno, const char *what)
+{
+    struct engine *engine = context;
+
+    if (engine->hooks.on_trouble != NULL)
+        engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
+}
+
+void engine_connect_sinks(struct engine *engine)
+{
+    engine->journal_sink = (struct journal_sink){engine,
+                                                 engine_on_persisted,
+                                                 engine_on_fetched,
+                                                 engine_on_trouble,
+                                                 engine_on_checkpointed,
+                                                 engine_on_checkpoint_read};
+    engine->transport_sink = (struct transport_sink){engine, engine_on_peer_message,
+                                                     engine_on_unreachable};
+}
+
+/* ---- requests ---- */
 
 int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
                    void *argument)
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
-    return engine_offer(engine, &event, done, argument);
+    return log_core_propose(&engine->log, &event, done, argument);
 }
 
 int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,
@@ -414,45 +659,58 @@ int engine_configure(struct engine *engine, struct decree_value *value, decree_d
 {
     struct decree_event event = {.type = DECREE_EVENT_CONFIGURE, .u.configure = value};
 
-    return engine_offer(engine, &event, done, argument);
+    return log_core_propose(&engine->log, &event, done, argument);
 }
 
 int engine_read(struct engine *engine, decree_done *done, void *argument)
 {
-    struct decree_event event = {.type = DECREE_EVENT_READ, .u.read = engine->reads_free};
-    struct waiter *place;
-    int error;
+    return log_core_read(&engine->log, done, argument);
+}
 
-    assert(engine->started);
-    assert(done != NULL);
-    if (engine->reads_free == NO_PLACE)
-        return engine_refuse(engine, DECREE_FULL);
-    error = engine_step(engine, &event);
-    if (error != 0)
-        return engine_refuse(engine, error);
-    place = &engine->reads[engine->reads_free];
-    engine->reads_free = place->next_free;
-    *place = (struct waiter){.done = done, .argument = argument, .next_free = NO_PLACE};
-    engine->reads_open++;
-    engine->counters.reads++;
-    return 0;
+int engine_register(struct engine *engine, const struct decree_register_request *request,
+                    decree_register_done *done, void *argument)
+{
+    int error = DECREE_MISUSE;
+
+    if (engine->registers.core != NULL &&
+        !abilities_lack_registers(&engine->abilities, request->operation))
+        error = register_core_request(&engine->registers, request, done, argument);
+    engine->counters.register_requests += error == 0;
+    return error;
+}
+
+int engine_register_call(struct engine *engine, const struct decree_register_message *message,
+                         engine_register_replied *done, void *argument)
+{
+    if (engine->registers.core == NULL)
+        return DECREE_MISUSE;
+    return engine->registers_wait ? DECREE_FULL
+                                  : register_core_call(&engine->registers, message, done, argument);
+}
+
+int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,
+                  engine_changed *done, void *argument)
+{
+    return engine->view.has_roster
+               ? steward_request(&engine->steward, change, timeout_ns, done, argument)
+               : DECREE_MISUSE;
 }
 
 void engine_campaign(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_CAMPAIGN};
 
-    engine_step_surely(engine, &event);
+    log_core_step_surely(&engine->log, &event);
 }
 
 void engine_hand_over(struct engine *engine, decree_node_id to)
 {
     struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = to};
 
-    engine_step_surely(engine, &event);
+    log_core_step_surely(&engine->log, &event);
 }
 
-struct decree_paxos *engine_log_core(const struct engine *engine)
+uint64_t engine_registers_kept_bytes(const struct engine *engine)
 {
-    return engine->paxos;
+    return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
 }

@@ -45,6 +45,7 @@
 
 #include <decree/node.h>
 
+#include "engine_types.h"
 #include "histogram.h"
 #include "journal.h"
 #include "machine.h"
@@ -52,13 +53,6 @@
 
 struct engine;
 struct engine_members_config;
-
-enum engine_difference { /* between this node and a peer; see engine_abilities.h */
-                         ENGINE_PEER_CANNOT_LOAD = 1,
-                         ENGINE_PEER_WITHOUT_REGISTERS,
-                         ENGINE_NEEDS_LOAD, /* this node lacks slots that the peer has only in a checkpoint */
-                         ENGINE_WITHHOLDS /* the peer needs this node's checkpoint, but a voter has another state */
-};
 
 struct engine_hooks { /* each may be NULL */
     void *context;
@@ -86,7 +80,7 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct engine_hooks hooks;
-    uint64_t vote_bytes_max; /* see engine_votes.h; 0: no bound */
+    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
 };
 
 struct engine_counters {
@@ -160,10 +154,6 @@ int engine_read(struct engine *engine, decree_done *done, void *argument);
 int engine_register(struct engine *engine, const struct decree_register_request *request,
                     decree_register_done *done, void *argument);
 
-/* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
-typedef void engine_register_replied(void *argument, int error,
-                                     const struct decree_register_message *reply);
-
 /* Sends a PREPARE or an ACCEPT to this node's acceptor of registers, for a proposer outside of the
  * cluster. from, to and number are ignored. A later turn calls done when the answer is durable.
  * Errors, without a call of done: as for engine_register(). */
@@ -193,6 +183,9 @@ decree_slot engine_applied(const struct engine *engine);
 /* Returns the member from which this node is getting a checkpoint, and how far it is; 0: none. */
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);
+
+/* About the size of the records of registers that outlive a cut of the journal. */
+uint64_t engine_registers_kept_bytes(const struct engine *engine);
 
 void engine_status(const struct engine *engine, struct decree_status *ret_status);
 void engine_counters(const struct engine *engine, struct engine_counters *ret_counters);

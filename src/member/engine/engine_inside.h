@@ -1,113 +1,168 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_inside.h -- the state of an engine; only the files of the engine include it. */
-#ifndef DECREE_NODE_ENGINE_INSIDE_H
-#define DECREE_NODE_ENGINE_INSIDE_H
+/* engine_inside.h -- the top of a member, which has the parts (part.h), steps them, and carries out their effects.
+ * Each of its files calls only those below it:
+ *
+ *     engine_open.c      opens, restores, starts and closes; returns state
+ *     engine.c           messages, requests and turns of the cores; checkpoints
+ *     engine_members.c   the roster, and the parts that depend on it
+ *     engine_effects.c   carries out the effects of parts
+ */
+#ifndef DECREE_MEMBER_ENGINE_INSIDE_H
+#define DECREE_MEMBER_ENGINE_INSIDE_H
 
-#include "engine.h"
-#include "engine_abilities.h"
-#include "engine_checkpoint.h"
-#include "engine_compare_inside.h"
-#include "engine_loader.h"
-#include "engine_members_inside.h"
-#include "engine_registers.h"
-#include "engine_transfer.h"
-#include "lsn_map.h"
-
-#define NO_PLACE UINT32_MAX
-
-struct waiter {        /* an open proposal or read */
-    decree_done *done; /* NULL: the place is free */
-    void *argument;
-    uint64_t sequence;  /* proposals only */
-    uint32_t next_free; /* reads only */
-};
+#include "abilities.h"
+#include "compare.h"
+#include "engine_members.h"
+#include "follow.h"
+#include "member_repair.h"
+#include "saver.h"
+#include "scrubber.h"
+#include "steward.h"
+#include "transfer.h"
 
 struct engine {
-    struct decree_paxos *paxos;
     struct journal *journal;
     struct transport *transport;
     struct decree_machine machine;
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;
+    struct engine_members_config
+        config; /* without its pointers to structs; all zero without a roster */
 
-    decree_node_id self;
-    uint64_t incarnation;
-    uint64_t now_ns, wake_at_ns;
-    struct lsn_map lsns;
-    decree_lsn persisted, persisted_seen; /* journal's lsns: as reported; as of the last turn */
-    decree_lsn persisted_stepped;         /* core's lsn: reported to the core as durable */
-    decree_lsn sync_asked;                /* core's lsn: the journal was asked to sync up to it */
-    decree_lsn sync_wanted;               /* core's lsn: the engine itself waits for it */
-    decree_lsn awaited;                   /* journal's lsn: the last that a sync was asked for */
-    decree_slot applied;
-    uint64_t vote_bytes_max;
-    bool started, busy; /* busy: effects are borrowed, the core must not be stepped */
-    bool stepped;       /* since the last take */
-    bool full_reported; /* a request was refused, and none was accepted since */
-
-    struct waiter *proposals; /* ring of proposals_max, a power of two */
-    uint32_t proposals_max, proposals_open;
-    struct waiter *reads; /* table of reads_max */
-    uint32_t reads_max, reads_open, reads_free;
-
-    struct engine_registers *registers;    /* NULL: no registers */
-    struct engine_members *members;        /* NULL: they cannot change */
-    struct engine_compare *compare;        /* NULL: it does not compare */
-    bool has_checkpoint, needs_checkpoint; /* needs: a newcomer waits for the first one */
-    struct engine_checkpoint checkpoint;
-    uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;       /* when save_size() was last asked */
-    uint64_t rests_until_ns; /* after a checkpoint */
-    uint64_t command_ns;     /* when a record with a value was last appended */
-    uint32_t save_refusals;  /* of save_begin(), in a row */
-    struct engine_loader loader;
-    struct engine_transfer transfer;
-    decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
-    uint32_t loading_peers;   /* members that can load a checkpoint, as a set; this one too */
-    uint32_t asking_again;    /* peers that have asked for the same slots before, as a set */
-    uint32_t peers;           /* all members */
-    struct engine_abilities abilities;
-
-    struct engine_counters counters;
+    decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
+    bool can_save;             /* machine and journal know checkpoints */
+    uint32_t asking_again;     /* the seats of peers that have asked for the same slots before */
+    uint64_t warn_ns;          /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
+    struct engine_counters counters;
+
+    uint64_t tick_ns; /* the next turn of the parts that depend on the roster, at the latest */
+    bool new_roster;  /* the registers, the peers and the owner do not have the latest roster yet */
+    bool registers_wait;    /* they have no members until a peer has accepted this folder */
+    bool has_led;           /* in this run, before the first roster */
+    bool keeps_files;       /* that were set aside: the node had diverged, and is repaired */
+    decree_lsn applied_lsn; /* a restart knows the applied roster too when this record is durable */
+    decree_lsn repaired_lsn; /* the doubt ends when this record is durable; 0: not known yet */
+    uint64_t moved_era;
+    uint64_t losses_reported; /* versions of registers */
+    struct prng prng;
+
+    struct log_core log;
+    struct register_core registers;
+    struct saver saver;
+    struct loader loader;
+    struct transfer transfer;
+    struct abilities abilities;
+    struct follow follow;
+    struct scrubber scrubber;
+    struct marks marks;
+    struct view view;
+    struct effects out;
+    struct lsn_map lsns;
+    struct peers peers;
+    struct compare compare;
+    struct steward steward;
+    struct repair repair;
+
     struct histogram round_trips[DECREE_MEMBERS_MAX];
+    struct roster scratch;
 };
 
-/* Steps the core at the present time. Errors: as decree_paxos_step(). */
-int engine_step(struct engine *engine, struct decree_event *event);
+static inline uint64_t engine_earliest(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
 
-/* The same for events that cannot fail. */
-void engine_step_surely(struct engine *engine, struct decree_event *event);
+static inline bool engine_is_silent(const struct engine *engine)
+{
+    return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering;
+}
 
-/* Queues a message, unless its receiver must not get it. Returns true if it did. */
-bool engine_send(struct engine *engine, const struct peer_message *message);
+/* Returns true if messages other than notes may pass between this node and the peer, which may be NULL. */
+static inline bool engine_works_with(const struct engine *engine, const struct peer *peer)
+{
+    return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
+}
 
-/* Sends a message of the engine itself at once; fills in its sender. */
-void engine_send_now(struct engine *engine, struct decree_message *message);
+/* These messages promise nothing and count in no quorum. So they pass while the node takes no part. */
+static inline bool engine_is_about_the_past(enum decree_message_type type)
+{
+    return type == DECREE_CATCH_UP || type == DECREE_DECISION || type == DECREE_CHECKPOINT ||
+           type == DECREE_CHECKPOINT_ASK || type == DECREE_SURVEY || type == DECREE_SURVEY_ASK;
+}
 
-/* Sends bytes that only engines read, at once. They travel like a greeting, and their first byte is their kind
- * (enum note_kind in greeting.h). Every release ignores the kinds that it does not know. bytes is borrowed. */
-void engine_send_note(struct engine *engine, decree_node_id to, struct decree_value *bytes);
+/* ---- engine.c ---- */
 
-/* Has the journal sync all that the core knows. Returns the lsn to wait for; 0: ask after the next take. */
-decree_lsn engine_sync_decided(struct engine *engine);
-
-bool engine_can_load(const struct engine *engine);
-
-/* Returns true if this node has never promised or voted: its only records are those of its starts. */
-bool engine_is_blank(const struct engine *engine);
-
-/* Before the start: applies all decisions that were restored. */
-void engine_apply_all_restored(struct engine *engine);
-
-/* The member in a set, by its seat. */
-uint32_t engine_member_bit(decree_node_id id);
-
-/* Completes the proposals with LOST that the core has dropped, because a loaded state contains them. */
-void engine_lose_dropped(struct engine *engine);
+/* The sinks. */
+void engine_connect_sinks(struct engine *engine);
 
 /* Applies a decision, and completes the proposal if it was made here. */
-void engine_hand_out_decision(struct engine *engine, const struct decree_pvalue *decision);
+void engine_apply(struct engine *engine, const struct decree_pvalue *decision);
+
+/* The core continues after the loader's checkpoint. Errors: as decree_paxos_step(). */
+int engine_follow_loader(struct engine *engine);
+
+/* ---- engine_members.c ---- */
+
+/* After both cores are open; after the last record; after the cores have started. */
+void members_open(struct engine *engine, const struct engine_members_config *config);
+int members_prepare(struct engine *engine, struct journal_members *ret_members);
+void members_start(struct engine *engine);
+
+/* A configuration is decided, with or without effect; and the core has loaded a checkpoint. */
+void members_on_configuration(struct engine *engine, const struct decree_value *command);
+void members_on_load(struct engine *engine);
+
+void members_on_note(struct engine *engine, const struct decree_message *message);
+void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat);
+
+/* Ends the node if the core has met a twin (marks.h). */
+void members_check_twin(struct engine *engine);
+
+/* Returns true if all members know the sum of commands in a checkpoint. */
+bool members_know_sums(struct engine *engine);
+
+/* The end of a take. It has nothing to do before its time, unless something is awaited. */
+void members_turn(struct engine *engine);
+
+static inline uint64_t members_wake_at(const struct engine *engine)
+{
+    if (engine->view.fate != ENGINE_FATE_NONE)
+        return UINT64_MAX;
+    return (engine->out.wants & WANT_TURN) != 0
+               ? engine->view.now_ns
+               : engine_earliest(engine->tick_ns, engine->marks.wake_ns);
+}
+
+static inline bool members_await(const struct engine *engine)
+{
+    const struct roster *roster = &engine->view.standing.roster;
+
+    return engine->marks.is_waiting || engine->view.is_repairing ||
+           (roster->flags & ROSTER_MOVING) != 0 ||
+           (roster->identity == 0 && engine->view.has_roster && !engine->has_led);
+}
+
+/* ---- engine_effects.c ---- */
+
+/* Follows each call of a part that may have effects. */
+void engine_carry_out(struct engine *engine);
+
+/* Queues a message other than a note, unless its receiver must not get it. Returns true if it did. */
+bool engine_send(struct engine *engine, const struct peer_message *message);
+
+/* These do at once what the effect of that name does. */
+void engine_send_now(struct engine *engine, struct packed packed);
+void engine_report(struct engine *engine, enum engine_event_type type, decree_node_id peer,
+                   decree_slot slot);
+void engine_end(struct engine *engine, struct ending end);
+
+/* Reports a difference that each request of a peer shows anew, but only from time to time. */
+void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer);
+
+/* The standing for the journal, without contents if memory runs out; and stores it if it has changed. */
+struct journal_members engine_standing_to_keep(const struct engine *engine);
+void engine_save_standing(struct engine *engine);
 
 #endif

@@ -1,105 +1,76 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_members.c -- the roster of an engine, and which messages may pass; see engine_members.h.
+/* engine_members.c -- the roster of an engine, and the turns of the parts that depend on it; see engine_members.h.
  *
  * A node knows two sets of members. The latest roster, from the log or from a peer's greeting, decides whom
  * it talks to, and the quorums of the registers. Its core counts by the configuration of the last applied
  * slot, which may be older.
  */
-#include <assert.h>
-#include <stdlib.h>
+#include "engine_inside.h"
 
 #include "configuration.h"
-#include "engine_inside.h"
-#include "engine_repair.h"
 #include "numbers.h"
+#include "register_members.h"
+#include "register_numbers.h"
+#include "registers_core.h"
 #include "repair.h"
 
-void members_report(const struct engine *engine, enum engine_event_type type, decree_node_id peer,
-                    decree_slot slot)
+/* Has the journal sync all that the core knows. Returns the lsn to wait for; 0: ask after the next take. */
+static decree_lsn members_sync_decided(struct engine *engine)
 {
-    const struct engine_members_config *config = &engine->members->config;
-    struct engine_event event = {type, peer, slot};
-
-    if (config->on_event != NULL)
-        config->on_event(config->context, &event);
+    if (!paxos_has_recorded(engine->log.paxos))
+        return 0;
+    if (engine->view.persisted < engine->lsns.appended)
+        engine->journal->ops->append(engine->journal, NULL, 0, engine->lsns.appended);
+    return engine->lsns.appended;
 }
 
-/* ---- the standing ---- */
-
-/* contents is NULL without memory. */
-static struct journal_members members_to_keep(const struct standing *standing)
+/* Returns true if this node has never promised or voted: its only records are those of its starts. */
+static bool members_is_blank(const struct engine *engine)
 {
-    return (struct journal_members){.contents = standing_encode(standing),
-                                    .binding = standing->roster.identity != 0 ||
-                                               standing->doubt != 0 || standing->recovering,
-                                    .repaired = standing->doubt == 0};
-}
+    struct decree_status status;
 
-static void members_save(struct engine *engine)
-{
-    struct journal *journal = engine->journal;
-    struct journal_members kept;
-
-    if (!engine->members->unsaved || journal->ops->keep_members == NULL)
-        return;
-    kept = members_to_keep(&engine->members->standing);
-    if (kept.contents == NULL)
-        return;
-    kept.recovered = engine->members->recovery.complete ||
-                     (engine->members->keeps_files && kept.repaired);
-    journal->ops->keep_members(journal, &kept);
-    decree_value_unref(kept.contents);
-    engine->members->unsaved = false;
-}
-
-void members_end(struct engine *engine, enum engine_fate fate, decree_node_id peer)
-{
-    if (engine->members->fate != ENGINE_FATE_NONE)
-        return;
-    engine->members->fate = fate;
-    paxos_set_passive(engine->paxos, true);
-    members_save(engine);
-    members_report(engine, ENGINE_EVENT_FATE, peer, 0);
+    decree_paxos_status(engine->log.paxos, &status);
+    return status.accepted == 0 && status.promised.round == 0 && engine->view.standing.fresh &&
+           engine->view.standing.doubt == 0 && engine->lsns.foreign <= status.incarnation;
 }
 
 /* ---- rosters ---- */
 
-void members_learn(struct engine *engine, const struct roster *roster)
+/* A roster is decided. It becomes the latest one, unless that is later. */
+static void members_learn(struct engine *engine, const struct roster *roster)
 {
-    struct engine_members *members = engine->members;
-    struct roster *latest = &members->standing.roster;
+    struct roster *latest = &engine->view.standing.roster;
     bool succeeds = latest->identity != 0 && roster->former == latest->identity;
 
     if (!succeeds && roster->epoch <= latest->epoch)
         return;
     roster_copy(latest, roster);
-    members->unsaved = members->new_roster = members->has_news = members->due = true;
+    engine->new_roster = true;
+    engine->out.wants |= WANT_TURN | WANT_GREETINGS | WANT_SAVE;
 }
 
 static void members_apply(struct engine *engine, const struct decree_members *configuration)
 {
-    struct engine_members *members = engine->members;
-
-    members->applied_epoch = configuration->epoch;
-    members->applied_lsn = 0;
-    members->has_news = members->due = true;
-    (void)membership_init(&members->applied, configuration->ids, configuration->count,
-                          engine->self);
-    if (roster_decode(configuration->notes, configuration->notes_size, &members->scratch))
-        members_learn(engine, &members->scratch);
+    engine->view.applied_epoch = configuration->epoch;
+    engine->applied_lsn = 0;
+    engine->out.wants |= WANT_TURN | WANT_GREETINGS;
+    (void)membership_init(&engine->view.configured, configuration->ids, configuration->count,
+                          engine->view.self);
+    if (roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
+        members_learn(engine, &engine->scratch);
 }
 
 void members_on_configuration(struct engine *engine, const struct decree_value *command)
 {
-    struct engine_members *members = engine->members;
     struct decree_members configuration;
     struct membership checked;
 
-    members->took_effect = configuration_decode(command->data, command->size, &configuration) ==
-                               0 &&
-                           configuration.epoch == members->applied_epoch + 1 &&
-                           configuration_check(&configuration, engine->self, &checked) == 0;
-    if (members->took_effect)
+    engine->view.took_effect = configuration_decode(command->data, command->size, &configuration) ==
+                                   0 &&
+                               configuration.epoch == engine->view.applied_epoch + 1 &&
+                               configuration_check(&configuration, engine->view.self, &checked) ==
+                                   0;
+    if (engine->view.took_effect)
         members_apply(engine, &configuration);
 }
 
@@ -107,26 +78,24 @@ void members_on_load(struct engine *engine)
 {
     struct decree_members configuration;
 
-    if (engine->members == NULL)
-        return;
-    decree_paxos_members(engine->paxos, &configuration);
+    decree_paxos_members(engine->log.paxos, &configuration);
     members_apply(engine, &configuration);
 }
 
-/* Returns true while the folder may be an old copy (engine_marks.h), or an emptied one: neither the roster nor a
+/* Returns true while the folder may be an old copy (marks.h), or an emptied one: neither the roster nor a
  * peer has accepted it. */
-static bool members_is_unconfirmed(const struct engine_members *members)
+static bool members_is_unconfirmed(const struct engine *engine)
 {
-    const struct standing *standing = &members->standing;
+    const struct standing *standing = &engine->view.standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
-    if (!members->marks.answers)
+    if (!engine->marks.answers)
         return true;
-    if (self == NULL || self->folder == members->config.folder || !standing->fresh ||
+    if (self == NULL || self->folder == engine->view.folder || !standing->fresh ||
         standing->roster.count == 1)
         return false;
-    for (uint32_t i = 0; i < members->peer_count; i++)
-        if (peers_is_partner(members, &members->peers[i]))
+    for (uint32_t i = 0; i < engine->peers.count; i++)
+        if (peers_is_partner(&engine->peers, &engine->peers.all[i]))
             return false;
     return true;
 }
@@ -134,306 +103,391 @@ static bool members_is_unconfirmed(const struct engine_members *members)
 /* The registers need no peer to promise, to vote for an outside proposer, or to read with a quorum of one. */
 static void members_update_registers(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-    const struct roster *roster = &members->standing.roster;
+    const struct roster *roster = &engine->view.standing.roster;
 
-    members->registers_wait = members_is_unconfirmed(members);
-    engine_registers_set_members(engine, members->registers_wait ? NULL : roster);
+    engine->registers_wait = members_is_unconfirmed(engine);
+    register_core_set_members(&engine->registers, engine->registers_wait ? NULL : roster);
+}
+
+/* Follows each change of the peers, or of their greetings. */
+static void members_update_level(struct engine *engine)
+{
+    decree_node_id member;
+
+    engine->view.level = peers_level(&engine->peers, &member);
 }
 
 /* Passes the latest roster on to all that depend on it. */
 static void members_spread_roster(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-    const struct roster *roster = &members->standing.roster;
-    const struct roster_member *self = roster_find(roster, engine->self);
+    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster_member *self = roster_find(roster, engine->view.self);
 
-    members->new_roster = false;
+    engine->new_roster = false;
     members_update_registers(engine);
-    peers_follow_roster(engine);
-    members_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
-    if (members->standing.recovering)
+    engine->view.seats = roster_seat_bit(engine->view.self) | peers_follow_roster(&engine->peers);
+    engine->abilities.loading &= engine->view.seats;
+    members_update_level(engine);
+    engine_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
+    if (engine->view.standing.recovering)
         return;
-    if (roster_has_dismissed(roster, engine->self))
-        members_end(engine, ENGINE_FATE_REMOVED, 0);
-    else if (self != NULL && self->folder != 0 && self->folder != members->config.folder)
-        members_end(engine,
-                    members->config.is_volatile || engine_is_blank(engine) ? ENGINE_FATE_EMPTIED
-                                                                           : ENGINE_FATE_FOREIGN,
-                    0);
+    if (roster_has_dismissed(roster, engine->view.self))
+        engine_end(engine, (struct ending){.fate = ENGINE_FATE_REMOVED});
+    else if (self != NULL && self->folder != 0 && self->folder != engine->view.folder)
+        engine_end(engine,
+                   (struct ending){.fate = engine->view.is_volatile || members_is_blank(engine)
+                                               ? ENGINE_FATE_EMPTIED
+                                               : ENGINE_FATE_FOREIGN});
 }
 
 /* The former voters leave when the move ends. So a voter reports its part as done only when it has the log
  * up to the change and the registers, and both are durable. */
 static void members_check_moved(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-    const struct roster *roster = &members->standing.roster;
+    const struct roster *roster = &engine->view.standing.roster;
 
-    if ((roster->flags & ROSTER_MOVING) == 0 || members->moved_era == roster->era ||
-        members->applied_epoch != roster->epoch || members->new_roster)
+    if ((roster->flags & ROSTER_MOVING) == 0 || engine->moved_era == roster->era ||
+        engine->view.applied_epoch != roster->epoch || engine->new_roster)
         return;
-    if (members->applied_lsn == 0)
-        members->applied_lsn = engine_sync_decided(engine);
-    if (members->applied_lsn == 0 || engine->persisted < members->applied_lsn ||
-        !engine_registers_have_moved(engine))
+    if (engine->applied_lsn == 0)
+        engine->applied_lsn = members_sync_decided(engine);
+    if (engine->applied_lsn == 0 || engine->view.persisted < engine->applied_lsn ||
+        (engine->registers.core != NULL && !registers_have_moved(engine->registers.core)))
         return;
-    members->moved_era = roster->era;
-    members->has_news = members->due = true;
+    engine->moved_era = roster->era;
+    engine->out.wants |= WANT_TURN | WANT_GREETINGS;
+}
+
+void members_check_twin(struct engine *engine)
+{
+    uint64_t twin = paxos_twin(engine->log.paxos);
+
+    if (twin == 0 || !engine->view.has_roster || engine->view.standing.recovering)
+        return;
+    engine->view.machine_slot = UINT64_MAX; /* the machine gets no further command */
+    engine_end(engine, (struct ending){.fate = engine->view.is_volatile ? ENGINE_FATE_EMPTIED
+                                                                        : ENGINE_FATE_OUTDATED,
+                                       .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
+}
+
+/* The standing remembers the answer, so a member that is down later does not matter. */
+bool members_know_sums(struct engine *engine)
+{
+    bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
+
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        const struct peer *peer = &engine->peers.all[i];
+
+        if (peers_is_partner(&engine->peers, peer) && peer->greeting.level < FEATURES_0_3)
+            know = false;
+    }
+    if (know != engine->view.standing.saves_sums)
+        engine->out.wants |= WANT_SAVE;
+    engine->view.standing.saves_sums = know;
+    return know;
+}
+
+/* ---- the lists of register/catch_up.h ---- */
+
+static bool members_list_for(const struct engine *engine, const struct peer *peer)
+{
+    return engine->registers.core != NULL && !engine->config.without_catch_up &&
+           peers_is_partner(&engine->peers, peer) && peer->state == PEER_RECOGNISED &&
+           peer->greeting.level >= FEATURES_0_3 && peer->greeting.has_registers;
+}
+
+static void members_send_lists(struct engine *engine, struct decree_registers *core)
+{
+    if (core->losses > engine->losses_reported)
+        engine_report(engine, ENGINE_EVENT_VERSIONS_LOST, 0,
+                      core->losses - engine->losses_reported);
+    engine->losses_reported = core->losses;
+    catch_up_tick(core, engine->view.now_ns);
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        const struct peer *peer = &engine->peers.all[i];
+        struct decree_value *note;
+
+        if (!members_list_for(engine, peer) || !peers_progress(&engine->peers, peer->id).heard)
+            continue;
+        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL)
+            engine_send_now(engine, note_pack(peer->id, note));
+    }
+}
+
+struct engine_progress engine_progress(const struct engine *engine, decree_node_id member)
+{
+    struct engine_progress progress = peers_progress(&engine->peers, member);
+    const struct decree_registers *core = engine->registers.core;
+    bool is_self = member == engine->view.self;
+
+    if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
+        struct catch_up_progress lists = catch_up_progress(core, member);
+
+        progress.registers_behind = lists.behind;
+        progress.registers_are_late = lists.is_late;
+        progress.registers_lost = is_self ? core->losses : 0;
+    }
+    return progress;
 }
 
 /* ---- messages ---- */
 
-bool members_takes_part(const struct engine_members *members)
+static void members_on_greeting(struct engine *engine, decree_node_id from,
+                                const struct greeting *greeting, const struct roster *roster)
 {
-    return members->repair == NULL && members->applied.self != DECREE_MEMBERS_MAX;
+    struct peer *peer = greet_receive(&engine->peers, from, greeting, roster,
+                                      members_is_blank(engine));
+
+    if (peer != NULL && roster->count > 0)
+        members_learn(engine, roster);
+    if (peer != NULL && greet_recognise(&engine->peers, peer) && greeting->can_load &&
+        peer->is_member)
+        engine->abilities.loading |= roster_seat_bit(from);
+    members_update_level(engine);
 }
 
-/* These messages promise nothing and count in no quorum. */
-static bool members_is_about_the_past(const struct decree_message *message)
+void members_on_note(struct engine *engine, const struct decree_message *message)
 {
-    return message->type == DECREE_CATCH_UP || message->type == DECREE_DECISION ||
-           message->type == DECREE_CHECKPOINT || message->type == DECREE_CHECKPOINT_ASK ||
-           message->type == DECREE_SURVEY || message->type == DECREE_SURVEY_ASK;
-}
+    const struct decree_value *bytes = note_unpack(message);
+    const struct peer *peer = peers_find(&engine->peers, message->from);
+    struct samples_note samples;
+    struct greeting greeting;
 
-static bool members_is_silent(const struct engine_members *members)
-{
-    return members->fate != ENGINE_FATE_NONE || members->standing.recovering;
-}
-
-bool members_may_send(const struct engine *engine, const struct peer_message *message)
-{
-    struct engine_members *members = engine->members;
-
-    if (members_is_silent(members))
-        return false;
-    if (peer_message_is_greeting(message))
-        return true;
-    return members->marks.has_heard &&
-           peers_is_partner(members, peers_find(members, peer_message_to(message))) &&
-           (message->protocol != PEER_PAXOS || members_takes_part(members) ||
-            members_is_about_the_past(message->u.paxos));
-}
-
-static bool members_receive_paxos(struct engine *engine, const struct decree_message *message)
-{
-    struct engine_members *members = engine->members;
-    bool takes_part = members_takes_part(members);
-
-    if (message->type == DECREE_SURVEY_ASK)
-        survey_on_ask(engine, message);
-    else if (message->type == DECREE_SURVEY)
-        survey_on_answer(engine, message);
-    else if (message->type == DECREE_CATCH_UP &&
-             follow_lacks_base(members, message->from, message->slot))
-        engine_transfer_offer_base(engine, message->from);
-    else if (message->type == DECREE_DECISION &&
-             (!takes_part || !membership_has(&members->applied, message->from)))
-        follow_on_decision(engine, message);
-    else
-        return takes_part || members_is_about_the_past(message);
-    return false;
-}
-
-bool members_receive(struct engine *engine, const struct peer_message *message)
-{
-    struct engine_members *members = engine->members;
-    struct engine_peer *peer;
-
-    if (members_is_silent(members) || peer_message_to(message) != engine->self)
-        return false;
-    if (peer_message_is_greeting(message) && engine_catch_up_receive(engine, message->u.paxos))
-        return false;
-    if (peer_message_is_greeting(message)) {
-        if (!compare_on_note(engine, message->u.paxos))
-            greet_on_message(engine, message->u.paxos);
-        if (members->new_roster)
-            members_spread_roster(engine);
-        marks_hear(engine);
-        members_save(engine); /* the node may be closed before its next turn */
-        return false;
+    assert(!engine->view.is_busy);
+    if (note_is_of_registers(bytes)) {
+        if (!members_list_for(engine, peer))
+            return;
+        catch_up_on_note(engine->registers.core, peer->id, peer->greeting.mark.run, bytes,
+                         engine->view.now_ns);
+        engine->registers.stepped = true;
+        return;
     }
-    peer = peers_find(members, peer_message_from(message));
-    if (peer != NULL && message->protocol == PEER_PAXOS &&
-        message->u.paxos->type == DECREE_HEARTBEAT)
-        peers_on_heartbeat(engine, peer, message->u.paxos);
-    if (!members->marks.has_heard || !peers_is_partner(members, peer))
-        return false;
-    if (message->protocol == PEER_REGISTER && message->u.reg->type == DECREE_REGISTER_ACCEPTED)
-        marks_on_vote(engine, peer, message->u.reg->first, message->u.reg->next);
-    if (message->protocol != PEER_PAXOS)
-        return true;
-    if (marks_travel_with(message->u.paxos->type))
-        marks_on_vote(engine, peer, message->u.paxos->last, message->u.paxos->age_ns);
-    return members_receive_paxos(engine, message->u.paxos);
+    if (engine->config.compares && samples_decode(bytes, &samples))
+        compare_on_note(&engine->compare, message->from, &samples);
+    else if (greeting_decode(bytes, &greeting, &engine->scratch))
+        members_on_greeting(engine, message->from, &greeting, &engine->scratch);
+    engine_carry_out(engine);
+    if (engine->new_roster)
+        members_spread_roster(engine);
+    peers_hear(&engine->peers);
+    engine_save_standing(engine); /* the node may be closed before its next turn */
+}
+
+void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat)
+{
+    if (!peers_on_heartbeat(&engine->peers, heartbeat))
+        return;
+    members_update_level(engine);
+    if (engine->view.standing.roster.identity != 0) {
+        engine_report(engine, ENGINE_EVENT_PEER_OLD_RELEASE, heartbeat->from, 0);
+    } else if (engine->view.standing.fresh) {
+        engine->view.standing.fresh = false;
+        engine->out.wants |= WANT_TURN | WANT_SAVE;
+    }
 }
 
 /* ---- turns ---- */
 
-uint64_t members_wake_at(const struct engine *engine)
-{
-    const struct engine_members *members = engine->members;
-    uint64_t marks_ns;
-
-    if (members == NULL || members->fate != ENGINE_FATE_NONE)
-        return UINT64_MAX;
-    if (members->due)
-        return engine->now_ns;
-    marks_ns = marks_wake_at(engine);
-    return marks_ns < members->tick_ns ? marks_ns : members->tick_ns;
-}
-
 /* The first leader proposes the first roster at once: until then, folders are not recognised after a restart. */
 static void members_check_first_leader(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
     struct decree_status status;
 
-    if (members->standing.roster.identity != 0 || members->has_led)
+    if (engine->view.standing.roster.identity != 0 || engine->has_led)
         return;
-    decree_paxos_status(engine->paxos, &status);
+    decree_paxos_status(engine->log.paxos, &status);
+    engine->has_led = status.leading;
     if (status.leading)
-        members->has_led = members->due = true;
+        engine->out.wants |= WANT_TURN;
+}
+
+static uint64_t members_later_incarnation(const struct engine *engine, uint64_t of_log)
+{
+    uint64_t of_registers = engine->registers.core == NULL
+                                ? 0
+                                : registers_incarnation(engine->registers.core);
+
+    return of_log > of_registers ? of_log : of_registers;
 }
 
 /* A long start takes further incarnations (paxos/numbers.h). The bound stays far ahead of them. */
 static void members_raise_start_bound(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-    uint64_t of_log = paxos_last_incarnation(engine->paxos);
-    uint64_t of_registers = engine_registers_incarnation(engine);
-    uint64_t incarnation = of_log > of_registers ? of_log : of_registers;
+    uint64_t incarnation = members_later_incarnation(engine,
+                                                     paxos_last_incarnation(engine->log.paxos));
 
-    if (incarnation + STANDING_STARTS / 2 < members->standing.start_bound)
+    if (incarnation + STANDING_STARTS / 2 < engine->view.standing.start_bound)
         return;
-    members->standing.start_bound = incarnation + STANDING_STARTS;
-    members->unsaved = true;
+    engine->view.standing.start_bound = incarnation + STANDING_STARTS;
+    engine->out.wants |= WANT_SAVE;
+}
+
+static void members_report_peers(struct engine *engine)
+{
+    engine->out.wants &= ~(uint32_t)WANT_PEERS;
+    engine_report(engine, ENGINE_EVENT_PEERS, 0, 0);
+}
+
+/* The doubt ends when all that the repair has taken over is durable. */
+static void members_repair(struct engine *engine)
+{
+    struct standing *standing = &engine->view.standing;
+
+    if (engine->repair.end == 0)
+        repair_turn(&engine->repair);
+    engine_carry_out(engine);
+    if (engine->repair.end != 0 && engine->repaired_lsn == 0)
+        engine->repaired_lsn = members_sync_decided(engine);
+    if (engine->repaired_lsn == 0 || engine->view.persisted < engine->repaired_lsn)
+        return;
+    repair_finish(&engine->repair);
+    engine->keeps_files = standing->diverged != 0;
+    standing->diverged = 0;
+    standing->doubt = 0;
+    standing->recovering = engine->view.is_repairing = false;
+    engine->out.wants |= WANT_GREETINGS | WANT_SAVE;
+    engine_report(engine, engine->repair.end, 0, engine->view.applied);
+}
+
+/* What this node reports of itself. */
+static struct greeting members_describe(const struct engine *engine)
+{
+    const struct view *view = &engine->view;
+
+    return (struct greeting){.level = FEATURES_OWN,
+                             .can_load = view->can_load,
+                             .has_registers = engine->registers.core != NULL,
+                             .is_fresh = view->standing.fresh,
+                             .is_volatile = view->is_volatile,
+                             .lacks_base = view->lacks_base,
+                             .wants_renewal = view->is_repairing &&
+                                              repair_wants_renewal(&engine->repair),
+                             .identity = view->standing.roster.identity,
+                             .former = view->standing.roster.former,
+                             .epoch = view->standing.roster.epoch,
+                             .applied_epoch = view->applied_epoch,
+                             .applied = view->applied,
+                             .moved_era = engine->moved_era,
+                             .folder = view->folder,
+                             .doubt = view->standing.doubt,
+                             .mark = marks_own(&engine->marks),
+                             .contact = view->contact};
+}
+
+static void members_compare(struct engine *engine)
+{
+    scrubber_turn(&engine->scrubber, engine->counters.decisions);
+    engine_carry_out(engine);
+    if (engine->view.now_ns < engine->compare.sample_ns || engine->view.fate != ENGINE_FATE_NONE)
+        return;
+    if (engine->view.standing.roster.identity != 0)
+        (void)members_know_sums(engine);
+    compare_turn(&engine->compare);
+    engine_carry_out(engine);
+}
+
+static void members_step_parts(struct engine *engine)
+{
+    struct greeting own = members_describe(engine);
+
+    greet_turn(&engine->peers, &own);
+    engine_carry_out(engine);
+    if (engine->registers.core != NULL)
+        members_send_lists(engine, engine->registers.core);
+    if (!transfer_is_moving(&engine->transfer))
+        follow_turn(&engine->follow);
+    engine_carry_out(engine);
+    steward_turn(&engine->steward, &own);
+    if (engine->config.compares && !engine->view.standing.recovering)
+        members_compare(engine);
 }
 
 void members_turn(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-
-    if (members == NULL || members->fate != ENGINE_FATE_NONE)
+    if (engine->view.fate != ENGINE_FATE_NONE)
         return;
-    marks_turn(engine);
+    marks_turn(&engine->marks);
     members_check_moved(engine);
     members_check_first_leader(engine);
-    if (members->repair == NULL && engine->now_ns < members_wake_at(engine))
+    if (!engine->view.is_repairing && engine->view.now_ns < members_wake_at(engine))
         return;
-    members->due = false;
-    if (members->new_roster)
+    engine->out.wants &= ~(uint32_t)WANT_TURN;
+    if (engine->new_roster)
         members_spread_roster(engine);
-    if (members->registers_wait && !members_is_unconfirmed(members))
+    if (engine->registers_wait && !members_is_unconfirmed(engine))
         members_update_registers(engine);
-    if (engine->now_ns >= members->tick_ns) {
-        members->tick_ns = engine->now_ns + members->heartbeat_ns;
-        peers_tick(engine);
-        marks_hear(engine);
+    if (engine->view.now_ns >= engine->tick_ns) {
+        engine->tick_ns = engine->view.now_ns + engine->view.heartbeat_ns;
+        peers_tick(&engine->peers);
+        peers_hear(&engine->peers);
         members_raise_start_bound(engine);
     }
-    if (members->new_peers)
-        members_report(engine, ENGINE_EVENT_PEERS, 0, 0);
-    members->new_peers = false;
-    if (members->repair != NULL)
-        repair_turn(engine);
-    greet_turn(engine);
-    engine_catch_up_turn(engine);
-    follow_turn(engine);
-    change_turn(engine);
-    compare_turn(engine);
-    members_save(engine);
+    if ((engine->out.wants & WANT_PEERS) != 0)
+        members_report_peers(engine);
+    if (engine->view.is_repairing)
+        members_repair(engine);
+    members_step_parts(engine);
+    engine_save_standing(engine);
 }
 
-/* ---- open, start, close ---- */
+/* ---- the start ---- */
 
-int members_open(struct engine *engine, const struct engine_members_config *config)
+void members_open(struct engine *engine, const struct engine_members_config *config)
 {
-    struct engine_members *members = malloc(sizeof(*members));
-    const struct decree_config *core = paxos_config(engine->paxos);
+    const struct decree_config *core = paxos_config(engine->log.paxos);
+    struct view *view = &engine->view;
 
-    if (members == NULL)
-        return DECREE_NOMEM;
-    memset(members, 0, offsetof(struct engine_members, peers));
-    engine->members = members;
-    engine->machine_slot = config->machine_slot;
-    members->config = *config;
-    members->contact = *config->contact;
-    members->standing = *config->standing;
-    members->heartbeat_ns = core->heartbeat_every_ns;
-    members->election_ns = core->suspect_after_ns;
-    prng_init(&members->prng, ~core->seed ^ config->folder);
-    members->run = prng_next(&members->prng) | 1;
+    engine->config = *config;
+    engine->tick_ns = 0;
+    prng_init(&engine->prng, ~core->seed ^ config->folder);
+    engine->steward.saves_slots = config->saves_slots;
+    engine->steward.may_promote = config->may_promote;
+    engine->steward.context = config->context;
+    view->has_roster = true;
+    view->is_volatile = config->is_volatile;
+    view->lacks_base = config->lacks_base;
+    view->machine_slot = config->machine_slot;
+    view->run = prng_next(&engine->prng) | 1;
+    view->folder = config->folder;
+    view->heartbeat_ns = core->heartbeat_every_ns;
+    view->election_ns = core->suspect_after_ns;
+    view->contact = *config->contact;
+    view->standing = *config->standing;
+    view->is_repairing = view->standing.doubt != 0 || view->standing.recovering;
     members_on_load(engine);
-    return members->standing.doubt != 0 || members->standing.recovering ? repair_open(engine) : 0;
+    if (view->is_repairing)
+        repair_begin(&engine->repair);
 }
 
-int engine_prepare(struct engine *engine, struct journal_members *ret_members)
+int members_prepare(struct engine *engine, struct journal_members *ret_members)
 {
-    struct engine_members *members = engine->members;
-    struct standing *standing = &members->standing;
-    uint64_t incarnation = engine_registers_incarnation(engine);
+    struct standing *standing = &engine->view.standing;
     struct decree_status status;
+    uint64_t incarnation;
 
-    assert(!engine->started);
-    engine_apply_all_restored(engine);
-    if (standing->recovering && !repair_can_recover(engine))
+    if (standing->recovering && !repair_can_recover(&engine->repair))
         return DECREE_CORRUPT;
-    marks_prepare(engine);
-    paxos_skip_incarnations(engine->paxos, standing->doubt);
-    decree_paxos_status(engine->paxos, &status);
-    if (status.incarnation > incarnation)
-        incarnation = status.incarnation;
+    marks_prepare(&engine->marks, &engine->config.numbers, engine->lsns.appended);
+    paxos_skip_incarnations(engine->log.paxos, standing->doubt);
+    decree_paxos_status(engine->log.paxos, &status);
+    incarnation = members_later_incarnation(engine, status.incarnation);
     *ret_members = (struct journal_members){.contents = NULL};
     if (incarnation + 1 >= standing->start_bound)
         standing->start_bound = incarnation + STANDING_STARTS;
     else if (!standing->recovering)
         return 0;
-    *ret_members = members_to_keep(standing);
-    members->unsaved = false;
+    *ret_members = engine_standing_to_keep(engine);
+    engine->out.wants &= ~(uint32_t)WANT_SAVE;
     return ret_members->contents == NULL ? DECREE_NOMEM : 0;
 }
 
 void members_start(struct engine *engine)
 {
-    struct engine_members *members = engine->members;
-
-    members->started_ns = engine->now_ns;
-    members->recent[0] = members->recent[1] = engine->applied;
+    engine->view.started_ns = engine->view.now_ns;
+    engine->peers.recent[0] = engine->peers.recent[1] = engine->view.applied;
     members_spread_roster(engine);
-    marks_start(engine);
+    marks_start(&engine->marks, &engine->config.numbers);
+    peers_hear(&engine->peers);
     members_update_registers(engine);
-    members->new_peers = false;
-    members_report(engine, ENGINE_EVENT_PEERS, 0, 0);
-}
-
-void members_close(struct engine *engine)
-{
-    if (engine->members == NULL)
-        return;
-    change_close(engine);
-    repair_close(engine);
-    free(engine->members);
-    engine->members = NULL;
-}
-
-const struct roster *engine_roster(const struct engine *engine)
-{
-    return &engine->members->standing.roster;
-}
-
-bool engine_takes_part(const struct engine *engine)
-{
-    return engine->members == NULL || members_takes_part(engine->members);
-}
-
-enum engine_fate engine_fate(const struct engine *engine)
-{
-    return engine->members == NULL ? ENGINE_FATE_NONE : engine->members->fate;
-}
-
-struct engine_recovery engine_recovery(const struct engine *engine)
-{
-    return engine->members->recovery;
+    members_report_peers(engine);
 }

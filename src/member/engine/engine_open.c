@@ -1,125 +1,36 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_open.c -- opens, restores, starts and closes an engine; its sinks, and the functions that
- * return its state. */
-#include <assert.h>
-#include <stdlib.h>
-
+/* engine_open.c -- opens, restores, starts and closes an engine; and the functions that return its state. */
 #include "engine_inside.h"
 
-#define PROPOSALS_MAX_DEFAULT 4096u
-#define READS_MAX_DEFAULT 8192u
+#include <stdlib.h>
+
+#include "engine_cores.h"
+#include "registers_core.h"
+
 #define ROUND_TRIP_FIRST_NS UINT64_C(100000) /* the first bucket, as in etcd */
 #define ROUND_TRIP_BOUNDS 16u
 
-/* ---- sinks ---- */
+/* ---- open and close ---- */
 
-/* May be called during append(), so it only notes the lsn. The next turn reports it to the core. */
-static void engine_on_persisted(void *context, decree_lsn lsn)
+/* This is all that the parts know of each other. */
+static void engine_connect_parts(struct engine *engine)
 {
-    struct engine *engine = context;
-
-    assert(lsn >= engine->persisted);
-    engine->persisted = lsn;
-}
-
-static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
-                              uint32_t count)
-{
-    struct decree_event event = {.type = DECREE_EVENT_FETCHED};
-    const struct engine *engine = context;
-
-    if (count == 0) {
-        /* A checkpoint is expensive, and another member may still have the slots. */
-        if ((engine->asking_again & engine_member_bit(to)) != 0)
-            engine_transfer_offer(context, to);
-        return;
-    }
-    event.u.fetched.to = to;
-    event.u.fetched.pvalues = pvalues;
-    event.u.fetched.count = count;
-    (void)engine_step(context, &event); /* no room: the peer asks again */
-}
-
-static void engine_on_trouble(void *context, int system_errno, const char *what)
-{
-    struct engine *engine = context;
-
-    if (engine->hooks.on_trouble != NULL)
-        engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
-}
-
-static void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
-{
-    engine_checkpoint_written(context, bytes, error, what);
-}
-
-static void engine_on_checkpoint_read(void *context, decree_node_id to,
-                                      const struct journal_piece *piece)
-{
-    engine_transfer_send(context, to, piece);
-}
-
-static void engine_on_peer_message(void *context, const struct peer_message *message)
-{
-    struct engine *engine = context;
-
-    if (engine->members != NULL && !members_receive(engine, message))
-        return;
-    if (message->protocol == PEER_PAXOS && (message->u.paxos->type == DECREE_CHECKPOINT ||
-                                            message->u.paxos->type == DECREE_CHECKPOINT_ASK))
-        engine_transfer_on_message(engine, message->u.paxos);
-    else if (message->protocol == PEER_PAXOS)
-        engine_on_message(engine, message->u.paxos);
-    else if (message->protocol == PEER_REGISTER)
-        engine_registers_on_message(engine, message->u.reg);
-    else
-        engine->counters.messages_foreign++;
-}
-
-static void engine_on_unreachable(void *context, decree_node_id peer)
-{
-    struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE, .u.unreachable = peer};
-
-    peers_on_unreachable(context, peer);
-    engine_step_surely(context, &event);
-}
-
-/* ---- open, restore, start, close ---- */
-
-static int engine_allocate_waiters(struct engine *engine)
-{
-    engine->proposals = calloc(engine->proposals_max, sizeof(*engine->proposals));
-    engine->reads = calloc(engine->reads_max, sizeof(*engine->reads));
-    if (engine->proposals == NULL || engine->reads == NULL)
-        return DECREE_NOMEM;
-    for (uint32_t i = 0; i < engine->reads_max; i++)
-        engine->reads[i].next_free = i + 1 < engine->reads_max ? i + 1 : NO_PLACE;
-    return 0;
-}
-
-static void engine_free(struct engine *engine)
-{
-    compare_close(engine);
-    members_close(engine);
-    engine_registers_close(engine->registers);
-    decree_paxos_close(engine->paxos);
-    free(engine->proposals);
-    free(engine->reads);
-    free(engine);
-}
-
-uint32_t engine_member_bit(decree_node_id id)
-{
-    return UINT32_C(1) << roster_seat(id);
-}
-
-static uint32_t engine_member_set(const struct decree_config *core)
-{
-    uint32_t members = 0;
-
-    for (uint32_t i = 0; i < core->member_count; i++)
-        members |= engine_member_bit(core->members[i]);
-    return members;
+#define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
+    CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver), CONNECT(transfer);
+    CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
+#undef CONNECT
+    engine->log.view = engine->registers.view = &engine->view;
+    engine->registers.lsns = &engine->lsns;
+    engine->marks.log = engine->follow.log = engine->steward.log = engine->repair.log =
+        &engine->log;
+    engine->marks.registers = engine->repair.registers = &engine->registers;
+    engine->peers.marks = &engine->marks;
+    engine->follow.peers = engine->compare.peers = engine->steward.peers = engine->repair.peers =
+        &engine->peers;
+    engine->steward.prng = engine->repair.prng = &engine->prng;
+    engine->saver.machine = engine->transfer.machine = &engine->machine;
+    engine->transfer.loader = &engine->loader;
+    engine->scrubber.checks = &engine->compare.checks;
 }
 
 /* The log begins with the founders, whoever is a member now. ids has room for all. */
@@ -141,135 +52,137 @@ static int engine_open_registers(struct engine *engine, const struct engine_conf
     struct decree_registers_config registers = *config->registers;
 
     if (config->members != NULL) {
-        registers.self = engine->self;
-        registers.members = &engine->self;
+        registers.self = engine->view.self;
+        registers.members = &engine->view.self;
         registers.member_count = 1;
         registers.prepare_quorum = registers.vote_quorum = 0;
     }
-    return engine_registers_open(&engine->registers, &registers);
+    return register_core_open(&engine->registers, &registers);
 }
 
-static int engine_open_parts(struct engine *engine, const struct engine_config *config,
-                             const struct decree_config *core)
+static int engine_open_cores(struct engine *engine, const struct engine_config *config)
 {
-    int error = config->members != NULL && roster_added_in(core->self) != 0
-                    ? decree_paxos_open_guest(&engine->paxos, core)
-                    : decree_paxos_open(&engine->paxos, core);
+    struct decree_config core = config->core;
+    decree_node_id founders[DECREE_MEMBERS_MAX];
+    int error;
 
-    if (error == 0)
-        error = engine_allocate_waiters(engine);
-    if (error == 0 && config->registers != NULL)
-        error = engine_open_registers(engine, config);
-    if (error == 0 && config->members != NULL)
-        error = members_open(engine, config->members);
-    if (error == 0 && config->members != NULL)
-        error = compare_open(engine);
-    return error;
+    if (config->members != NULL)
+        engine_set_founders(&core, config->members->standing, founders);
+    engine->view.self = core.self;
+    for (uint32_t i = 0; i < core.member_count; i++)
+        engine->view.seats |= roster_seat_bit(core.members[i]);
+    error = log_core_open(&engine->log, &core,
+                          config->members != NULL && roster_added_in(core.self) != 0);
+    engine->transfer.paxos = engine->log.paxos;
+    return error != 0 || config->registers == NULL ? error : engine_open_registers(engine, config);
+}
+
+static void engine_free(struct engine *engine)
+{
+    repair_release(&engine->repair);
+    register_core_close(&engine->registers);
+    log_core_close(&engine->log);
+    free(engine);
 }
 
 int engine_open(struct engine **ret_engine, const struct engine_config *config)
 {
     struct engine *engine = calloc(1, sizeof(*engine));
-    struct decree_config core = config->core;
-    decree_node_id founders[DECREE_MEMBERS_MAX];
     int error;
 
     assert(config->machine.apply != NULL);
     if (engine == NULL)
         return DECREE_NOMEM;
-    if (config->members != NULL)
-        engine_set_founders(&core, config->members->standing, founders);
-    if (core.proposals_max == 0)
-        core.proposals_max = PROPOSALS_MAX_DEFAULT;
-    if (core.reads_max == 0)
-        core.reads_max = READS_MAX_DEFAULT;
-    engine->self = core.self;
-    engine->proposals_max = core.proposals_max;
-    engine->reads_max = core.reads_max;
+    engine_connect_parts(engine);
+    engine_connect_sinks(engine);
     engine->machine = config->machine;
-    engine->vote_bytes_max = config->vote_bytes_max;
-    engine->peers = engine_member_set(&core);
-    engine->loading_peers = config->machine.load_begin == NULL ? 0
-                                                               : engine_member_bit(engine->self);
     engine->hooks = config->hooks;
-    engine->wake_at_ns = UINT64_MAX;
+    engine->log.vote_bytes_max = config->vote_bytes_max;
+    engine->view.level = FEATURES_OWN;
+    engine->tick_ns = engine->marks.wake_ns = engine->registers.wake_at_ns = UINT64_MAX;
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
         histogram_init(&engine->round_trips[i], ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
-    engine->journal_sink = (struct journal_sink){engine,
-                                                 engine_on_persisted,
-                                                 engine_on_fetched,
-                                                 engine_on_trouble,
-                                                 engine_on_checkpointed,
-                                                 engine_on_checkpoint_read};
-    engine->transport_sink = (struct transport_sink){engine, engine_on_peer_message,
-                                                     engine_on_unreachable};
-    error = engine_open_parts(engine, config, &core);
+    error = engine_open_cores(engine, config);
     if (error != 0) {
         engine_free(engine);
         return error;
     }
+    if (config->machine.load_begin != NULL)
+        engine->abilities.loading = roster_seat_bit(engine->view.self);
+    if (config->members != NULL)
+        members_open(engine, config->members);
     *ret_engine = engine;
     return 0;
 }
 
-static void engine_lose_waiter(struct waiter *place)
-{
-    struct waiter waiter = *place;
-
-    place->done = NULL;
-    if (waiter.done != NULL)
-        waiter.done(waiter.argument, DECREE_LOST, 0, NULL);
-}
-
-void engine_lose_dropped(struct engine *engine)
-{
-    uint64_t last = decree_paxos_last_sequence(engine->paxos);
-    uint64_t first = last < engine->proposals_max ? 1 : last - engine->proposals_max + 1;
-
-    for (uint64_t sequence = first; sequence <= last; sequence++) {
-        struct waiter *place = &engine->proposals[sequence & (engine->proposals_max - 1)];
-
-        if (place->done == NULL || place->sequence != sequence ||
-            decree_paxos_is_open(engine->paxos, sequence))
-            continue;
-        engine->proposals_open--;
-        engine_lose_waiter(place);
-    }
-}
-
 void engine_abandon(struct engine *engine)
 {
-    uint64_t sequence = decree_paxos_last_sequence(engine->paxos) + 1;
-
-    assert(!engine->busy);
-    engine->busy = true; /* completions must not make new requests */
-    for (uint32_t i = 0; i < engine->proposals_max; i++)
-        engine_lose_waiter(&engine->proposals[(sequence + i) & (engine->proposals_max - 1)]);
-    for (uint32_t i = 0; i < engine->reads_max; i++)
-        engine_lose_waiter(&engine->reads[i]);
-    engine_registers_close(engine->registers);
-    engine->registers = NULL;
-    engine->proposals_open = engine->reads_open = 0;
-    if (engine->members != NULL)
-        change_close(engine);
-    engine->busy = false;
+    assert(!engine->view.is_busy);
+    engine->view.is_busy = true; /* completions must not make new requests */
+    log_core_lose_all(&engine->log);
+    register_core_close(&engine->registers);
+    steward_lose_all(&engine->steward);
+    engine->view.is_busy = false;
 }
 
 void engine_close(struct engine *engine)
 {
     if (engine == NULL)
         return;
-    engine_checkpoint_abandon(engine);
-    engine_transfer_abandon(engine);
-    engine_loader_drop(&engine->loader, &engine->machine);
+    saver_abandon(&engine->saver);
+    transfer_abandon(&engine->transfer);
+    loader_drop(&engine->loader, &engine->machine);
     engine_abandon(engine);
     engine_free(engine);
 }
 
-void engine_set_now(struct engine *engine, uint64_t now_ns)
+/* ---- the start ---- */
+
+struct engine_numbers engine_numbers_draw(uint64_t seed)
 {
-    assert(now_ns >= engine->now_ns);
-    engine->now_ns = now_ns;
+    struct engine_numbers numbers;
+    struct prng prng;
+
+    prng_init(&prng, seed);
+    numbers.sequences = prng_next(&prng) >> 16;
+    numbers.rounds = prng_next(&prng) >> 33;
+    numbers.requests = prng_next(&prng) >> 25;
+    numbers.ballots = 1 + prng_below(&prng, UINT16_MAX);
+    return numbers;
+}
+
+int engine_salvage(struct engine *engine, const struct decree_record *record)
+{
+    assert(!engine->view.is_started);
+    assert(engine->view.standing.doubt != 0);
+    if (record->type == DECREE_RECORD_BOOT)
+        marks_restore(&engine->marks, record, true);
+    return repair_salvage(&engine->repair, record);
+}
+
+void engine_salvage_end(struct engine *engine, decree_slot last_slot)
+{
+    repair_salvage_end(&engine->repair, last_slot);
+}
+
+int engine_load(struct engine *engine, const uint8_t *data, size_t size)
+{
+    return loader_add(&engine->loader, engine->log.paxos, &engine->machine, data, size);
+}
+
+int engine_load_end(struct engine *engine)
+{
+    int error = 0;
+
+    assert(!engine->view.is_started);
+    if (engine->view.machine_slot == 0 || engine->loader.slot > engine->view.machine_slot)
+        error = loader_accept(&engine->loader, &engine->machine);
+    if (error == 0)
+        error = engine_follow_loader(engine);
+    if (error == 0) /* the first records of the journal may refer to deleted ones */
+        (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_CUT);
+    loader_drop(&engine->loader, &engine->machine);
+    return error;
 }
 
 /* Applies the decisions that were restored so far. Returns false if there were none. */
@@ -277,22 +190,14 @@ static bool engine_apply_restored(struct engine *engine)
 {
     struct decree_effects effects;
 
-    decree_paxos_take(engine->paxos, &effects);
+    decree_paxos_take(engine->log.paxos, &effects);
     assert(effects.record_count == 0);
     assert(effects.message_count == 0);
-    engine->busy = true;
-    for (uint32_t i = 0; i < effects.decision_count; i++) {
-        engine_hand_out_decision(engine, &effects.decisions[i]);
-        compare_on_decision(engine, &effects.decisions[i]);
-    }
-    engine->busy = false;
+    engine->view.is_busy = true;
+    for (uint32_t i = 0; i < effects.decision_count; i++)
+        engine_apply(engine, &effects.decisions[i]);
+    engine->view.is_busy = false;
     return effects.decision_count > 0;
-}
-
-void engine_apply_all_restored(struct engine *engine)
-{
-    while (engine_apply_restored(engine))
-        continue;
 }
 
 int engine_restore(struct engine *engine, const struct decree_record *record)
@@ -300,76 +205,64 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     struct decree_event event = {.type = DECREE_EVENT_RESTORE, .u.restore = *record};
     int error;
 
-    assert(!engine->started);
+    assert(!engine->view.is_started);
     if (engine->lsns.appended == 0 && record->lsn > 1)
         lsn_map_begin(&engine->lsns, record->lsn - 1);
     lsn_map_restored(&engine->lsns, record->type == DECREE_RECORD_FOREIGN);
-    engine->persisted = engine->persisted_seen = engine->lsns.appended;
+    engine->view.persisted = engine->persisted_seen = engine->lsns.appended;
     if (record->type == DECREE_RECORD_FOREIGN)
-        return engine_registers_restore(engine, record->pvalue.command.value);
-    if (record->type == DECREE_RECORD_BOOT && engine->members != NULL)
-        marks_restore(engine, record, false);
-    engine->persisted_stepped = engine->lsns.appended - engine->lsns.foreign;
-    event.u.restore.lsn = engine->persisted_stepped;
+        return register_core_restore(&engine->registers, record->pvalue.command.value);
+    if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
+        marks_restore(&engine->marks, record, false);
+    engine->log.persisted = engine->lsns.appended - engine->lsns.foreign;
+    event.u.restore.lsn = engine->log.persisted;
     do
-        error = engine_step(engine, &event);
+        error = log_core_step(&engine->log, &event);
     while (error == DECREE_FULL && engine_apply_restored(engine));
     if (error == 0 && record->type == DECREE_RECORD_DECIDE)
         (void)engine_apply_restored(engine);
     return error;
 }
 
-int engine_load(struct engine *engine, const uint8_t *data, size_t size)
+int engine_prepare(struct engine *engine, struct journal_members *ret_members)
 {
-    return engine_loader_add(&engine->loader, engine->paxos, &engine->machine, data, size);
+    assert(!engine->view.is_started);
+    while (engine_apply_restored(engine))
+        continue;
+    return members_prepare(engine, ret_members);
 }
 
-int engine_load_end(struct engine *engine)
-{
-    struct engine_loader *loader = &engine->loader;
-    struct decree_event event = {.type = DECREE_EVENT_LOAD};
-    int error;
-
-    assert(!engine->started);
-    error = engine->machine_slot != 0 && loader->slot <= engine->machine_slot
-                ? 0
-                : engine_loader_accept(loader, &engine->machine);
-    event.u.load.data = loader->saved;
-    event.u.load.size = loader->saved_size;
-    if (error == 0)
-        error = engine_step(engine, &event);
-    if (error == 0) {
-        engine->applied = loader->slot;
-        engine->has_checkpoint = true;
-        engine_registers_cut(engine);
-        members_on_load(engine);
-        compare_on_load(engine);
-    }
-    engine_loader_drop(loader, &engine->machine);
-    return error;
-}
-
+/* A journal in memory has no place for a checkpoint. */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport)
 {
     struct decree_event event = {.type = DECREE_EVENT_START};
     struct decree_status status;
 
-    assert(!engine->started);
+    assert(!engine->view.is_started);
     assert(journal != NULL);
     assert(transport != NULL);
     engine->journal = journal;
     engine->transport = transport;
-    engine_step_surely(engine, &event);
-    engine_registers_start(engine);
-    engine->started = true;
-    decree_paxos_status(engine->paxos, &status);
-    engine->incarnation = status.incarnation;
-    if (engine->members != NULL)
+    engine->can_save = engine->machine.save_begin != NULL && journal->ops->wants_checkpoint != NULL;
+    engine->view.can_load = engine->machine.load_begin != NULL &&
+                            journal->ops->write_checkpoint != NULL;
+    log_core_step_surely(&engine->log, &event);
+    (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_START);
+    engine->view.is_started = true;
+    decree_paxos_status(engine->log.paxos, &status);
+    engine->view.incarnation = status.incarnation;
+    if (engine->view.has_roster)
         members_start(engine);
     engine_turn(engine);
 }
 
-/* ---- state ---- */
+/* ---- engine.h ---- */
+
+void engine_set_now(struct engine *engine, uint64_t now_ns)
+{
+    assert(now_ns >= engine->view.now_ns);
+    engine->view.now_ns = now_ns;
+}
 
 const struct journal_sink *engine_journal_sink(struct engine *engine)
 {
@@ -381,51 +274,167 @@ const struct transport_sink *engine_transport_sink(struct engine *engine)
     return &engine->transport_sink;
 }
 
-static uint64_t engine_earliest(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
-}
-
-uint64_t engine_wake_at(const struct engine *engine)
-{
-    if (engine->stepped || engine->persisted > engine->persisted_seen)
-        return engine->now_ns;
-    return engine_earliest(
-        engine_earliest(engine_earliest(engine->wake_at_ns, members_wake_at(engine)),
-                        engine_registers_wake_at(engine)),
-        engine_earliest(engine_checkpoint_wake_at(engine), engine_transfer_wake_at(engine)));
-}
-
-uint32_t engine_open_count(const struct engine *engine)
-{
-    return engine->proposals_open + engine->reads_open + engine_registers_open_count(engine);
-}
-
-bool engine_is_blank(const struct engine *engine)
-{
-    struct decree_status status;
-
-    decree_paxos_status(engine->paxos, &status);
-    return status.accepted == 0 && status.promised.round == 0 && engine->members->standing.fresh &&
-           engine->members->standing.doubt == 0 && engine->lsns.foreign <= status.incarnation;
-}
-
 decree_slot engine_applied(const struct engine *engine)
 {
-    return engine->applied;
+    return engine->view.applied;
 }
 
 void engine_status(const struct engine *engine, struct decree_status *ret_status)
 {
-    decree_paxos_status(engine->paxos, ret_status);
+    decree_paxos_status(engine->log.paxos, ret_status);
 }
 
 void engine_members(const struct engine *engine, struct decree_members *ret_members)
 {
-    decree_paxos_members(engine->paxos, ret_members);
+    decree_paxos_members(engine->log.paxos, ret_members);
+}
+
+const struct histogram *engine_round_trips(const struct engine *engine, decree_node_id member)
+{
+    assert(roster_seat(member) != 0);
+    return &engine->round_trips[roster_seat(member) - 1];
+}
+
+decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
+                                        uint64_t *ret_bytes)
+{
+    *ret_received = engine->transfer.received;
+    *ret_bytes = engine->transfer.bytes;
+    return engine->transfer.from;
+}
+
+uint32_t engine_open_count(const struct engine *engine)
+{
+    return engine->log.proposals_open + engine->log.reads_open + engine->registers.waiters_open +
+           engine->registers.calls_open;
 }
 
 void engine_counters(const struct engine *engine, struct engine_counters *ret_counters)
 {
     *ret_counters = engine->counters;
+    ret_counters->proposals = engine->log.proposals_made;
+    ret_counters->reads = engine->log.reads_made;
+}
+
+/* ---- engine_members.h ---- */
+
+const struct roster *engine_roster(const struct engine *engine)
+{
+    return &engine->view.standing.roster;
+}
+
+bool engine_takes_part(const struct engine *engine)
+{
+    return !engine->view.has_roster || view_takes_part(&engine->view);
+}
+
+enum engine_fate engine_fate(const struct engine *engine)
+{
+    return engine->view.fate;
+}
+
+struct engine_recovery engine_recovery(const struct engine *engine)
+{
+    return engine->repair.recovery;
+}
+
+decree_node_id engine_peer(const struct engine *engine, uint32_t index,
+                           const struct roster_contact **ret_contact)
+{
+    const struct roster_member *member;
+    const struct peer *peer;
+
+    if (index >= engine->peers.count)
+        return 0;
+    peer = &engine->peers.all[index];
+    member = roster_find(engine_roster(engine), peer->id);
+    *ret_contact = member != NULL ? &member->contact : &peer->greeting.contact;
+    return peer->id;
+}
+
+enum feature_level engine_level(const struct engine *engine, const char **ret_name)
+{
+    decree_node_id id;
+    enum feature_level level = peers_level(&engine->peers, &id);
+    const struct roster_member *member = roster_find(engine_roster(engine), id);
+
+    *ret_name = member == NULL ? NULL : member->contact.name;
+    return level;
+}
+
+struct engine_witness engine_witness(const struct engine *engine, decree_node_id member)
+{
+    const struct marks *marks = &engine->marks;
+    struct greeting_mark mark = marks_of_peer(marks, member).mark;
+
+    return (struct engine_witness){mark.incarnation, mark.lsn,
+                                   !marks->peers_due && marks->peers_lsn <= engine->log.persisted};
+}
+
+/* ---- engine_compare.h ---- */
+
+void engine_set_checks(struct engine *engine, const struct engine_checks *checks)
+{
+    assert(!engine->view.is_busy);
+    compare_set_checks(&engine->compare, checks);
+}
+
+void engine_scrub_within(struct engine *engine, uint64_t within_ns)
+{
+    scrubber_hurry(&engine->scrubber, within_ns);
+}
+
+struct engine_comparison engine_comparison(const struct engine *engine)
+{
+    struct engine_comparison status = engine->compare.status;
+
+    status.base = engine->compare.commands.base;
+    status.rot = engine->scrubber.rot;
+    status.scrubs = engine->scrubber.passes;
+    status.is_checked = status.is_checked || !engine->config.compares;
+    status.is_repaired_next = engine->view.fate == ENGINE_FATE_DIVERGED &&
+                              engine->view.standing.diverged == STANDING_FILES_WRONG;
+    return status;
+}
+
+void engine_concede(struct engine *engine)
+{
+    assert(!engine->view.is_busy);
+    assert(engine->config.compares);
+    engine_end(engine, (struct ending){.fate = ENGINE_FATE_DIVERGED});
+}
+
+/* ---- engine_cores.h ---- */
+
+struct decree_paxos *engine_log_core(const struct engine *engine)
+{
+    return engine->log.paxos;
+}
+
+struct decree_registers *engine_register_core(const struct engine *engine)
+{
+    assert(engine->registers.core != NULL);
+    return engine->registers.core;
+}
+
+uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell == NULL ? 1 : cell->first;
+}
+
+bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
+                           uint64_t version)
+{
+    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
+
+    return cell != NULL && cell_version_is_filled(cell_find(cell, version));
+}
+
+void engine_wake_cores(struct engine *engine)
+{
+    engine->log.wake_at_ns = engine->view.now_ns;
+    if (engine->registers.core != NULL)
+        engine->registers.wake_at_ns = engine->view.now_ns;
 }

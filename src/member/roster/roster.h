@@ -29,6 +29,17 @@
 #define ROSTER_HOST_BYTES 254u
 #define ROSTER_URLS_BYTES 512u
 
+/* What the release of a member can do. Each level includes those before it. A feature that changes commands, records
+ * or messages is used only when all members have its level; see engine_level(). */
+enum feature_level {
+    FEATURES_0_1 =
+        1,          /* it has no rosters and no greetings; a roster with an identity locks it out */
+    FEATURES_USERS, /* it applies the commands of users, which earlier ones skip */
+    FEATURES_0_2,   /* runs of a register's versions (register/run.h) */
+    FEATURES_0_3,   /* marks, samples, the sum in a checkpoint; lists and deletes of registers */
+    FEATURES_OWN = FEATURES_0_3
+};
+
 struct roster_contact {           /* texts have no control characters */
     char name[ROSTER_NAME_BYTES]; /* empty: the member brings it when it starts */
     char host[ROSTER_HOST_BYTES]; /* without brackets */
@@ -87,6 +98,12 @@ struct roster {
 static inline uint32_t roster_seat(decree_node_id id)
 {
     return id % ROSTER_SEATS;
+}
+
+/* The member in a set of seats. */
+static inline uint32_t roster_seat_bit(decree_node_id id)
+{
+    return UINT32_C(1) << roster_seat(id);
 }
 
 /* The epoch that has added the member; 0 for a founder. */

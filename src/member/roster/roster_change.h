@@ -86,7 +86,7 @@ bool roster_change_apply(struct roster *next, const struct roster_change *change
 /* Fills in the outcome, and returns false. */
 bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
 
-/* ---- roster_move.c ---- */
+/* ---- moves ---- */
 
 /* Notes the present voters and quorums; the caller changes them then. No move may be under way. */
 void roster_begin_move(struct roster *next);

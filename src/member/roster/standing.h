@@ -28,8 +28,7 @@ struct standing {
     /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0: no */
-    bool
-        saves_sums; /* all members have been seen to know the sum in a checkpoint (engine_loader.h) */
+    bool saves_sums; /* all members have been seen to know the sum in a checkpoint (loader.h) */
     struct roster roster; /* the latest that is known to be decided; the log may be behind it */
 };
 

@@ -5,11 +5,11 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "engine_loader.h"
+#include "loader.h"
 #include "sim_node_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define SUM_BASE_AT 8u /* in a checkpoint; see engine_loader.h */
+#define SUM_BASE_AT 8u /* in a checkpoint; see loader.h */
 
 /* ---- the machine ---- */
 
@@ -103,7 +103,7 @@ int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size
     int error = 0;
 
     node->member.edits_checkpoint = false;
-    engine_loader_write_sum(&(struct command_sum){.base = 0}, head);
+    loader_write_sum(&(struct command_sum){.base = 0}, head);
     if (size < sizeof(head) || memcmp(data, head, SUM_BASE_AT + sizeof(uint64_t)) != 0)
         return engine_load(node->engine, data, size);
     memcpy(head, data, sizeof(head));

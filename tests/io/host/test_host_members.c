@@ -711,50 +711,50 @@ static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
     UNTIL(n3->commands == 1 && is_settled(n3, 3));
 }
 
-static void users_wait_for_the_identity_and_for_old_members(void **state)
+/* name: of the member that is known to have no higher level; NULL: none. */
+static bool level_is(enum feature_level level, const char *name)
 {
-    const char *name;
+    const char *lowest;
+
+    return engine_level(host_engine(n1->host), &lowest) == level &&
+           (name == NULL || lowest == NULL ? name == lowest : strcmp(name, lowest) == 0);
+}
+
+static void the_level_is_that_of_the_oldest_member(void **state)
+{
+    struct peer *peer;
 
     (void)state;
     n1->options.cluster.count = 2;
     start(n1);
-    assert_false(engine_all_know_users(host_engine(n1->host), &name));
-    assert_null(name);
+    assert_true(level_is(FEATURES_0_1, NULL));
     stop(n1);
     found(2);
-    assert_true(engine_all_know_users(host_engine(n1->host), &name));
-    peers_find(host_engine(n1->host)->members, 2)->greeting.flags &= ~(uint64_t)GREETING_USERS;
-    assert_false(engine_all_know_users(host_engine(n1->host), &name));
-    assert_string_equal(name, "n2");
-    stop(n2);
-    stop(n1);
-    start(n1);
-    assert_true(engine_all_know_users(host_engine(n1->host), &name));
+    assert_true(level_is(FEATURES_OWN, "n2"));
+    peer = &host_engine(n1->host)->peers.all[0];
+    peer->state = PEER_OLD_RELEASE;
+    assert_true(
+        level_is(FEATURES_USERS, "n2")); /* the identity locks it out until it is upgraded */
+    peer->state = PEER_RECOGNISED;
+    for (peer->greeting.level = FEATURES_0_1; peer->greeting.level < FEATURES_OWN;
+         peer->greeting.level++)
+        assert_true(level_is(peer->greeting.level, "n2"));
 }
 
-static void runs_wait_until_all_members_have_reported_them(void **state)
+static void a_member_that_is_down_keeps_its_level(void **state)
 {
-    struct engine_peer *peer;
-
     (void)state;
     found(2);
-    assert_true(engine_all_know_runs(host_engine(n1->host)));
-    peer = peers_find(host_engine(n1->host)->members, 2);
-    peer->state = PEER_OLD_RELEASE;
-    assert_false(engine_all_know_runs(host_engine(n1->host)));
-    peer->state = PEER_RECOGNISED;
-    peer->greeting.flags &= ~(uint64_t)GREETING_RUNS;
-    assert_false(engine_all_know_runs(host_engine(n1->host)));
     UNTIL(engine_witness(host_engine(n1->host), 2).incarnation != 0 &&
           engine_witness(host_engine(n1->host), 2).is_durable);
     stop(n2);
     stop(n1);
     start(n1);
-    assert_true(engine_all_have_release_3(host_engine(n1->host)));
-    host_engine(n1->host)->members->marks.peers[2].has_release_3 = false;
-    assert_false(engine_all_know_runs(host_engine(n1->host)));
+    assert_true(level_is(FEATURES_0_3, NULL));
+    host_engine(n1->host)->marks.peers[2].has_release_3 = false;
+    assert_true(level_is(FEATURES_USERS, NULL));
     start(n2);
-    UNTIL(engine_all_know_runs(host_engine(n1->host)));
+    UNTIL(level_is(FEATURES_OWN, "n2"));
 }
 
 static void note_reply(void *argument, int error, const struct decree_register_message *reply)
@@ -779,7 +779,7 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
     start(n1);
     assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error),
                      DECREE_FULL);
-    UNTIL(host_engine(n1->host)->members->marks.answers);
+    UNTIL(host_engine(n1->host)->marks.answers);
     assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error), 0);
     UNTIL(error == 0);
 }
@@ -832,8 +832,8 @@ int main(void)
         OVER("tcp", folders_without_a_standing_get_one),
         OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
-        OVER("tcp", users_wait_for_the_identity_and_for_old_members),
-        OVER("tcp", runs_wait_until_all_members_have_reported_them),
+        OVER("tcp", the_level_is_that_of_the_oldest_member),
+        OVER("tcp", a_member_that_is_down_keeps_its_level),
         OVER("tcp", an_outside_proposer_waits_for_the_peers_after_a_start),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: MIT */
+/* steward.c -- see steward.h. */
+#include "steward.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define FOUNDERS_ELECTIONS 3u /* so long a new cluster waits for a founder that has not started */
+#define REQUESTS_MAX 64u
+#define HEALTH_HEARTBEATS 3u /* a member that has just started is heard within so many */
+/* So long the answer to a removal waits for the end of its move; less than the timeouts of clients. */
+#define HANDOVER_NS UINT64_C(1500000000)
+/* So long a request waits behind others; longer than the handover of the one before it. */
+#define QUEUE_NS UINT64_C(2000000000)
+
+struct change_request {
+    struct change_request *next;
+    engine_changed *done;
+    void *argument;
+    uint64_t asked_ns, deadline_ns;
+    bool is_proposed, is_reading, has_read;
+    bool was_first;  /* until then, nothing was done for it */
+    bool hands_over; /* it has removed a voter, from which the others still copy */
+    struct roster_outcome outcome;
+    struct roster_change change;
+};
+
+/* ---- the leader's own steps ---- */
+
+/* The last greeting of a member; NULL if it is not recognised. */
+static const struct greeting *steward_greeting(const struct steward *steward, decree_node_id id)
+{
+    const struct peer *peer = peers_find(steward->peers, id);
+
+    if (id == steward->view->self)
+        return steward->own;
+    if (peer == NULL || peer->state != PEER_RECOGNISED || peer->greeting.folder != peer->folder)
+        return NULL;
+    return &peer->greeting;
+}
+
+/* Returns true if the member has changed. */
+static bool steward_note_member(struct roster_member *member, const struct greeting *greeting)
+{
+    const struct roster_contact *contact = &greeting->contact;
+    bool changed = (member->flags & ROSTER_STARTED) == 0;
+
+    if (changed) {
+        member->flags |= ROSTER_STARTED;
+        member->folder = greeting->folder;
+        memcpy(member->contact.name, contact->name, sizeof(contact->name));
+    }
+    if ((member->flags & ROSTER_PINNED) != 0 || contact->port == 0 ||
+        (member->contact.port == contact->port &&
+         strcmp(member->contact.host, contact->host) == 0 &&
+         roster_contact_is_https(&member->contact) == roster_contact_is_https(contact)))
+        return changed;
+    member->contact = *contact;
+    return true;
+}
+
+/* Begins the next roster: the latest, with an identity and with what members have reported of themselves. Returns
+ * true if that alone is worth a change. */
+static bool steward_draft(struct steward *steward)
+{
+    struct roster *next = &steward->next;
+    bool changed = false, fresh = true;
+
+    roster_copy(next, &steward->view->standing.roster);
+    next->epoch++;
+    for (uint32_t i = 0; i < next->count; i++) {
+        const struct greeting *greeting = steward_greeting(steward, next->members[i].id);
+
+        if (greeting == NULL)
+            continue;
+        changed = steward_note_member(&next->members[i], greeting) || changed;
+        fresh = fresh && greeting->is_fresh;
+    }
+    if (next->identity == 0) {
+        next->identity = prng_next(steward->prng) | 1;
+        next->flags |= fresh ? ROSTER_FRESH : 0u;
+    }
+    return changed;
+}
+
+/* The first roster locks out releases without rosters. So it waits until all founders have greeted, unless
+ * the cluster is new. Volatile nodes recognise each other from memory, and use no slot for it. */
+static bool steward_may_found(const struct steward *steward)
+{
+    bool all = true;
+
+    if (steward->saves_slots && steward->view->standing.roster.count == 1)
+        return false;
+    for (uint32_t i = 0; i < steward->peers->count; i++) {
+        const struct peer *peer = &steward->peers->all[i];
+
+        if (peer->is_member && (peer->state == PEER_UNKNOWN || peer->state == PEER_OLD_RELEASE))
+            all = false;
+    }
+    return !steward->view->is_volatile &&
+           (all || ((steward->next.flags & ROSTER_FRESH) != 0 &&
+                    steward->view->now_ns - steward->view->started_ns >=
+                        FOUNDERS_ELECTIONS * steward->view->election_ns));
+}
+
+/* Returns true if enough voters have done their part of the move. A voter without registers has no copy of
+ * them, so it counts only if the registers cannot work anyway. */
+static bool steward_has_moved(const struct steward *steward)
+{
+    const struct roster *roster = &steward->view->standing.roster;
+    uint32_t voters = roster_set(roster, ROSTER_VOTER),
+             before = roster_set(roster, ROSTER_WAS_VOTER);
+    uint32_t need = roster_quorums_need(roster->quorums, membership_size(voters));
+    uint32_t moved = 0, applied = 0, without = 0;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct greeting *greeting = steward_greeting(steward, roster->members[i].id);
+
+        if (greeting == NULL)
+            continue;
+        moved |= (greeting->moved_era == roster->era ? 1u : 0u) << i;
+        applied |= (greeting->applied_epoch == roster->epoch ? 1u : 0u) << i;
+        without |= (greeting->has_registers ? 0u : 1u) << i;
+    }
+    if (membership_size(voters & ~without) < need ||
+        membership_size(before & ~without) < roster_quorums_need(roster->quorums_before, 0))
+        return membership_size(voters & (moved | (applied & ~without))) >= need;
+    return membership_size(voters & moved & ~without) >= need;
+}
+
+/* Begins a move among the same voters for members in doubt; see member_repair.h. */
+static bool steward_renew(struct steward *steward)
+{
+    struct roster *next = &steward->next;
+    bool due = false;
+
+    for (uint32_t i = 0; i < next->count; i++) {
+        struct roster_member *member = &next->members[i];
+        const struct greeting *greeting = steward_greeting(steward, member->id);
+
+        if (greeting == NULL || !greeting->wants_renewal || greeting->doubt <= member->renewed)
+            continue;
+        member->renewed = greeting->doubt;
+        member->renewed_era = next->era + 1;
+        due = true;
+    }
+    if (due)
+        roster_begin_move(next);
+    return due;
+}
+
+static struct roster_health steward_health(const struct steward *steward)
+{
+    const struct roster *roster = &steward->view->standing.roster;
+    struct roster_health health = peers_health(steward->peers);
+
+    for (uint32_t i = 0; i < roster->count && steward->may_promote != NULL; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if ((member->flags & ROSTER_JOINING) != 0 &&
+            !steward->may_promote(steward->context, member))
+            health.caught_up &= ~roster_seat_bit(member->id);
+    }
+    return health;
+}
+
+/* Returns true if a change is due, and then it is drafted. */
+static bool steward_next_step(struct steward *steward)
+{
+    struct roster *next = &steward->next;
+    bool changed = steward_draft(steward);
+
+    if (steward->view->standing.roster.identity == 0)
+        return steward_may_found(steward);
+    if ((next->flags & ROSTER_MOVING) == 0)
+        return steward_renew(steward) || roster_advance(next, steward_health(steward)) || changed;
+    if (!steward_has_moved(steward))
+        return changed;
+    roster_settle(next);
+    return true;
+}
+
+/* ---- requests ---- */
+
+/* link points to the request. */
+static void change_finish(struct change_request **link, int error)
+{
+    struct change_request *request = *link;
+
+    *link = request->next;
+    if (request->hands_over)
+        error = 0;
+    request->done(request->argument, error, error == 0 ? &request->outcome : NULL);
+    free(request);
+}
+
+/* Operators switch a member off as soon as they have the answer to its removal. */
+static void change_on_effect(struct steward *steward, struct change_request *request)
+{
+    uint64_t until_ns = steward->view->now_ns + HANDOVER_NS;
+
+    request->hands_over = request->change.kind == ROSTER_REMOVE &&
+                          roster_set(&steward->view->standing.roster, ROSTER_REMOVED) != 0;
+    if (!request->hands_over)
+        change_finish(&steward->requests, 0);
+    else if (request->deadline_ns > until_ns)
+        request->deadline_ns = until_ns;
+}
+
+static void change_on_decided(void *argument, int error, decree_slot slot, void *result)
+{
+    struct steward *steward = argument;
+
+    (void)slot;
+    (void)result;
+    steward->proposing = false;
+    steward->out->wants |= WANT_TURN;
+    if (steward->requests == NULL || !steward->requests->is_proposed)
+        return;
+    steward->requests->is_proposed = false;
+    if (error != 0)
+        change_finish(&steward->requests, error);
+    else if (steward->view->took_effect)
+        change_on_effect(steward, steward->requests);
+}
+
+static void change_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct steward *steward = argument;
+
+    (void)slot;
+    (void)result;
+    steward->reading = false;
+    steward->out->wants |= WANT_TURN;
+    if (error == 0 && steward->requests != NULL && steward->requests->is_reading)
+        steward->requests->has_read = true;
+}
+
+/* Proposes the drafted roster. Returns false if there is no room now. */
+static bool change_propose(struct steward *steward)
+{
+    struct decree_value *command = roster_command(&steward->next);
+    struct decree_event event = {.type = DECREE_EVENT_CONFIGURE, .u.configure = command};
+
+    assert(!steward->proposing);
+    steward->proposing = command != NULL &&
+                         log_core_propose(steward->log, &event, change_on_decided, steward) == 0;
+    decree_value_unref(command);
+    return steward->proposing;
+}
+
+static bool change_hears_old_release(const struct steward *steward)
+{
+    for (uint32_t i = 0; i < steward->peers->count; i++)
+        if (steward->peers->all[i].state == PEER_OLD_RELEASE &&
+            peers_progress(steward->peers, steward->peers->all[i].id).heard)
+            return true;
+    return false;
+}
+
+/* An unhealthy cluster may be unable to answer a read. */
+static void change_on_refused(struct steward *steward, struct change_request *request)
+{
+    enum roster_refusal refusal = request->outcome.refusal;
+    bool is_about_health = refusal == ROSTER_REFUSED_UNHEALTHY ||
+                           refusal == ROSTER_REFUSED_BEHIND ||
+                           refusal == ROSTER_REFUSED_NOT_STARTED;
+
+    if (refusal == ROSTER_REFUSED_BUSY ||
+        (is_about_health && steward->view->now_ns - request->asked_ns <
+                                HEALTH_HEARTBEATS * steward->view->heartbeat_ns))
+        return;
+    if (is_about_health || request->has_read)
+        change_finish(&steward->requests, 0);
+    else if (!steward->reading)
+        request->is_reading = steward->reading = log_core_read(steward->log, change_on_read,
+                                                               steward) == 0;
+}
+
+/* Without a leader nothing is proposed, so that a change does not happen long after its request. */
+static void change_try(struct steward *steward, struct change_request *request, bool has_leader)
+{
+    bool accepted;
+
+    request->was_first = true;
+    (void)steward_draft(steward);
+    accepted = change_hears_old_release(steward)
+                   ? roster_refuse(&request->outcome, ROSTER_REFUSED_OLD_RELEASE)
+                   : roster_change_apply(&steward->next, &request->change,
+                                         peers_health(steward->peers), steward->prng,
+                                         &request->outcome);
+    if (!accepted)
+        change_on_refused(steward, request);
+    else if (has_leader && !steward->proposing)
+        request->is_proposed = change_propose(steward);
+}
+
+/* A request that is still behind others gets a refusal, because its outcome is known. */
+static void change_expire(struct steward *steward)
+{
+    struct change_request **link = &steward->requests;
+
+    if (*link != NULL)
+        (*link)->was_first = true;
+    while (*link != NULL) {
+        struct change_request *request = *link;
+        bool is_late = request->deadline_ns <= steward->view->now_ns;
+
+        if (!request->was_first &&
+            (is_late || steward->view->now_ns - request->asked_ns >= QUEUE_NS)) {
+            (void)roster_refuse(&request->outcome, ROSTER_REFUSED_BUSY);
+            change_finish(link, 0);
+        } else if (is_late) {
+            change_finish(link, request->outcome.refusal == ROSTER_REFUSED_BUSY ? 0 : DECREE_LOST);
+        } else {
+            link = &request->next;
+        }
+    }
+}
+
+void steward_turn(struct steward *steward, const struct greeting *own)
+{
+    struct decree_status status;
+
+    change_expire(steward);
+    if (steward->requests != NULL && steward->requests->hands_over &&
+        roster_set(&steward->view->standing.roster, ROSTER_REMOVED) == 0)
+        change_finish(&steward->requests, 0);
+    if (!view_takes_part(steward->view) || steward->view->fate != ENGINE_FATE_NONE ||
+        steward->view->applied_epoch != steward->view->standing.roster.epoch ||
+        steward->view->applied_epoch == ROSTER_EPOCH_MAX)
+        return;
+    decree_paxos_status(steward->log->paxos, &status);
+    steward->own = own;
+    if (steward->requests != NULL && !steward->requests->is_proposed &&
+        !steward->requests->hands_over)
+        change_try(steward, steward->requests, status.leader != 0);
+    if (status.leading && !steward->proposing && steward_next_step(steward))
+        (void)change_propose(steward);
+    steward->own = NULL;
+}
+
+int steward_request(struct steward *steward, const struct roster_change *change,
+                    uint64_t timeout_ns, engine_changed *done, void *argument)
+{
+    struct change_request **link, *request;
+    uint32_t count = 0;
+
+    assert(steward->view->is_started);
+    assert(done != NULL);
+    for (link = &steward->requests; *link != NULL; link = &(*link)->next)
+        count++;
+    if (count == REQUESTS_MAX)
+        return DECREE_FULL;
+    request = calloc(1, sizeof(*request));
+    if (request == NULL)
+        return DECREE_NOMEM;
+    request->done = done;
+    request->argument = argument;
+    request->asked_ns = steward->view->now_ns;
+    request->deadline_ns = timeout_ns > UINT64_MAX - steward->view->now_ns
+                               ? UINT64_MAX
+                               : steward->view->now_ns + timeout_ns;
+    request->change = *change;
+    *link = request;
+    steward->out->wants |= WANT_TURN;
+    return 0;
+}
+
+void steward_lose_all(struct steward *steward)
+{
+    while (steward->requests != NULL)
+        change_finish(&steward->requests, DECREE_LOST);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/* steward.h -- proposes rosters: for the changes that operators ask for, one after the other, and for the leader's
+ * own steps. The leader gives the cluster its identity, records the folders of members, promotes learners, and begins
+ * and ends moves. All that it needs is in the roster and in the greetings. So the next leader continues where this one
+ * stops.
+ *
+ * A roster has no effect if another one was decided first. Then the change is checked and proposed again. A
+ * refusal is final only after a linearizable read, because this node may not know the latest roster.
+ */
+#ifndef DECREE_MEMBER_STEWARD_H
+#define DECREE_MEMBER_STEWARD_H
+
+#include "peers.h"
+
+struct steward {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+    struct log_core *log;
+    struct prng *prng;
+    /* As in struct engine_members_config. */
+    bool saves_slots;
+    bool (*may_promote)(void *context, const struct roster_member *member);
+    void *context;
+
+    struct change_request *requests; /* in order; the first is under way */
+    bool proposing, reading;
+    const struct greeting *own; /* during a turn */
+    struct roster next;
+};
+
+/* As engine_change(). */
+int steward_request(struct steward *steward, const struct roster_change *change,
+                    uint64_t timeout_ns, engine_changed *done, void *argument);
+
+/* own: what this node reports of itself. */
+void steward_turn(struct steward *steward, const struct greeting *own);
+
+/* Completes all requests with LOST. */
+void steward_lose_all(struct steward *steward);
+
+#endif

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: MIT */
+/* loader.c -- see loader.h. */
+#include "loader.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "bytes.h"
+
+#define SAVED_HEADER_BYTES 8u /* version and size */
+#define SAVED_BYTES_MAX (1u << 20)
+#define SUM_MAGIC "DSUM"
+
+void loader_write_sum(const struct command_sum *commands, uint8_t *data)
+{
+    struct writer writer;
+
+    writer_init(&writer, data, LOADER_SUM_BYTES);
+    write_bytes(&writer, SUM_MAGIC, 4);
+    write_u32(&writer, LOADER_SUM_BYTES);
+    write_u64(&writer, commands->base);
+    write_u64(&writer, commands->sum);
+    assert(!writer.failed && writer.at == writer.end);
+}
+
+static bool loader_begins_with_sum(const uint8_t *data, size_t size)
+{
+    return size >= LOADER_SUM_BYTES && memcmp(data, SUM_MAGIC, 4) == 0;
+}
+
+decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size)
+{
+    struct reader reader;
+    decree_slot slot = 0;
+    size_t saved_size;
+
+    if (loader_begins_with_sum(data, size)) {
+        data += LOADER_SUM_BYTES;
+        size -= LOADER_SUM_BYTES;
+    }
+    reader_init(&reader, data, size);
+    (void)read_u32(&reader);
+    saved_size = read_u32(&reader);
+    if (!reader.failed && saved_size <= size)
+        (void)decree_paxos_saved_slot(paxos, data, saved_size, &slot);
+    return slot;
+}
+
+/* Takes bytes until there are size of them; returns how many it took. */
+static size_t loader_fill(struct loader *loader, const uint8_t *data, size_t size, size_t wanted)
+{
+    size_t part = wanted - loader->saved_bytes;
+
+    part = part < size ? part : size;
+    memcpy(loader->saved + loader->saved_bytes, data, part);
+    loader->saved_bytes += part;
+    return part;
+}
+
+static int loader_read_header(struct loader *loader)
+{
+    struct reader reader;
+    uint8_t *saved;
+
+    reader_init(&reader, loader->saved, SAVED_HEADER_BYTES);
+    (void)read_u32(&reader);
+    loader->saved_size = read_u32(&reader);
+    if (loader->saved_size <= SAVED_HEADER_BYTES || loader->saved_size > SAVED_BYTES_MAX)
+        return DECREE_CORRUPT;
+    saved = realloc(loader->saved, loader->saved_size);
+    if (saved == NULL)
+        return DECREE_NOMEM;
+    loader->saved = saved;
+    return 0;
+}
+
+/* The sum has the same header as the core's part, which follows it. */
+static int loader_take_sum(struct loader *loader)
+{
+    struct reader reader;
+
+    if (loader->has_sum || loader->saved_size != LOADER_SUM_BYTES)
+        return DECREE_CORRUPT;
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, LOADER_SUM_BYTES - SAVED_HEADER_BYTES);
+    loader->commands.base = read_u64(&reader);
+    loader->commands.sum = read_u64(&reader);
+    loader->has_sum = true;
+    loader->saved_bytes = loader->saved_size = 0;
+    return 0;
+}
+
+/* The sum, or the core's part; returns how many bytes it took, or an error. */
+static int loader_add_saved(struct loader *loader, const struct decree_paxos *paxos,
+                            const struct decree_machine *machine, const uint8_t *data, size_t size,
+                            size_t *ret_taken)
+{
+    size_t taken = 0;
+    int error = 0;
+
+    if (loader->saved == NULL && (loader->saved = malloc(SAVED_HEADER_BYTES)) == NULL)
+        return DECREE_NOMEM;
+    if (loader->saved_size == 0) {
+        taken = loader_fill(loader, data, size, SAVED_HEADER_BYTES);
+        if (loader->saved_bytes < SAVED_HEADER_BYTES) {
+            *ret_taken = taken;
+            return 0;
+        }
+        if ((error = loader_read_header(loader)) != 0)
+            return error;
+    }
+    taken += loader_fill(loader, data + taken, size - taken, loader->saved_size);
+    *ret_taken = taken;
+    if (loader->saved_bytes < loader->saved_size)
+        return 0;
+    if (loader_begins_with_sum(loader->saved, loader->saved_size))
+        return loader_take_sum(loader);
+    error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
+    if (error != 0)
+        return error;
+    loader->load = machine->load_begin(machine->context);
+    return loader->load == NULL ? DECREE_NOMEM : 0;
+}
+
+int loader_add(struct loader *loader, const struct decree_paxos *paxos,
+               const struct decree_machine *machine, const uint8_t *data, size_t size)
+{
+    if (machine->load_begin == NULL)
+        return DECREE_VERSION;
+    while (loader->load == NULL && size > 0) {
+        size_t taken = 0;
+        int error = loader_add_saved(loader, paxos, machine, data, size, &taken);
+
+        if (error != 0)
+            return error;
+        data += taken;
+        size -= taken;
+    }
+    return size == 0 ? 0 : machine->load_next(machine->context, loader->load, data, size);
+}
+
+int loader_accept(struct loader *loader, const struct decree_machine *machine)
+{
+    void *load = loader->load;
+
+    if (load == NULL)
+        return DECREE_CORRUPT;
+    loader->load = NULL;
+    return machine->load_end(machine->context, load, true);
+}
+
+void loader_drop(struct loader *loader, const struct decree_machine *machine)
+{
+    if (loader->load != NULL)
+        (void)machine->load_end(machine->context, loader->load, false);
+    free(loader->saved);
+    *loader = (struct loader){.slot = 0};
+}

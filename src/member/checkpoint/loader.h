@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+/* loader.h -- takes in the contents of a checkpoint, from this node's disk or from a peer.
+ *
+ *     contents:  the sum of commands, if all members know it; what decree_paxos_save() wrote (paxos/save.h);
+ *                what the machine's save_next wrote
+ *
+ *     the sum     0  4  "DSUM", which is no version of paxos/save.h
+ *                 4  4  bytes in all: 24
+ *                 8  8  base
+ *                16  8  sum; see engine_compare.h. Numbers are little-endian
+ *
+ * Commit eca6e676 is the first that writes the sum. The bytes come in portions of any size. The machine builds the loaded state beside the present one.
+ */
+#ifndef DECREE_MEMBER_LOADER_H
+#define DECREE_MEMBER_LOADER_H
+
+#include <decree/node.h>
+
+#define LOADER_SUM_BYTES 24u
+
+struct command_sum { /* of the decisions after a slot */
+    decree_slot base;
+    uint64_t sum;
+};
+
+struct loader {                     /* all zero: nothing is being loaded */
+    uint8_t *saved;                 /* of the core: so far, or all of it */
+    size_t saved_bytes, saved_size; /* size: 0 until it is known */
+    void *load;                     /* of the machine */
+    decree_slot slot;               /* known when saved is complete; else 0 */
+    bool has_sum;
+    struct command_sum commands;
+};
+
+/* Writes LOADER_SUM_BYTES. */
+void loader_write_sum(const struct command_sum *commands, uint8_t *data);
+
+/* Returns the slot of the checkpoint with this first piece; 0: it is damaged. */
+decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
+
+/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load), NOMEM, or the machine's.
+ * After an error, drop it. */
+int loader_add(struct loader *loader, const struct decree_paxos *paxos,
+               const struct decree_machine *machine, const uint8_t *data, size_t size);
+
+/* All bytes have come: the machine's state becomes the loaded one. Errors: CORRUPT, or the machine's;
+ * then the state is as before. saved stays until the loader is dropped. */
+int loader_accept(struct loader *loader, const struct decree_machine *machine);
+
+/* Frees everything. Does nothing if nothing is being loaded. */
+void loader_drop(struct loader *loader, const struct decree_machine *machine);
+
+#endif

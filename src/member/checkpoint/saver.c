@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: MIT */
+/* saver.c -- see saver.h. */
+#include "saver.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PAUSE_NS UINT64_C(200000)
+#define RETRY_NS UINT64_C(1000000000)
+#define RECORD_BYTES 64u /* of a record in the journal, beside its value; at most */
+#define REFUSALS_MAX 60u /* one each second */
+#define SMALLER_BYTES (UINT64_C(32) << 20) /* less is not worth a checkpoint */
+
+static void piece_free(struct decree_value *piece)
+{
+    free(piece);
+}
+
+/* It has room for two pieces, so that the machine always finds room for one. */
+static bool saving_new_piece(struct saving *saving)
+{
+    struct decree_value *piece = malloc(sizeof(*piece) + 2 * (size_t)PIECE_BYTES);
+
+    if (piece == NULL)
+        return false;
+    saving->room = (uint8_t *)(piece + 1);
+    saving->piece = piece;
+    saving->filled = 0;
+    *piece = (struct decree_value){.refs = 1, .data = saving->room, .release = piece_free};
+    return true;
+}
+
+/* ---- begin ---- */
+
+/* Also after a start, the first answer is about the state that was loaded. */
+bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
+{
+    uint64_t bytes = saver->machine->save_size(saver->machine->context);
+
+    saver->sized_ns = saver->view->now_ns;
+    if (saver->saved_bytes == 0)
+        saver->saved_bytes = bytes;
+    *ret_bytes = bytes;
+    return bytes != 0 && saver->saved_bytes / 2 > bytes + SMALLER_BYTES;
+}
+
+/* A machine may refuse for a while. If it refuses for long, the operator should know why the journal grows. */
+bool saver_begin(struct saver *saver)
+{
+    struct saving *saving = &saver->saving;
+
+    *saving = (struct saving){.next_ns = saver->view->now_ns + RETRY_NS};
+    if (!saving_new_piece(saving))
+        return false;
+    saving->save = saver->machine->save_begin(saver->machine->context);
+    saver->refusals = saving->save == NULL ? saver->refusals + 1 : 0;
+    if (saver->refusals == REFUSALS_MAX)
+        effects_add(saver->out, (struct effect){.type = EFFECT_SAVE_REFUSED});
+    if (saving->save == NULL)
+        saver_abandon(saver);
+    return saving->save != NULL;
+}
+
+void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
+                      const struct command_sum *sum, decree_lsn first_lsn)
+{
+    struct saving *saving = &saver->saving;
+    size_t saved_size = decree_paxos_save_size(paxos);
+
+    assert(LOADER_SUM_BYTES + saved_size <= PIECE_BYTES);
+    if (sum != NULL) {
+        loader_write_sum(sum, saving->room);
+        saving->filled = LOADER_SUM_BYTES;
+    }
+    decree_paxos_save(paxos, saving->room + saving->filled);
+    saving->filled += (uint32_t)saved_size;
+    saving->first = saving->appends_again = true;
+    saving->state = SAVER_SAVING;
+    saving->slot = saver->view->applied;
+    if (saver->machine->save_size != NULL)
+        saving->state_bytes = saver->machine->save_size(saver->machine->context);
+    saving->first_lsn = first_lsn;
+    saving->next_ns = saving->began_ns = saver->view->now_ns;
+}
+
+/* While registers are rewritten, their new records look like the rewritten ones. */
+void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
+{
+    bool appends_again = saver->saving.appends_again;
+
+    if (appends_again)
+        saver->saving.again_bytes += RECORD_BYTES + (value == NULL ? 0 : value->size);
+    if (value != NULL && !(appends_again && is_of_register))
+        saver->command_ns = saver->view->now_ns;
+}
+
+/* ---- the slices ---- */
+
+/* Hands a full piece to the journal; the bytes after it begin the next one. If there is no memory for that
+ * one, the piece stays here, and the next turn tries again. */
+static void saver_give_piece(struct saver *saver)
+{
+    struct saving *saving = &saver->saving;
+    struct decree_value *piece = saving->piece;
+    const uint8_t *more = saving->room + PIECE_BYTES;
+    uint32_t more_bytes = saving->filled > PIECE_BYTES ? saving->filled - PIECE_BYTES : 0;
+
+    piece->size = saving->filled - more_bytes;
+    if (more_bytes == 0) {
+        saving->piece = NULL;
+    } else if (saving_new_piece(saving)) {
+        memcpy(saving->room, more, more_bytes);
+        saving->filled = more_bytes;
+    } else {
+        return;
+    }
+    saving->given_ns = saver->view->now_ns;
+    effects_add(saver->out, (struct effect){EFFECT_WRITE, {.write = {piece, saving->first}}});
+    saving->first = false;
+}
+
+static void saver_save_some(struct saver *saver)
+{
+    struct saving *saving = &saver->saving;
+    const struct decree_machine *machine = saver->machine;
+    size_t size = 0;
+    int result;
+
+    if (saving->piece == NULL && !saving_new_piece(saving))
+        return;
+    if (saving->filled < PIECE_BYTES) {
+        result = machine->save_next(machine->context, saving->save, saving->room + saving->filled,
+                                    2 * PIECE_BYTES - saving->filled, &size);
+        if (result < 0) {
+            saver_abandon(saver);
+            return;
+        }
+        saving->filled += (uint32_t)size;
+        assert(saving->filled <= 2 * PIECE_BYTES);
+        if (result == 0) {
+            machine->save_end(machine->context, saving->save);
+            saving->save = NULL;
+            saving->state = SAVER_SAVED;
+        }
+    }
+    if (saving->filled >= PIECE_BYTES && !saver->view->is_writing)
+        saver_give_piece(saver);
+}
+
+/* Everything is saved: writes the last piece, and then waits until the rewritten records are durable. */
+static void saver_complete(struct saver *saver, decree_lsn rewritten)
+{
+    struct saving *saving = &saver->saving;
+
+    if (saving->needed_lsn == 0)
+        saving->needed_lsn = rewritten;
+    if (saver->view->is_writing)
+        return;
+    if (saving->piece != NULL) {
+        saver_give_piece(saver);
+    } else if (saving->needed_lsn != 0 && saver->view->persisted >= saving->needed_lsn) {
+        saving->state = SAVER_FINISHING;
+        effects_add(
+            saver->out,
+            (struct effect){EFFECT_FINISH, {.finish = {saving->first_lsn, saving->again_bytes}}});
+    }
+}
+
+uint64_t saver_wake_at(const struct saver *saver)
+{
+    const struct saving *saving = &saver->saving;
+    bool is_writing = saver->view->is_writing, has_piece = saving->piece != NULL;
+
+    if (saving->state == SAVER_SAVING &&
+        !(is_writing && has_piece && saving->filled >= PIECE_BYTES))
+        return saving->next_ns;
+    if (saving->state == SAVER_SAVED && !is_writing &&
+        (has_piece || (saving->needed_lsn != 0 && saver->view->persisted >= saving->needed_lsn)))
+        return saving->next_ns;
+    return UINT64_MAX;
+}
+
+void saver_turn(struct saver *saver, decree_lsn rewritten)
+{
+    struct saving *saving = &saver->saving;
+
+    if (saving->state == SAVER_SAVED) {
+        saver_complete(saver, rewritten);
+    } else if (saving->state == SAVER_SAVING && saver->view->now_ns >= saving->next_ns) {
+        saving->next_ns = saver->view->now_ns + PAUSE_NS;
+        saver_save_some(saver);
+    }
+}
+
+/* ---- the end ---- */
+
+bool saver_on_written(struct saver *saver, int error)
+{
+    struct saving *saving = &saver->saving;
+    uint64_t now_ns = saver->view->now_ns;
+
+    if (error != 0 && saving->state != SAVER_NONE)
+        saver_abandon(saver);
+    /* On an idle loop the pause would last until a timer fires, which takes a millisecond. */
+    if (saving->state == SAVER_SAVING && saver->command_ns < saving->given_ns)
+        saving->next_ns = now_ns;
+    if (saving->state != SAVER_FINISHING)
+        return false;
+    saving->state = SAVER_NONE;
+    saver->saved_bytes = saving->state_bytes;
+    saver->rests_until_ns = now_ns + (now_ns - saving->began_ns);
+    saver->has_checkpoint = true;
+    saver->is_needed = false;
+    return true;
+}
+
+void saver_abandon(struct saver *saver)
+{
+    struct saving *saving = &saver->saving;
+    const struct decree_machine *machine = saver->machine;
+
+    if (saving->save != NULL)
+        machine->save_end(machine->context, saving->save);
+    decree_value_unref(saving->piece);
+    saving->save = NULL;
+    saving->piece = NULL;
+    saving->state = SAVER_NONE;
+    saving->next_ns = saver->view->now_ns + RETRY_NS;
+}

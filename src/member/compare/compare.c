@@ -1,0 +1,495 @@
+/* SPDX-License-Identifier: MIT */
+/* compare.c -- see compare.h. */
+#include "compare.h"
+
+#include <string.h>
+
+#include "quick_checksum.h"
+
+#define SAMPLES_AHEAD 6u    /* in a note, beyond the last slot that the peer has reported */
+#define STORE_COMMAND 0x4bu /* the first byte; see machines.h */
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+#define NOTE_ELECTIONS 3u     /* so long a note counts */
+#define DISPUTE_ELECTIONS 3u  /* so long a difference waits for a majority ... */
+#define PATIENT_ELECTIONS 15u /* ... or so long, if a voter runs that has not reported the slot */
+#define CHECK_ELECTIONS 5u    /* so long the first comparison waits for peers that run */
+
+/* The voters at one slot. Sets have a bit for each index in the roster. */
+struct tally {
+    uint32_t equal; /* this node too */
+    uint32_t different;
+    decree_node_id winner; /* it differs, and a majority has its digest; 0: none */
+};
+
+struct finding { /* about one part, from the newest sample back to the first with a majority */
+    decree_slot agreed;
+    decree_slot slot; /* the oldest of these that differs; 0: none */
+    struct tally tally;
+};
+
+/* ---- samples ---- */
+
+void compare_set_checks(struct compare *compare, const struct engine_checks *checks)
+{
+    compare->checks = *checks;
+    for (uint32_t i = 0; i < compare->count; i++)
+        compare->samples[i].digests[SAMPLE_STATE] = 0;
+}
+
+/* Before the first slot, the machine may lack its base. A machine that has loaded a state is ahead of the core
+ * for a while. */
+static void compare_take_sample(struct compare *compare)
+{
+    const struct engine_checks *checks = &compare->checks;
+    struct sample sample = {.slot = compare->view->applied,
+                            .digests[SAMPLE_COMMANDS] = compare->commands.sum};
+
+    if (compare->view->applied == 0 || compare->view->applied < compare->view->machine_slot)
+        return;
+    if (checks->digest != NULL)
+        sample.digests[SAMPLE_STATE] = checks->digest(checks->context);
+    if (compare->count > 0 && compare->samples[compare->count - 1].slot == sample.slot)
+        compare->count--;
+    if (compare->count == SAMPLES_KEPT)
+        memmove(compare->samples, compare->samples + 1, --compare->count * sizeof(sample));
+    compare->samples[compare->count++] = sample;
+}
+
+/* The key-value store has a checksum of each record, so the end of its commands is enough beside their names and
+ * sizes. The rule depends on the command alone, because members with different machines compare their sums. */
+static uint64_t compare_digest_of(const struct decree_pvalue *decision)
+{
+    const struct decree_command *command = &decision->command;
+    const uint8_t *data = command->value->data;
+    uint64_t size = command->value->size;
+    uint64_t name = command->sequence << 32 ^ size << 8 ^ command->origin;
+    uint64_t bytes = size >= sizeof(bytes) && data[0] == STORE_COMMAND
+                         ? quick_word(data + size - sizeof(bytes)) * ODD_FACTOR
+                         : quick_checksum(data, (size_t)size);
+
+    return (bytes ^ name) * (2 * decision->slot + 1);
+}
+
+void compare_on_decision(struct compare *compare, const struct decree_pvalue *decision)
+{
+    uint64_t *passed_ns, since_ns;
+
+    if (decision->command.origin != 0)
+        compare->commands.sum += compare_digest_of(decision);
+    assert(decision->slot != 0);
+    passed_ns = &compare->passed_ns[__builtin_ctzll(decision->slot)];
+    since_ns = compare->view->now_ns - *passed_ns;
+    *passed_ns = compare->view->now_ns;
+    if (since_ns >= compare->view->election_ns / 2 && compare->view->is_started)
+        compare_take_sample(compare);
+}
+
+void compare_on_load(struct compare *compare, const struct loader *loader)
+{
+    compare->commands = loader->has_sum ? loader->commands
+                                        : (struct command_sum){.base = loader->slot};
+    compare->count = 0;
+}
+
+/* ---- counting ---- */
+
+static uint32_t verdict_voters(const struct compare *compare)
+{
+    return roster_set(&compare->view->standing.roster, ROSTER_VOTER);
+}
+
+/* The first of a set. */
+static const struct roster_member *verdict_member(const struct compare *compare, uint32_t set)
+{
+    return &compare->view->standing.roster.members[__builtin_ctz(set)];
+}
+
+static uint32_t verdict_self(const struct compare *compare)
+{
+    const struct roster *roster = &compare->view->standing.roster;
+    const struct roster_member *self = roster_find(roster, compare->view->self);
+
+    return self == NULL ? 0 : 1u << (self - roster->members);
+}
+
+static bool verdict_is_majority(const struct compare *compare, uint32_t set)
+{
+    uint32_t voters = verdict_voters(compare);
+
+    return 2 * membership_size(set & voters) > membership_size(voters);
+}
+
+/* The note of the member with this index. NULL: none that is recent, of its present run, and of this roster. */
+static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
+{
+    const struct roster *roster = &compare->view->standing.roster;
+    decree_node_id id = roster->members[index].id;
+    const struct compare_witness *witness = &compare->witnesses[roster_seat(id) - 1];
+    const struct peer *peer;
+
+    if (witness->id != id || witness->note.epoch != roster->epoch ||
+        compare->view->now_ns - witness->heard_ns >= NOTE_ELECTIONS * compare->view->election_ns)
+        return NULL;
+    peer = peers_find(compare->peers, id);
+    return peer != NULL && peer->greeting.mark.run == witness->note.run ? &witness->note : NULL;
+}
+
+/* note may be NULL. */
+static const struct sample *verdict_find(const struct samples_note *note, decree_slot slot)
+{
+    for (uint32_t i = note == NULL ? 0 : note->count; i > 0 && note->samples[i - 1].slot >= slot;
+         i--)
+        if (note->samples[i - 1].slot == slot)
+            return &note->samples[i - 1];
+    return NULL;
+}
+
+/* The member's sample, if this part of it can be compared with that of this node. */
+static const struct sample *verdict_match(const struct compare *compare, uint32_t index,
+                                          const struct sample *own, enum sample_part part)
+{
+    const struct samples_note *note = verdict_note(compare, index);
+    const struct sample *sample = verdict_find(note, own->slot);
+
+    if (sample == NULL)
+        return NULL;
+    if (part == SAMPLE_COMMANDS)
+        return note->base == compare->commands.base ? sample : NULL;
+    return note->kind == compare->checks.kind && sample->digests[part] != 0 ? sample : NULL;
+}
+
+/* A peer may hear a majority that this node does not hear. */
+static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
+                                  enum sample_part part)
+{
+    const struct roster *roster = &compare->view->standing.roster;
+    const struct sample *samples[DECREE_MEMBERS_MAX];
+    struct tally tally = {.equal = 0};
+
+    if (part == SAMPLE_STATE && own->digests[part] == 0)
+        return tally;
+    tally.equal = verdict_self(compare);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        uint32_t alike = 0;
+
+        samples[i] = verdict_match(compare, i, own, part);
+        if (samples[i] == NULL)
+            continue;
+        if (samples[i]->digests[part] == own->digests[part]) {
+            tally.equal |= 1u << i;
+            continue;
+        }
+        tally.different |= 1u << i;
+        for (uint32_t k = 0; k <= i; k++)
+            if (samples[k] != NULL && samples[k]->digests[part] == samples[i]->digests[part])
+                alike |= 1u << k;
+        if (verdict_is_majority(compare, alike) || (samples[i]->backed >> part & 1) != 0)
+            tally.winner = roster->members[i].id;
+    }
+    return tally;
+}
+
+/* Returns the parts of a sample of this node that a majority has too, as in struct sample. Only those
+ * count that differ in the last note of the receiver. */
+static uint32_t verdict_backed_parts(const struct compare *compare, const struct sample *sample,
+                                     const struct samples_note *receiver)
+{
+    const struct sample *theirs = verdict_find(receiver, sample->slot);
+    uint32_t parts = 0;
+
+    for (enum sample_part part = 0; theirs != NULL && part < SAMPLE_PARTS; part++)
+        if (theirs->digests[part] != sample->digests[part] &&
+            verdict_is_majority(compare, verdict_tally(compare, sample, part).equal))
+            parts |= 1u << part;
+    return parts;
+}
+
+/* ---- sums with another base ---- */
+
+/* Returns true if all members have reported the slot, and those with the oldest base have one sum. */
+static bool verdict_oldest_sum(const struct compare *compare, const struct sample *own,
+                               struct command_sum *ret_sum)
+{
+    struct command_sum oldest = {compare->commands.base, own->digests[SAMPLE_COMMANDS]};
+    uint32_t reported = verdict_self(compare) | roster_set(&compare->view->standing.roster,
+                                                           ROSTER_REMOVED | ROSTER_REPLACED);
+    bool agree = true;
+
+    for (uint32_t i = 0; i < compare->view->standing.roster.count; i++) {
+        const struct samples_note *note = verdict_note(compare, i);
+        const struct sample *sample = verdict_find(note, own->slot);
+
+        if (sample == NULL)
+            continue;
+        reported |= 1u << i;
+        if (note->base < oldest.base) {
+            oldest = (struct command_sum){note->base, sample->digests[SAMPLE_COMMANDS]};
+            agree = true;
+        } else if (note->base == oldest.base && sample->digests[SAMPLE_COMMANDS] != oldest.sum) {
+            agree = false;
+        }
+    }
+    *ret_sum = oldest;
+    return agree && membership_size(reported) == compare->view->standing.roster.count;
+}
+
+static void verdict_adopt_base(struct compare *compare)
+{
+    struct command_sum oldest;
+
+    for (uint32_t i = compare->count; i-- > 0 && compare->commands.base != 0;) {
+        uint64_t before;
+
+        if (!verdict_oldest_sum(compare, &compare->samples[i], &oldest))
+            continue;
+        before = oldest.sum - compare->samples[i].digests[SAMPLE_COMMANDS];
+        compare->commands = (struct command_sum){oldest.base, compare->commands.sum + before};
+        for (uint32_t k = 0; k < compare->count; k++)
+            compare->samples[k].digests[SAMPLE_COMMANDS] += before;
+        return;
+    }
+}
+
+/* ---- objections ---- */
+
+/* Each doubt of a member has a higher number than the one before. */
+static uint64_t verdict_latest_doubt(const struct compare *compare,
+                                     const struct roster_member *member)
+{
+    const struct peer *peer = peers_find(compare->peers, member->id);
+
+    return peer != NULL && peer->greeting.doubt > member->renewed ? peer->greeting.doubt
+                                                                  : member->renewed;
+}
+
+static void verdict_note_objections(struct compare *compare, uint32_t set, decree_slot slot,
+                                    enum sample_part part)
+{
+    for (set &= verdict_voters(compare); set != 0; set &= set - 1) {
+        const struct roster_member *member = verdict_member(compare, set);
+        struct objection *objection = &compare->objections[part][roster_seat(member->id) - 1];
+
+        if (objection->id != member->id || objection->slot <= slot)
+            *objection = (struct objection){member->id, slot,
+                                            verdict_latest_doubt(compare, member)};
+    }
+}
+
+/* agreed: a majority has this node's digest there. */
+static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
+                                    enum sample_part part)
+{
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        struct objection *objection = &compare->objections[part][i];
+        const struct roster_member *member;
+
+        if (objection->id == 0)
+            continue;
+        member = roster_find(&compare->view->standing.roster, objection->id);
+        if (objection->slot <= agreed || member == NULL ||
+            (member->flags & (ROSTER_LEAVING | ROSTER_REPLACED | ROSTER_REMOVED)) != 0 ||
+            verdict_latest_doubt(compare, member) > objection->doubt)
+            objection->id = 0;
+    }
+}
+
+bool compare_is_contradicted(const struct compare *compare)
+{
+    for (enum sample_part part = 0; part < SAMPLE_PARTS; part++)
+        for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+            if (compare->objections[part][i].id != 0)
+                return true;
+    return compare->is_unbacked;
+}
+
+/* ---- findings ---- */
+
+static void verdict_note_difference(struct compare *compare, decree_slot slot,
+                                    enum sample_part part)
+{
+    struct engine_comparison *status = &compare->status;
+
+    status->differs = slot;
+    status->part = part;
+    status->differences++;
+}
+
+/* These peers will end by themselves. */
+static void verdict_report_outvoted(struct compare *compare, uint32_t set, decree_slot slot,
+                                    enum sample_part part)
+{
+    for (; set != 0; set &= set - 1) {
+        decree_node_id id = verdict_member(compare, set)->id;
+        struct compare_witness *witness = &compare->witnesses[roster_seat(id) - 1];
+
+        if (witness->reported_run == witness->note.run)
+            continue;
+        witness->reported_run = witness->note.run;
+        verdict_note_difference(compare, slot, part);
+        effects_add(
+            compare->out,
+            (struct effect){EFFECT_EVENT, {.event = {ENGINE_EVENT_PEER_DIFFERS, id, slot, part}}});
+    }
+}
+
+static struct finding verdict_examine(struct compare *compare, enum sample_part part)
+{
+    struct finding finding = {.slot = 0};
+
+    for (uint32_t i = compare->count; i-- > 0;) {
+        const struct sample *own = &compare->samples[i];
+        struct tally tally = verdict_tally(compare, own, part);
+
+        if (verdict_is_majority(compare, tally.equal)) {
+            verdict_report_outvoted(compare, tally.different, own->slot, part);
+            finding.agreed = own->slot;
+            break;
+        }
+        if (tally.winner == 0 && (tally.different & verdict_voters(compare)) == 0)
+            continue;
+        verdict_note_objections(compare, tally.different, own->slot, part);
+        finding.slot = own->slot;
+        if (finding.tally.winner == 0)
+            finding.tally = tally;
+    }
+    verdict_drop_objections(compare, finding.agreed, part);
+    return finding;
+}
+
+/* ---- consequences ---- */
+
+/* Returns true if a voter outside of the set runs, and sends samples or soon will. */
+static bool verdict_awaits_voter(const struct compare *compare, uint32_t set)
+{
+    for (uint32_t rest = verdict_voters(compare) & ~set; rest != 0; rest &= rest - 1) {
+        decree_node_id id = verdict_member(compare, rest)->id;
+        const struct peer *peer = peers_find(compare->peers, id);
+
+        if (peer != NULL && peers_progress(compare->peers, id).heard &&
+            peer->greeting.level >= FEATURES_0_3)
+            return true;
+    }
+    return false;
+}
+
+static void verdict_on_difference(struct compare *compare, const struct finding *finding,
+                                  enum sample_part part)
+{
+    const struct tally *tally = &finding->tally;
+    bool is_patient = verdict_awaits_voter(compare, tally->equal | tally->different);
+    uint64_t wait_ns = (is_patient ? PATIENT_ELECTIONS : DISPUTE_ELECTIONS) *
+                       compare->view->election_ns;
+
+    assert(tally->different != 0);
+    if (tally->winner != 0) {
+        verdict_note_difference(compare, finding->slot, part);
+        effects_end(compare->out, ENGINE_FATE_DIVERGED, tally->winner);
+        return;
+    }
+    if (!compare->is_unbacked)
+        compare->unbacked_ns = compare->view->now_ns;
+    compare->is_unbacked = true;
+    if (compare->status.is_disputed || compare->view->now_ns - compare->unbacked_ns < wait_ns ||
+        (verdict_self(compare) & verdict_voters(compare)) == 0)
+        return;
+    compare->status.is_disputed = compare->status.is_checked = true;
+    verdict_note_difference(compare, finding->slot, part);
+    effects_report(compare->out, ENGINE_EVENT_DISPUTE,
+                   verdict_member(compare, tally->different)->id, finding->slot);
+}
+
+/* agreed: by a majority, in all parts that this node has; 0: no slot is. */
+static void verdict_on_peace(struct compare *compare, decree_slot agreed)
+{
+    uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;
+
+    compare->is_unbacked = false;
+    if (agreed > compare->status.agreed) {
+        compare->status.agreed = agreed;
+        compare->status.agreements++;
+    }
+    if (agreed != 0 ||
+        compare->view->now_ns - compare->view->started_ns >= elections * compare->view->election_ns)
+        compare->status.is_checked = true;
+    if (!compare->status.is_disputed)
+        return;
+    compare->status.is_disputed = false;
+    effects_report(compare->out, ENGINE_EVENT_DISPUTE_ENDS, 0, compare->view->applied);
+}
+
+static void verdict_judge(struct compare *compare)
+{
+    struct finding commands, state;
+
+    verdict_adopt_base(compare);
+    commands = verdict_examine(compare, SAMPLE_COMMANDS);
+    state = verdict_examine(compare, SAMPLE_STATE);
+    if (commands.slot != 0 && (commands.tally.winner != 0 || state.tally.winner == 0))
+        verdict_on_difference(compare, &commands, SAMPLE_COMMANDS);
+    else if (state.slot != 0)
+        verdict_on_difference(compare, &state, SAMPLE_STATE);
+    else if (compare->checks.digest != NULL && state.agreed < commands.agreed)
+        verdict_on_peace(compare, state.agreed);
+    else
+        verdict_on_peace(compare, commands.agreed);
+}
+
+/* ---- notes ---- */
+
+/* The peer gets the samples around its own last slot. */
+static void compare_send(struct compare *compare, const struct peer *peer)
+{
+    struct samples_note note = {.run = compare->view->run,
+                                .epoch = compare->view->standing.roster.epoch,
+                                .base = compare->commands.base,
+                                .kind = compare->checks.kind};
+    const struct samples_note *theirs = &compare->witnesses[roster_seat(peer->id) - 1].note;
+    uint32_t end = compare->count;
+    struct decree_value *bytes;
+
+    while (end > SAMPLES_IN_NOTE && compare->samples[end - 1 - SAMPLES_AHEAD].slot > peer->applied)
+        end--;
+    note.count = end < SAMPLES_IN_NOTE ? end : SAMPLES_IN_NOTE;
+    for (uint32_t i = 0; i < note.count; i++) {
+        note.samples[i] = compare->samples[end - note.count + i];
+        note.samples[i].backed = verdict_backed_parts(compare, &note.samples[i], theirs);
+    }
+    bytes = samples_encode(&note);
+    if (bytes != NULL)
+        effects_send(compare->out, note_pack(peer->id, bytes));
+}
+
+/* A peer that has just started should not wait for its first comparison. */
+void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note)
+{
+    const struct peer *peer = peers_find(compare->peers, from);
+    struct compare_witness *witness;
+    bool is_first;
+
+    if (!peers_is_partner(compare->peers, peer) || note->run != peer->greeting.mark.run)
+        return;
+    witness = &compare->witnesses[roster_seat(from) - 1];
+    is_first = witness->id != from || witness->note.run != note->run;
+    witness->id = from;
+    witness->heard_ns = compare->view->now_ns;
+    witness->note = *note;
+    if (is_first)
+        compare_send(compare, peer);
+    verdict_judge(compare);
+}
+
+void compare_turn(struct compare *compare)
+{
+    const struct view *view = compare->view;
+
+    compare->sample_ns = view->now_ns +
+                         (compare->status.is_checked ? view->election_ns / 2 : view->heartbeat_ns);
+    compare_take_sample(compare);
+    for (uint32_t i = 0; i < compare->peers->count; i++) {
+        const struct peer *peer = &compare->peers->all[i];
+
+        if (peers_is_partner(compare->peers, peer) && peer->greeting.level >= FEATURES_0_3)
+            compare_send(compare, peer);
+    }
+    verdict_judge(compare);
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* compare.h -- takes samples, sends them, and holds them against those of the peers; see engine_compare.h. */
+#ifndef DECREE_MEMBER_COMPARE_H
+#define DECREE_MEMBER_COMPARE_H
+
+#include "engine_compare.h"
+#include "loader.h"
+#include "peers.h"
+
+#define SAMPLES_KEPT 64u
+#define SLOT_BITS 64u
+
+struct compare_witness { /* the last note of a peer */
+    decree_node_id id;   /* 0: none */
+    uint64_t heard_ns;
+    uint64_t reported_run; /* its difference was reported in this run of it */
+    struct samples_note note;
+};
+
+struct
+    objection { /* a voter has differed from this node, and no majority has backed this node since */
+    decree_node_id id; /* 0: none */
+    decree_slot slot;  /* the latest that differed */
+    uint64_t doubt;    /* the voter's latest one at that time */
+};
+
+struct compare {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+
+    struct engine_checks checks;
+    struct command_sum commands;
+    uint64_t sample_ns;            /* the time of the next compare_turn() */
+    uint64_t passed_ns[SLOT_BITS]; /* when the last slot with so many zero bits was applied */
+    uint32_t count;
+    struct sample samples[SAMPLES_KEPT];                           /* in the order of slots */
+    struct compare_witness witnesses[DECREE_MEMBERS_MAX];          /* by seat */
+    struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX]; /* by seat */
+    bool is_unbacked;     /* it differs from a voter, and no side has a majority ... */
+    uint64_t unbacked_ns; /* ... since this time */
+    struct engine_comparison
+        status; /* without base, is_repaired_next, and what the scrubber knows */
+};
+
+void compare_set_checks(struct compare *compare, const struct engine_checks *checks);
+
+/* The machine has applied the decision. */
+void compare_on_decision(struct compare *compare, const struct decree_pvalue *decision);
+
+/* The core has followed the loader's checkpoint. */
+void compare_on_load(struct compare *compare, const struct loader *loader);
+
+void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note);
+void compare_turn(struct compare *compare);
+
+/* Returns true while a voter differs or objects. */
+bool compare_is_contradicted(const struct compare *compare);
+
+#endif

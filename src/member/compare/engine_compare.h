@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_compare.h -- members compare what they have applied and what they store.
+ *
+ *     decision --> sum of commands --+--> sample of a slot --> notes to all peers --> verdict
+ *     machine  --> digest -----------+
+ *
+ *     a majority of the voters has this node's digests     all is well
+ *     a majority has others                                ENGINE_FATE_DIVERGED; the next start repairs it
+ *     voters differ, and no side has a majority            ENGINE_EVENT_DISPUTE; an operator must decide
+ *     the machine's scrub finds rot                        ENGINE_FATE_ROTTEN; the next start reads the folder
+ *
+ * EQUAL SLOTS need no agreement. A node takes a sample of its last slot twice in an election timeout, which
+ * serves an idle cluster. Under load it also samples each slot with k zero bits at its end, if such slots come
+ * more rarely than that. So a node that applies faster than its peers takes a subset of their samples.
+ *
+ * THE SUM of commands is a part of each checkpoint (loader.h). A checkpoint without it makes its slot the
+ * base of a new sum. The node then takes over the sum with the oldest base, when all members have reported a
+ * slot and those with that base agree. Otherwise copies of a wrong sum could outvote a right one.
+ *
+ * THE REPAIR is that of a node in doubt (member_repair.h), without its checkpoints. Its votes are salvaged, but
+ * not its decisions. A node that differs from a voter offers no checkpoint until a majority backs it, because
+ * the receiver would be a copy and count as a witness. That voter's silence or restart proves nothing. So its
+ * objection lasts until a majority backs this node at that slot or a later one, until the voter gives up its state,
+ * or until an operator removes it. Objections are only in memory, so a start offers nothing before is_checked.
+ *
+ * Only engines with members compare, and only if their settings ask for it.
+ */
+#ifndef DECREE_NODE_ENGINE_COMPARE_H
+#define DECREE_NODE_ENGINE_COMPARE_H
+
+#include "engine_types.h"
+#include "scrub.h"
+
+struct engine;
+
+struct engine_checks { /* of the state machine; each function may be NULL */
+    void *context;
+    uint64_t kind; /* names the way in which digest is computed */
+    /* Of the state after the last command; 0: unknown at the moment. Called a few times in an election timeout,
+     * also between two commands of one turn. */
+    uint64_t (*digest)(void *context);
+    /* Called once in a heartbeat, to check a slice of the state. */
+    struct scrub_slice (*scrub)(void *context, uint64_t work);
+    uint64_t pass_ns; /* a pass of the scrub takes at most so long; 0: it yields to commands */
+};
+
+struct engine_comparison {
+    decree_slot agreed;  /* the latest slot at which a majority had this node's digests; 0: none */
+    decree_slot differs; /* of the last difference that was reported ... */
+    enum sample_part part; /* ... and what differs there */
+    decree_slot base;      /* commands up to this slot are not compared */
+    const char *rot;       /* from the scrub; NULL: none */
+    bool is_disputed;
+    bool is_repaired_next; /* after ENGINE_FATE_DIVERGED; false with a quorum of 1 */
+    /* The first comparison of this run has succeeded, or cannot be expected any more. */
+    bool is_checked;
+    uint64_t agreements, differences; /* slots with a majority; events and fates */
+    uint64_t scrubs;                  /* complete passes */
+};
+
+/* At any time outside of turns. checks is copied. */
+void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
+
+/* The present pass of the scrub, or else the next, ends within this time. */
+void engine_scrub_within(struct engine *engine, uint64_t within_ns);
+
+struct engine_comparison engine_comparison(const struct engine *engine);
+
+/* Ends the node as if a majority differed from it: the owner has decided a dispute. Outside of turns. */
+void engine_concede(struct engine *engine);
+
+#endif

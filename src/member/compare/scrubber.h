@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* scrubber.h -- sets the pace of the machine's scrub; see engine_compare.h.
+ *
+ * A quiet node scrubs at the full pace. The pace falls with the cube of the rate of commands, down to a small
+ * amount for each command. A deadline raises it as far as necessary.
+ */
+#ifndef DECREE_MEMBER_SCRUBBER_H
+#define DECREE_MEMBER_SCRUBBER_H
+
+#include "engine_compare.h"
+#include "part.h"
+
+struct scrubber {
+    const struct view *view;
+    struct effects *out;
+    const struct engine_checks *checks;
+
+    uint64_t sliced_ns, decisions; /* at the last slice */
+    uint64_t rate;                 /* of commands in 1000 seconds, smoothed */
+    uint64_t debt, left;           /* work; left is 0 between two passes */
+    uint64_t rests_until_ns;
+    uint64_t due_ns; /* 0: the pass has no deadline */
+    uint64_t passes;
+    const char *rot; /* NULL: none */
+};
+
+/* As engine_scrub_within(). */
+void scrubber_hurry(struct scrubber *scrubber, uint64_t within_ns);
+
+/* At least once in a heartbeat. decisions: all that the machine has applied. */
+void scrubber_turn(struct scrubber *scrubber, uint64_t decisions);
+
+#endif

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+/* log_core.c -- see log_core.h. */
+#include "log_core.h"
+
+#include <stdlib.h>
+
+#include "repair.h"
+
+#define PROPOSALS_MAX_DEFAULT 4096u
+#define READS_MAX_DEFAULT 8192u
+
+int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest)
+{
+    struct decree_config core = *config;
+    int error;
+
+    log->proposals_max = core.proposals_max = core.proposals_max != 0 ? core.proposals_max
+                                                                      : PROPOSALS_MAX_DEFAULT;
+    log->reads_max = core.reads_max = core.reads_max != 0 ? core.reads_max : READS_MAX_DEFAULT;
+    log->wake_at_ns = UINT64_MAX;
+    error = is_guest ? decree_paxos_open_guest(&log->paxos, &core)
+                     : decree_paxos_open(&log->paxos, &core);
+    if (error != 0)
+        return error;
+    log->proposals = calloc(log->proposals_max, sizeof(*log->proposals));
+    log->reads = calloc(log->reads_max, sizeof(*log->reads));
+    if (log->proposals == NULL || log->reads == NULL)
+        return DECREE_NOMEM;
+    for (uint32_t i = 0; i < log->reads_max; i++)
+        log->reads[i].next_free = i + 1 < log->reads_max ? i + 1 : NO_PLACE;
+    return 0;
+}
+
+void log_core_close(struct log_core *log)
+{
+    decree_paxos_close(log->paxos);
+    free(log->proposals);
+    free(log->reads);
+}
+
+void log_core_step_surely(struct log_core *log, struct decree_event *event)
+{
+    int error = log_core_step(log, event);
+
+    assert(error == 0);
+    (void)error;
+}
+
+bool log_core_take_over(struct log_core *log, enum decree_event_type type,
+                        const struct decree_pvalue *pvalues, uint32_t count)
+{
+    struct decree_event event = {.type = type, .u.fetched = {.pvalues = pvalues, .count = count}};
+
+    return log_core_step(log, &event) == 0;
+}
+
+bool log_core_has_room(const struct log_core *log, const struct decree_message *message)
+{
+    struct decree_status status;
+
+    if (message->pvalue_count == 0 || log->vote_bytes_max == 0 ||
+        paxos_ahead_bytes(log->paxos) <= log->vote_bytes_max)
+        return true;
+    decree_paxos_status(log->paxos, &status);
+    if (message->type == DECREE_P2A)
+        return message->slot <= status.decided + 1 || message->slot <= status.accepted;
+    return message->type != DECREE_PROPOSE;
+}
+
+/* ---- requests ---- */
+
+/* On FULL, schedules one take to drain the core. Only one: a caller that retries after each turn
+ * must not keep the loop spinning. */
+static int log_core_refuse(struct log_core *log, int error)
+{
+    if (!log->full_reported)
+        log->stepped = true;
+    log->full_reported = true;
+    return error;
+}
+
+int log_core_propose(struct log_core *log, struct decree_event *event, decree_done *done,
+                     void *argument)
+{
+    uint64_t sequence = decree_paxos_last_sequence(log->paxos) + 1;
+    struct waiter *place = &log->proposals[sequence & (log->proposals_max - 1)];
+    int error;
+
+    assert(log->view->is_started);
+    assert(done != NULL);
+    if (place->done != NULL)
+        return log_core_refuse(log, DECREE_FULL);
+    error = log_core_step(log, event);
+    if (error != 0)
+        return log_core_refuse(log, error);
+    assert(decree_paxos_last_sequence(log->paxos) == sequence);
+    *place = (struct waiter){.done = done, .argument = argument, .sequence = sequence};
+    log->proposals_open++;
+    log->proposals_made++;
+    return 0;
+}
+
+int log_core_read(struct log_core *log, decree_done *done, void *argument)
+{
+    struct decree_event event = {.type = DECREE_EVENT_READ, .u.read = log->reads_free};
+    struct waiter *place;
+    int error;
+
+    assert(log->view->is_started);
+    assert(done != NULL);
+    if (log->reads_free == NO_PLACE)
+        return log_core_refuse(log, DECREE_FULL);
+    error = log_core_step(log, &event);
+    if (error != 0)
+        return log_core_refuse(log, error);
+    place = &log->reads[log->reads_free];
+    log->reads_free = place->next_free;
+    *place = (struct waiter){.done = done, .argument = argument, .next_free = NO_PLACE};
+    log->reads_open++;
+    log->reads_made++;
+    return 0;
+}
+
+/* ---- completions ---- */
+
+void log_core_complete(struct log_core *log, const struct decree_pvalue *decision, int error,
+                       void *result)
+{
+    const struct decree_command *command = &decision->command;
+    struct waiter *place = &log->proposals[command->sequence & (log->proposals_max - 1)];
+    struct waiter waiter = *place;
+
+    if (command->origin != log->view->self ||
+        (command->incarnation & ~DECREE_CONFIGURES) != log->view->incarnation)
+        return;
+    if (waiter.done == NULL || waiter.sequence != command->sequence)
+        return;
+    place->done = NULL;
+    assert(log->proposals_open > 0);
+    log->proposals_open--;
+    waiter.done(waiter.argument, error, error == 0 ? decision->slot : 0, result);
+}
+
+void log_core_complete_read(struct log_core *log, uint64_t name, int error)
+{
+    struct waiter waiter;
+
+    assert(name < log->reads_max);
+    waiter = log->reads[name];
+    assert(waiter.done != NULL);
+    log->reads[name] = (struct waiter){.next_free = log->reads_free};
+    log->reads_free = (uint32_t)name;
+    log->reads_open--;
+    waiter.done(waiter.argument, error, error == 0 ? log->view->applied : 0, NULL);
+}
+
+static void waiter_lose(struct waiter *place)
+{
+    struct waiter waiter = *place;
+
+    place->done = NULL;
+    if (waiter.done != NULL)
+        waiter.done(waiter.argument, DECREE_LOST, 0, NULL);
+}
+
+void log_core_lose_dropped(struct log_core *log)
+{
+    uint64_t last = decree_paxos_last_sequence(log->paxos);
+    uint64_t first = last < log->proposals_max ? 1 : last - log->proposals_max + 1;
+
+    for (uint64_t sequence = first; sequence <= last; sequence++) {
+        struct waiter *place = &log->proposals[sequence & (log->proposals_max - 1)];
+
+        if (place->done == NULL || place->sequence != sequence ||
+            decree_paxos_is_open(log->paxos, sequence))
+            continue;
+        log->proposals_open--;
+        waiter_lose(place);
+    }
+}
+
+void log_core_lose_all(struct log_core *log)
+{
+    uint64_t sequence = decree_paxos_last_sequence(log->paxos) + 1;
+
+    for (uint32_t i = 0; i < log->proposals_max; i++)
+        waiter_lose(&log->proposals[(sequence + i) & (log->proposals_max - 1)]);
+    for (uint32_t i = 0; i < log->reads_max; i++)
+        waiter_lose(&log->reads[i]);
+    log->proposals_open = log->reads_open = 0;
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* log_core.h -- the core of the log, with the proposals and reads that are open at this member.
+ *
+ * Open proposals are in a ring, by sequence. The core numbers them without gaps and bounds the
+ * number of undecided ones, so each has its own place. If the place of the next sequence is still
+ * taken, because its decision has not been handed out, the proposal is refused as FULL. Open reads
+ * are in a table with a list of free places. The index of the place is the read's name in the core.
+ */
+#ifndef DECREE_MEMBER_LOG_CORE_H
+#define DECREE_MEMBER_LOG_CORE_H
+
+#include <decree/node.h>
+
+#include "part.h"
+
+#define NO_PLACE UINT32_MAX
+
+struct waiter {        /* an open proposal or read */
+    decree_done *done; /* NULL: the place is free */
+    void *argument;
+    uint64_t sequence;  /* proposals only */
+    uint32_t next_free; /* reads only */
+};
+
+struct log_core { /* lsns are the core's own; see lsn_map.h */
+    const struct view *view;
+    struct decree_paxos *paxos;
+    uint64_t vote_bytes_max; /* 0: no bound */
+    uint64_t wake_at_ns;
+    decree_lsn persisted;   /* reported to the core as durable */
+    decree_lsn sync_asked;  /* the journal was asked to sync up to it */
+    decree_lsn sync_wanted; /* a part waits for it */
+    bool stepped;           /* since the last take */
+    bool full_reported;     /* a request was refused, and none was accepted since */
+
+    struct waiter *proposals; /* ring of proposals_max, a power of two */
+    uint32_t proposals_max, proposals_open;
+    struct waiter *reads; /* table of reads_max */
+    uint32_t reads_max, reads_open, reads_free;
+    uint64_t proposals_made, reads_made;
+};
+
+/* Errors: as decree_paxos_open(). It needs a close after an error too. */
+int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
+void log_core_close(struct log_core *log);
+
+/* Steps the core at the present time. Errors: as decree_paxos_step(). */
+static inline int log_core_step(struct log_core *log, struct decree_event *event)
+{
+    int error;
+
+    assert(!log->view->is_busy);
+    event->now_ns = log->view->now_ns;
+    error = decree_paxos_step(log->paxos, event);
+    if (error == 0) {
+        log->stepped = true;
+        log->full_reported = false;
+    }
+    return error;
+}
+
+/* The same for events that cannot fail; and for a LEARN or an ADOPT, where false means that there is no room now. */
+void log_core_step_surely(struct log_core *log, struct decree_event *event);
+bool log_core_take_over(struct log_core *log, enum decree_event_type type,
+                        const struct decree_pvalue *pvalues, uint32_t count);
+
+/* Bounds the memory of the votes for slots that are not applied yet. Returns false if the message must be dropped.
+ *
+ * A member that is behind keeps each new vote in memory until it has caught up. A leader keeps what other
+ * members propose until it is decided, and these members may have more memory. So above a bound the engine
+ * drops the messages that would add more. That is safe, because any message may be lost. Messages for the
+ * next slot and for gaps are always taken, so the log advances and frees the memory. */
+bool log_core_has_room(const struct log_core *log, const struct decree_message *message);
+
+/* As engine_propose(), with an event PROPOSE or CONFIGURE; and as engine_read(). */
+int log_core_propose(struct log_core *log, struct decree_event *event, decree_done *done,
+                     void *argument);
+int log_core_read(struct log_core *log, decree_done *done, void *argument);
+
+/* Completes the proposal, if the command was proposed at this node in this run; and the read with this name. */
+void log_core_complete(struct log_core *log, const struct decree_pvalue *decision, int error,
+                       void *result);
+void log_core_complete_read(struct log_core *log, uint64_t name, int error);
+
+/* Complete with LOST: the proposals that the core has dropped, because a loaded state contains them; all requests. */
+void log_core_lose_dropped(struct log_core *log);
+void log_core_lose_all(struct log_core *log);
+
+#endif

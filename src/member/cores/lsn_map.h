@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+/* lsn_map.h -- one journal with two writers, each of which numbers its own records without gaps.
+ *
+ *     core        1   2   3           4   5             6
+ *     registers               1   2           3   4
+ *     journal     1   2   3   4   5   6   7   8   9    10
+ *
+ * The map counts the records of the journal, and those of the registers, which are foreign to the
+ * core. It remembers the places of foreign records, as runs, until they are durable. So if the
+ * journal is durable up to 8, the core is durable up to 5 and the registers up to 3. The queue of
+ * runs is bounded: while it is full no foreign records may be appended. With the core alone no run
+ * is remembered.
+ */
+#ifndef DECREE_NODE_LSN_MAP_H
+#define DECREE_NODE_LSN_MAP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define LSN_RUNS_MAX 512u /* a power of two */
+
+struct lsn_run {
+    uint64_t first, count; /* successive lsns of the journal, all foreign */
+};
+
+struct lsn_map { /* all zero: an empty journal */
+    uint64_t appended;
+    uint64_t foreign;           /* foreign records among them */
+    uint64_t foreign_persisted; /* durable ones among these */
+    struct lsn_run runs[LSN_RUNS_MAX];
+    uint32_t run_first, run_count;
+};
+
+/* The journal begins after this lsn, because what was before it is deleted. Own numbers go on from there;
+ * those of the registers begin anew. */
+void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
+
+/* A record was restored, so it is durable. */
+void lsn_map_restored(struct lsn_map *map, bool foreign);
+
+/* This many records of the core, or of the registers, were appended. Foreign ones need room. */
+void lsn_map_append_own(struct lsn_map *map, uint32_t count);
+void lsn_map_append_foreign(struct lsn_map *map, uint32_t count);
+
+static inline bool lsn_map_has_room(const struct lsn_map *map)
+{
+    return map->run_count < LSN_RUNS_MAX;
+}
+
+/* The journal is durable up to lsn. Returns up to where the core is, by its own numbers. The
+ * registers' number is then in foreign_persisted. */
+uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn);
+
+#endif

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: MIT */
+/* register_core.c -- see register_core.h. */
+#include "register_core.h"
+
+#include <stdlib.h>
+
+#include "register_members.h"
+#include "register_numbers.h"
+#include "registers_core.h"
+
+#define NO_PLACE UINT32_MAX
+#define REQUESTS_MAX_DEFAULT 4096u
+#define CALLS_MAX 4096u /* a power of two */
+#define CALL_LOST_AFTER_NS UINT64_C(10000000000)
+#define REWRITE_PAUSE_NS UINT64_C(200000) /* between two slices */
+
+struct register_waiter {        /* an open request */
+    decree_register_done *done; /* NULL: the place is free */
+    void *argument;
+    uint32_t next_free;
+};
+
+struct register_call {             /* a message of an outside proposer to the acceptor */
+    engine_register_replied *done; /* NULL: the place is free */
+    void *argument;
+    uint64_t number, asked_ns;
+};
+
+int register_core_step(struct register_core *registers, struct decree_register_event *event)
+{
+    int error;
+
+    assert(!registers->view->is_busy);
+    event->now_ns = registers->view->now_ns;
+    registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
+    registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
+    error = decree_registers_step(registers->core, event);
+    if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
+        registers->stepped = true; /* also once on FULL: a take makes room in the core */
+    registers->full_reported = error == DECREE_FULL;
+    return error;
+}
+
+bool register_core_tell(struct register_core *registers, enum decree_register_event_type type)
+{
+    struct decree_register_event event = {.type = type};
+    int error = registers->core == NULL ? 0 : register_core_step(registers, &event);
+
+    assert(error == 0 || type == DECREE_REGISTER_EVENT_REWRITE);
+    return error == 0;
+}
+
+int register_core_restore(struct register_core *registers, struct decree_value *value)
+{
+    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_RESTORE};
+
+    if (registers->core == NULL)
+        return 0;
+    if (value == NULL)
+        return DECREE_CORRUPT;
+    event.u.restore.number = registers->lsns->foreign;
+    event.u.restore.value = value;
+    registers->records = registers->lsns->foreign;
+    registers->persisted = registers->lsns->foreign_persisted;
+    return register_core_step(registers, &event);
+}
+
+bool register_core_is_rewriting(const struct register_core *registers)
+{
+    return registers->core != NULL &&
+           (registers->stepped || decree_registers_is_rewriting(registers->core));
+}
+
+void register_core_set_members(struct register_core *registers, const struct roster *roster)
+{
+    struct register_members members = {.era = roster == NULL ? 0 : roster->era};
+
+    if (registers->core == NULL)
+        return;
+    assert(!registers->view->is_busy);
+    if (roster != NULL)
+        roster_membership(roster, registers->view->self, &members.now);
+    if (roster != NULL && (roster->flags & ROSTER_MOVING) != 0) {
+        members.voters_before = roster_set(roster, ROSTER_WAS_VOTER);
+        members.prepare_quorum_before = roster->quorums_before.prepare;
+        members.vote_quorum_before = roster->quorums_before.vote;
+    }
+    registers_set_members(registers->core, &members, registers->view->now_ns);
+    registers->stepped = true;
+}
+
+/* ---- turns ---- */
+
+void register_core_step_due(struct register_core *registers)
+{
+    if (register_core_has_persisted(registers)) {
+        struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_PERSISTED};
+        int error;
+
+        event.u.persisted = registers->persisted = registers->lsns->foreign_persisted;
+        error = register_core_step(registers, &event);
+        assert(error == 0);
+        (void)error;
+    }
+    if (registers->view->now_ns >= registers->wake_at_ns)
+        (void)register_core_tell(registers, DECREE_REGISTER_EVENT_WAKE);
+}
+
+bool register_core_take(struct register_core *registers,
+                        struct decree_register_effects *ret_effects)
+{
+    uint64_t now_ns = registers->view->now_ns;
+
+    if (!lsn_map_has_room(registers->lsns))
+        return false;
+    registers->stepped = false;
+    decree_registers_take(registers->core, ret_effects);
+    registers->wake_at_ns = ret_effects->wake_at_ns;
+    if (decree_registers_is_rewriting(registers->core) &&
+        registers->wake_at_ns > now_ns + REWRITE_PAUSE_NS)
+        registers->wake_at_ns = now_ns + REWRITE_PAUSE_NS;
+    return true;
+}
+
+static void register_core_reply(struct register_core *registers,
+                                const struct decree_register_message *reply)
+{
+    struct register_call *place = &registers->calls[reply->number & (CALLS_MAX - 1)];
+    struct register_call call = *place;
+
+    if (call.done == NULL || call.number != reply->number)
+        return; /* the call was reported as lost */
+    place->done = NULL;
+    registers->calls_open--;
+    call.done(call.argument, 0, reply);
+}
+
+void register_core_answer(struct register_core *registers,
+                          const struct decree_register_effects *effects)
+{
+    for (uint32_t i = 0; i < effects->message_count; i++)
+        if (effects->messages[i].to == 0)
+            register_core_reply(registers, &effects->messages[i]);
+    for (uint32_t i = 0; i < effects->answer_count; i++) {
+        const struct decree_register_answer *answer = &effects->answers[i];
+        struct register_waiter waiter;
+
+        assert(answer->name < registers->waiters_max);
+        waiter = registers->waiters[answer->name];
+        assert(waiter.done != NULL);
+        registers->waiters[answer->name] = (struct register_waiter){
+            .next_free = registers->waiters_free};
+        registers->waiters_free = (uint32_t)answer->name;
+        registers->waiters_open--;
+        waiter.done(waiter.argument, answer);
+    }
+}
+
+/* ---- requests ---- */
+
+int register_core_request(struct register_core *registers,
+                          const struct decree_register_request *request, decree_register_done *done,
+                          void *argument)
+{
+    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_REQUEST,
+                                          .u.request = *request};
+    struct register_waiter *place;
+    int error;
+
+    assert(registers->view->is_started);
+    assert(done != NULL);
+    if (request->operation == DECREE_REGISTER_DELETE && registers->view->level < FEATURES_0_3)
+        return DECREE_VERSION;
+    if (registers->waiters_free == NO_PLACE)
+        return DECREE_FULL;
+    event.u.request.name = registers->waiters_free;
+    error = register_core_step(registers, &event);
+    if (error != 0)
+        return error;
+    place = &registers->waiters[registers->waiters_free];
+    registers->waiters_free = place->next_free;
+    *place = (struct register_waiter){.done = done, .argument = argument, .next_free = NO_PLACE};
+    registers->waiters_open++;
+    return 0;
+}
+
+int register_core_call(struct register_core *registers,
+                       const struct decree_register_message *message, engine_register_replied *done,
+                       void *argument)
+{
+    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
+                                          .u.message = *message};
+    struct register_call *place, lost;
+    int error;
+
+    assert(registers->view->is_started);
+    assert(done != NULL);
+    place = &registers->calls[(registers->calls_numbered + 1) & (CALLS_MAX - 1)];
+    lost = *place;
+    if (lost.done != NULL && registers->view->now_ns < lost.asked_ns + CALL_LOST_AFTER_NS)
+        return DECREE_FULL;
+    event.u.message.from = 0;
+    event.u.message.to = registers->view->self;
+    event.u.message.number = registers->calls_numbered + 1;
+    error = register_core_step(registers, &event);
+    if (error != 0)
+        return error;
+    *place = (struct register_call){done, argument, ++registers->calls_numbered,
+                                    registers->view->now_ns};
+    if (lost.done == NULL)
+        registers->calls_open++;
+    else
+        lost.done(lost.argument, DECREE_LOST, NULL);
+    return 0;
+}
+
+/* ---- open and close ---- */
+
+int register_core_open(struct register_core *registers,
+                       const struct decree_registers_config *config)
+{
+    struct decree_registers_config core = *config;
+
+    if (core.requests_max == 0)
+        core.requests_max = REQUESTS_MAX_DEFAULT;
+    registers->waiters_max = core.requests_max;
+    registers->waiters = calloc(core.requests_max, sizeof(*registers->waiters));
+    registers->calls = calloc(CALLS_MAX, sizeof(*registers->calls));
+    if (registers->waiters == NULL || registers->calls == NULL)
+        return DECREE_NOMEM;
+    for (uint32_t i = 0; i < core.requests_max; i++)
+        registers->waiters[i].next_free = i + 1 < core.requests_max ? i + 1 : NO_PLACE;
+    return decree_registers_open(&registers->core, &core);
+}
+
+void register_core_close(struct register_core *registers)
+{
+    struct decree_register_answer answer = {.error = DECREE_LOST};
+
+    for (uint32_t i = 0; registers->waiters_open > 0 && i < registers->waiters_max; i++)
+        if (registers->waiters[i].done != NULL)
+            registers->waiters[i].done(registers->waiters[i].argument, &answer);
+    for (uint32_t i = 0; registers->calls_open > 0 && i < CALLS_MAX; i++)
+        if (registers->calls[i].done != NULL)
+            registers->calls[i].done(registers->calls[i].argument, DECREE_LOST, NULL);
+    decree_registers_close(registers->core);
+    free(registers->waiters);
+    free(registers->calls);
+    *registers = (struct register_core){
+        .view = registers->view, .lsns = registers->lsns, .wake_at_ns = UINT64_MAX};
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/* register_core.h -- the core of the registers, with the requests that are open at this member. It is stepped and
+ * taken in the same turns as the core of the log, over the same journal, transport and clock.
+ *
+ * Open requests are in a table with a list of free places. The index of the place is the request's
+ * name in the core. Messages of outside proposers to this node's acceptor are in a ring, by number.
+ * The core answers each when its record is durable, but it may drop one for lack of room. So a call
+ * without an answer is reported as lost when its place is needed again after a while.
+ */
+#ifndef DECREE_MEMBER_REGISTER_CORE_H
+#define DECREE_MEMBER_REGISTER_CORE_H
+
+#include <decree/node.h>
+
+#include "lsn_map.h"
+#include "part.h"
+
+struct register_core {
+    const struct view *view;
+    const struct lsn_map *lsns;
+    struct decree_registers *core;           /* NULL: the member has no registers */
+    uint64_t records, sync_asked, persisted; /* by the registers' own numbers */
+    uint64_t wake_at_ns;
+    bool stepped;       /* since the last take */
+    bool full_reported; /* a request was refused, and none was accepted since */
+    struct register_waiter *waiters;
+    uint32_t waiters_max, waiters_open, waiters_free;
+    struct register_call *calls;
+    uint64_t calls_numbered;
+    uint32_t calls_open;
+};
+
+/* Errors: as decree_registers_open(). It needs a close after an error too. */
+int register_core_open(struct register_core *registers,
+                       const struct decree_registers_config *config);
+
+/* Completes open requests with LOST. The member has no registers afterwards. */
+void register_core_close(struct register_core *registers);
+
+/* ---- without registers, these do nothing ---- */
+
+/* Restores the record that the map has counted last. Errors: CORRUPT, NOMEM. */
+int register_core_restore(struct register_core *registers, struct decree_value *value);
+
+/* Steps the core with an event that has no data. Only REWRITE can fail: memory has run out. */
+bool register_core_tell(struct register_core *registers, enum decree_register_event_type type);
+
+/* Returns true while records that outlive a cut may still be appended again. */
+bool register_core_is_rewriting(const struct register_core *registers);
+
+/* See register_members.h. While the roster is NULL, requests wait. */
+void register_core_set_members(struct register_core *registers, const struct roster *roster);
+
+/* While the lsn map is full, the effects are not taken. Then the core fills up and refuses messages, until the
+ * journal has made progress. */
+static inline uint64_t register_core_wake_at(const struct register_core *registers)
+{
+    if (registers->core == NULL || !lsn_map_has_room(registers->lsns))
+        return UINT64_MAX;
+    return registers->stepped ? registers->view->now_ns : registers->wake_at_ns;
+}
+
+static inline bool register_core_has_persisted(const struct register_core *registers)
+{
+    return registers->lsns->foreign_persisted > registers->persisted && registers->core != NULL;
+}
+
+/* ---- these need registers ---- */
+
+/* Errors: as decree_registers_step(). */
+int register_core_step(struct register_core *registers, struct decree_register_event *event);
+
+/* Steps the core with the progress of the journal and the clock. */
+void register_core_step_due(struct register_core *registers);
+
+/* After a step. Returns false if the effects must wait. */
+bool register_core_take(struct register_core *registers,
+                        struct decree_register_effects *ret_effects);
+
+/* Completes the requests and calls that the effects answer. */
+void register_core_answer(struct register_core *registers,
+                          const struct decree_register_effects *effects);
+
+/* As engine_register() and engine_register_call(). */
+int register_core_request(struct register_core *registers,
+                          const struct decree_register_request *request, decree_register_done *done,
+                          void *argument);
+int register_core_call(struct register_core *registers,
+                       const struct decree_register_message *message, engine_register_replied *done,
+                       void *argument);
+
+#endif

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_effects.c -- carries out the effects of the parts (part.h), with the journal, the transport and the hooks. */
+#include "engine_inside.h"
+
+#include "repair.h"
+
+#define WARN_NS UINT64_C(10000000000)
+
+/* ---- messages ---- */
+
+bool engine_send(struct engine *engine, const struct peer_message *message)
+{
+    if (engine->view.has_roster &&
+        (engine_is_silent(engine) ||
+         !engine_works_with(engine, peers_find(&engine->peers, peer_message_to(message))) ||
+         (!view_takes_part(&engine->view) && message->protocol == PEER_PAXOS &&
+          !engine_is_about_the_past(message->u.paxos->type))))
+        return false;
+    engine->transport->ops->send(engine->transport, message);
+    return true;
+}
+
+/* Notes go to strangers too. */
+void engine_send_now(struct engine *engine, struct packed packed)
+{
+    struct peer_message message = {PEER_PAXOS, {.paxos = packed_seal(&packed, engine->view.self)}};
+    bool is_note = peer_message_is_greeting(&message) && !engine_is_silent(engine);
+
+    if (is_note)
+        engine->transport->ops->send(engine->transport, &message);
+    if (is_note || engine_send(engine, &message))
+        engine->transport->ops->flush(engine->transport);
+    packed_release(&packed);
+}
+
+/* ---- the owner ---- */
+
+static void engine_report_event(struct engine *engine, struct engine_event event)
+{
+    if (engine->config.on_event != NULL)
+        engine->config.on_event(engine->config.context, &event);
+}
+
+void engine_report(struct engine *engine, enum engine_event_type type, decree_node_id peer,
+                   decree_slot slot)
+{
+    engine_report_event(engine, (struct engine_event){.type = type, .peer = peer, .slot = slot});
+}
+
+void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer)
+{
+    if (engine->view.now_ns < engine->warn_ns || engine->hooks.on_difference == NULL)
+        return;
+    engine->warn_ns = engine->view.now_ns + WARN_NS;
+    engine->hooks.on_difference(engine->hooks.context, kind, peer);
+}
+
+/* ---- the standing ---- */
+
+struct journal_members engine_standing_to_keep(const struct engine *engine)
+{
+    const struct standing *standing = &engine->view.standing;
+
+    return (struct journal_members){.contents = standing_encode(standing),
+                                    .binding = standing->roster.identity != 0 ||
+                                               standing->doubt != 0 || standing->recovering,
+                                    .repaired = standing->doubt == 0,
+                                    .recovered = engine->repair.recovery.complete ||
+                                                 (engine->keeps_files && standing->doubt == 0)};
+}
+
+void engine_save_standing(struct engine *engine)
+{
+    struct journal *journal = engine->journal;
+    struct journal_members kept;
+
+    if ((engine->out.wants & WANT_SAVE) == 0 || journal->ops->keep_members == NULL)
+        return;
+    kept = engine_standing_to_keep(engine);
+    if (kept.contents == NULL)
+        return;
+    journal->ops->keep_members(journal, &kept);
+    decree_value_unref(kept.contents);
+    engine->out.wants &= ~(uint32_t)WANT_SAVE;
+}
+
+/* A diverged node that may have the only copy of a vote keeps its files in force. Its next start may still mend an
+ * error that was only in memory. */
+void engine_end(struct engine *engine, struct ending end)
+{
+    struct standing *standing = &engine->view.standing;
+
+    if (engine->view.fate != ENGINE_FATE_NONE)
+        return;
+    if (end.fate == ENGINE_FATE_OUTDATED) {
+        if (standing->start_bound < end.twin + STANDING_STARTS)
+            standing->start_bound = end.twin + STANDING_STARTS;
+        standing_doubt(standing);
+        engine->out.wants |= WANT_SAVE;
+    } else if (end.fate == ENGINE_FATE_DIVERGED && standing_can_repair(standing)) {
+        standing->diverged = STANDING_FILES_WRONG;
+        standing_doubt(standing);
+        engine->out.wants |= WANT_SAVE;
+    }
+    engine->view.fate = end.fate;
+    paxos_set_passive(engine->log.paxos, true);
+    engine_save_standing(engine);
+    engine_report(engine, ENGINE_EVENT_FATE, end.peer, 0);
+}
+
+/* ---- the list ---- */
+
+static void engine_carry_out_one(struct engine *engine, struct effect effect)
+{
+    const struct engine_hooks *hooks = &engine->hooks;
+    struct journal *journal = engine->journal;
+
+    switch (effect.type) {
+    case EFFECT_SEND:
+        engine_send_now(engine, effect.u.send);
+        break;
+    case EFFECT_EVENT:
+        engine_report_event(engine, effect.u.event);
+        break;
+    case EFFECT_DIFFERENCE:
+        if (hooks->on_difference != NULL)
+            hooks->on_difference(hooks->context, effect.u.difference.kind,
+                                 effect.u.difference.peer);
+        break;
+    case EFFECT_END:
+        engine_end(engine, effect.u.end);
+        break;
+    case EFFECT_WRITE:
+        engine->view.is_writing = true;
+        journal->ops->write_checkpoint(journal, effect.u.write.piece, effect.u.write.is_first);
+        decree_value_unref(effect.u.write.piece);
+        break;
+    case EFFECT_FINISH:
+        engine->view.is_writing = true;
+        journal->ops->finish_checkpoint(journal, effect.u.finish.first_lsn,
+                                        effect.u.finish.again_bytes);
+        break;
+    case EFFECT_SAVE_REFUSED:
+        if (hooks->on_checkpoint_refused != NULL)
+            hooks->on_checkpoint_refused(hooks->context);
+        break;
+    case EFFECT_TRANSFER_ENDS:
+        if (hooks->on_transfer != NULL)
+            hooks->on_transfer(hooks->context, effect.u.transfer.from, effect.u.transfer.slot,
+                               effect.u.transfer.bytes, effect.u.transfer.error);
+        break;
+    }
+}
+
+/* A journal may answer during its call. The effects of that answer then join the list. */
+void engine_carry_out(struct engine *engine)
+{
+    struct effects *out = &engine->out;
+
+    while (out->done < out->count)
+        engine_carry_out_one(engine, out->list[out->done++]);
+    out->done = out->count = 0;
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_types.h -- the types that the parts of a member share with the owner of the engine. */
+#ifndef DECREE_MEMBER_ENGINE_TYPES_H
+#define DECREE_MEMBER_ENGINE_TYPES_H
+
+#include <decree/paxos.h>
+#include <decree/register.h>
+
+struct roster_outcome;
+
+/* Between this node and a peer; see abilities.h. */
+enum engine_difference {
+    ENGINE_PEER_CANNOT_LOAD = 1,
+    ENGINE_PEER_WITHOUT_REGISTERS,
+    ENGINE_NEEDS_LOAD, /* this node lacks slots that the peer has only in a checkpoint */
+    ENGINE_WITHHOLDS   /* the peer needs this node's checkpoint, but a voter has another state */
+};
+
+/* Why a node takes no further part. Its owner should close it. */
+enum engine_fate {
+    ENGINE_FATE_NONE = 0,
+    ENGINE_FATE_REMOVED,
+    ENGINE_FATE_EMPTIED, /* the member had another folder; this one is unused, and can be erased */
+    ENGINE_FATE_FOREIGN, /* the folder has data that are not this member's in this cluster */
+    ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
+    ENGINE_FATE_OUTDATED,   /* a peer knows of later records; the next start repairs the node */
+    ENGINE_FATE_DIVERGED,   /* it differs from a majority (engine_compare.h); likewise */
+    ENGINE_FATE_ROTTEN,     /* its state in memory has changed by itself; likewise */
+    ENGINE_FATE_FAILED      /* a sync has failed, or memory has run out; only a host finds this */
+};
+
+enum engine_event_type {
+    ENGINE_EVENT_ROSTER = 1,       /* engine_roster() has changed */
+    ENGINE_EVENT_PEERS,            /* engine_peer() has changed; messages to the new ones follow */
+    ENGINE_EVENT_PEER_FOREIGN,     /* peer belongs to another cluster, and is ignored */
+    ENGINE_EVENT_PEER_EMPTIED,     /* peer has another folder than before, and is ignored */
+    ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
+    ENGINE_EVENT_REPAIR_WAITS,     /* for peer, or for a leader; repeated from time to time */
+    ENGINE_EVENT_REPAIR_FAILS,     /* no member has a copy of slot; likewise */
+    ENGINE_EVENT_VERSIONS_LOST,    /* of registers, at all members; slot: their number */
+    ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
+    ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
+    ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
+    ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
+    ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
+    ENGINE_EVENT_DISPUTE_ENDS,
+    ENGINE_EVENT_FATE /* see engine_fate(); peer has shown it, if it is not 0 */
+};
+
+enum sample_part {
+    SAMPLE_COMMANDS = 0, /* a sum over the decisions after the base */
+    SAMPLE_STATE,        /* the machine's digest; 0: unknown */
+    SAMPLE_PARTS
+};
+
+struct engine_event {
+    enum engine_event_type type;
+    decree_node_id peer;
+    decree_slot slot;
+    enum sample_part part; /* of PEER_DIFFERS */
+};
+
+/* A start leaves these out, against old copies of its folder. They may all be 0. */
+struct engine_numbers {
+    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^60 */
+    uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
+    uint64_t requests;  /* of the registers; below 2^40 */
+    uint64_t ballots;   /* below 2^16 */
+};
+
+struct engine_progress { /* of a member, as this node sees it */
+    bool heard;          /* within an election timeout */
+    bool caught_up;
+    bool in_doubt; /* it has lost records, and is a learner until it is repaired */
+    bool emptied;  /* it has come with another folder, and must be replaced */
+    decree_slot applied;
+    uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
+    uint64_t registers_lost;   /* of this node: versions that this run has learned to be lost */
+    bool registers_are_late;   /* these are more than the writes of the last moments */
+};
+
+struct engine_recovery {
+    decree_slot decided; /* the node knew all slots up to this one as decided */
+    uint64_t kept;       /* commands after it that the node had voted for */
+    uint64_t missing;    /* slots between these that it lacks; they stay empty */
+    bool damaged;        /* the folder has lost records */
+    bool complete;       /* the new cluster is durable */
+};
+
+/* Called once, like a completion. error 0: see outcome; unless it is a refusal, the change is in effect at
+ * this node. LOST: the time is up or the node closes, and the change may still happen; outcome is NULL. */
+typedef void engine_changed(void *argument, int error, const struct roster_outcome *outcome);
+
+/* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
+typedef void engine_register_replied(void *argument, int error,
+                                     const struct decree_register_message *reply);
+
+#endif

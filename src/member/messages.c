@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: MIT */
+/* messages.c -- the codec of messages.h. */
+#include "messages.h"
+
+#include <assert.h>
+
+#include "catch_up.h"
+
+#define GREETING_FLAGS(X) \
+    X(asks, 1u)           \
+    X(can_load, 2u)       \
+    X(has_registers, 4u)  \
+    X(is_fresh, 8u)       \
+    X(wants_renewal, 16u) \
+    X(lacks_base, 32u)    \
+    X(is_volatile, 128u)  \
+    X(recognises, 1024u)
+
+#define GREETING_NUMBERS(X)  \
+    X(identity)              \
+    X(former)                \
+    X(epoch)                 \
+    X(applied_epoch)         \
+    X(applied)               \
+    X(moved_era)             \
+    X(folder)                \
+    X(doubt)                 \
+    X(mark.run)              \
+    X(mark.incarnation)      \
+    X(mark.lsn)              \
+    X(your_run)              \
+    X(your_folder)           \
+    X(your_mark.run)         \
+    X(your_mark.incarnation) \
+    X(your_mark.lsn)
+
+#define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
+#define NOTE_HEAD_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
+#define SAMPLE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + SAMPLE_PARTS * sizeof(uint64_t))
+
+enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3, NOTE_REGISTERS = CATCH_UP_NOTE };
+
+enum { HEARTBEAT_LOADS = 1, HEARTBEAT_HAS_CHECKPOINT };
+
+static const uint16_t level_flags[FEATURES_OWN + 1] = {
+    [FEATURES_USERS] = 64, [FEATURES_0_2] = 256, [FEATURES_0_3] = 512};
+
+const struct decree_message *packed_seal(struct packed *packed, decree_node_id from)
+{
+    packed->message.from = from;
+    if (packed->carrier.command.value != NULL) {
+        packed->carrier.slot = 1;
+        packed->carrier.ballot = (struct decree_ballot){1, from};
+        packed->carrier.command.origin = from;
+        packed->message.pvalue_count = 1;
+        packed->message.pvalues = &packed->carrier;
+    }
+    return &packed->message;
+}
+
+void packed_release(struct packed *packed)
+{
+    decree_value_unref(packed->carrier.command.value);
+}
+
+/* ---- notes ---- */
+
+static uint64_t greeting_flags(const struct greeting *greeting)
+{
+    uint64_t flags = 0;
+
+#define GREETING_SET(field, bit) flags |= greeting->field ? (bit) : 0u;
+    GREETING_FLAGS(GREETING_SET)
+#undef GREETING_SET
+    for (enum feature_level level = FEATURES_USERS; level <= greeting->level; level++)
+        flags |= level_flags[level];
+    return flags;
+}
+
+static void greeting_set_flags(struct greeting *greeting, uint64_t flags)
+{
+#define GREETING_GET(field, bit) greeting->field = (flags & (bit)) != 0;
+    GREETING_FLAGS(GREETING_GET)
+#undef GREETING_GET
+    greeting->level = FEATURES_0_1;
+    while (greeting->level < FEATURES_OWN && (flags & level_flags[greeting->level + 1]) != 0)
+        greeting->level++;
+}
+
+struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster)
+{
+    struct writer writer;
+    struct decree_value *value = roster_value_begin(
+        GREETING_BYTES_MAX + (roster == NULL ? 0 : roster_bytes_max(roster)), &writer);
+
+    if (value == NULL)
+        return NULL;
+    write_varint(&writer, NOTE_GREETING);
+    write_varint(&writer, greeting_flags(greeting));
+#define GREETING_WRITE(field) write_varint(&writer, greeting->field);
+    GREETING_NUMBERS(GREETING_WRITE)
+#undef GREETING_WRITE
+    roster_contact_write(&greeting->contact, &writer);
+    if (roster != NULL)
+        roster_write(roster, &writer);
+    return roster_value_end(value, &writer);
+}
+
+bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting,
+                     struct roster *roster)
+{
+    struct reader reader;
+
+    reader_init(&reader, bytes->data, bytes->size);
+    if (read_varint(&reader) != NOTE_GREETING)
+        return false;
+    greeting_set_flags(greeting, read_varint(&reader));
+#define GREETING_READ(field) greeting->field = read_varint(&reader);
+    GREETING_NUMBERS(GREETING_READ)
+#undef GREETING_READ
+    roster->count = 0;
+    if (!roster_contact_read(&reader, &greeting->contact) || greeting->mark.run == 0 ||
+        greeting->your_mark.incarnation >= GREETING_INCARNATION_MAX)
+        return false;
+    return reader_done(&reader) ||
+           (roster_read(&reader, roster) && reader_done(&reader) &&
+            roster->identity == greeting->identity && roster->epoch == greeting->epoch);
+}
+
+struct decree_value *samples_encode(const struct samples_note *note)
+{
+    struct writer writer;
+    struct decree_value *value = roster_value_begin(
+        NOTE_HEAD_BYTES_MAX + note->count * SAMPLE_BYTES_MAX, &writer);
+
+    assert(note->count <= SAMPLES_IN_NOTE);
+    if (value == NULL)
+        return NULL;
+    write_varint(&writer, NOTE_SAMPLES);
+    write_varint(&writer, note->run);
+    write_varint(&writer, note->epoch);
+    write_varint(&writer, note->base);
+    write_varint(&writer, note->kind);
+    write_varint(&writer, note->count);
+    for (uint32_t i = 0; i < note->count; i++) {
+        write_varint(&writer, note->samples[i].slot);
+        write_varint(&writer, note->samples[i].backed);
+        for (unsigned part = 0; part < SAMPLE_PARTS; part++)
+            write_u64(&writer, note->samples[i].digests[part]);
+    }
+    return roster_value_end(value, &writer);
+}
+
+bool samples_decode(const struct decree_value *bytes, struct samples_note *note)
+{
+    struct reader reader;
+    uint64_t count;
+
+    reader_init(&reader, bytes->data, bytes->size);
+    if (read_varint(&reader) != NOTE_SAMPLES)
+        return false;
+    note->run = read_varint(&reader);
+    note->epoch = read_varint(&reader);
+    note->base = read_varint(&reader);
+    note->kind = read_varint(&reader);
+    count = read_varint(&reader);
+    if (count > SAMPLES_IN_NOTE)
+        return false;
+    note->count = (uint32_t)count;
+    for (uint32_t i = 0; i < note->count; i++) {
+        note->samples[i].slot = read_varint(&reader);
+        note->samples[i].backed = (uint32_t)read_varint(&reader);
+        for (unsigned part = 0; part < SAMPLE_PARTS; part++)
+            note->samples[i].digests[part] = read_u64(&reader);
+    }
+    return !reader.failed;
+}
+
+bool note_is_of_registers(const struct decree_value *bytes)
+{
+    return bytes->size > 0 && bytes->data[0] == NOTE_REGISTERS;
+}
+
+struct packed note_pack(decree_node_id to, struct decree_value *bytes)
+{
+    assert(bytes != NULL);
+    return (struct packed){.message = {.type = DECREE_HEARTBEAT_ACK, .to = to},
+                           .carrier.command.value = bytes};
+}
+
+const struct decree_value *note_unpack(const struct decree_message *message)
+{
+    return message->pvalues[0].command.value;
+}
+
+/* ---- additions to the messages of the cores ---- */
+
+void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat)
+{
+    heartbeat->last = extra.greets;
+    heartbeat->count = 0;
+    if (extra.can_load)
+        heartbeat->count = extra.has_checkpoint ? HEARTBEAT_HAS_CHECKPOINT : HEARTBEAT_LOADS;
+}
+
+struct heartbeat_extra heartbeat_extra_unpack(const struct decree_message *heartbeat)
+{
+    return (struct heartbeat_extra){.greets = heartbeat->last == 1,
+                                    .can_load = heartbeat->count >= HEARTBEAT_LOADS,
+                                    .has_checkpoint = heartbeat->count == HEARTBEAT_HAS_CHECKPOINT};
+}
+
+void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote)
+{
+    vote->first = stamp.lsn;
+    vote->next = stamp.run;
+}
+
+struct stamp stamp_unpack_accepted(const struct decree_register_message *vote)
+{
+    return (struct stamp){vote->first, vote->next};
+}
+
+/* ---- slots and checkpoints ---- */
+
+struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask)
+{
+    return (struct packed){.message = {.type = DECREE_CATCH_UP,
+                                       .to = to,
+                                       .slot = ask.first,
+                                       .last = INT64_MAX,
+                                       .decided = ask.first - 1,
+                                       .count = ask.is_repeated}};
+}
+
+struct slots_ask slots_ask_unpack(const struct decree_message *message)
+{
+    return (struct slots_ask){message->slot, message->count > 0};
+}
+
+struct packed piece_ask_pack(decree_node_id to, struct piece_ask ask)
+{
+    return (struct packed){.message = {.type = DECREE_CHECKPOINT_ASK,
+                                       .to = to,
+                                       .last = ask.offset,
+                                       .round = ask.digest,
+                                       .count = ask.count}};
+}
+
+struct piece_ask piece_ask_unpack(const struct decree_message *message)
+{
+    return (struct piece_ask){message->round, message->last, message->count};
+}
+
+struct packed piece_pack(decree_node_id to, const struct journal_piece *piece)
+{
+    return (struct packed){.message = {.type = DECREE_CHECKPOINT,
+                                       .to = to,
+                                       .slot = piece->bytes,
+                                       .last = piece->offset,
+                                       .round = piece->digest},
+                           .carrier.command.value = decree_value_ref(piece->value)};
+}
+
+bool piece_unpack(const struct decree_message *message, struct journal_piece *piece)
+{
+    struct decree_value *value = message->pvalue_count == 1 ? message->pvalues[0].command.value
+                                                            : NULL;
+
+    *piece = (struct journal_piece){message->round, message->slot, message->last, value};
+    return value != NULL && value->size > 0 && value->size <= PIECE_BYTES &&
+           piece->offset < piece->bytes && value->size <= piece->bytes - piece->offset;
+}
+
+/* ---- the survey ---- */
+
+struct packed survey_ask_pack(decree_node_id to, struct survey_ask ask)
+{
+    return (struct packed){.message = {.type = DECREE_SURVEY_ASK,
+                                       .to = to,
+                                       .slot = ask.first,
+                                       .last = ask.epoch,
+                                       .round = ask.question,
+                                       .count = ask.is_repeated}};
+}
+
+struct survey_ask survey_ask_unpack(const struct decree_message *message)
+{
+    return (struct survey_ask){message->round, message->last, message->slot, message->count > 0};
+}
+
+struct packed survey_answer_pack(decree_node_id to, const struct survey_answer *answer)
+{
+    return (struct packed){
+        .message = {.type = DECREE_SURVEY,
+                    .to = to,
+                    .ballot = answer->promised,
+                    .slot = answer->ask.first,
+                    .last = answer->last,
+                    .decided = answer->decided,
+                    .round = answer->ask.question,
+                    .count = answer->ask.first == 0 ? answer->is_damaged : answer->slot_count,
+                    .pvalue_count = answer->vote_count,
+                    .pvalues = answer->votes,
+                    .again = answer->ask.is_repeated}};
+}
+
+struct survey_answer survey_answer_unpack(const struct decree_message *message)
+{
+    return (struct survey_answer){.ask = {.question = message->round, .first = message->slot},
+                                  .decided = message->decided,
+                                  .promised = message->ballot,
+                                  .last = message->last,
+                                  .is_damaged = message->slot == 0 && message->count > 0,
+                                  .slot_count = message->slot == 0 ? 0 : message->count,
+                                  .vote_count = message->pvalue_count,
+                                  .votes = message->pvalues};
+}

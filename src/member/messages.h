@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: MIT */
+/* messages.h -- what members say to each other beside the protocols of their cores, and how it is packed.
+ *
+ * Each message has a struct. On the wire it uses the fields of a struct decree_message, because a new type or field
+ * would end the connection to an earlier release. Only this codec knows which field holds what:
+ *
+ *     struct            type             slot    last     round      count            other fields
+ *     a note            HEARTBEAT_ACK                     0                           its bytes
+ *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
+ *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
+ *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
+ *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
+ *     piece_ask         CHECKPOINT_ASK           offset   digest     count
+ *     survey_ask        SURVEY_ASK       first   epoch    question   is_repeated
+ *     survey_answer     SURVEY           0       last     question   is_damaged       ballot: promised; decided
+ *                                        first            question   slot_count       pvalues: votes; decided
+ *
+ * Bytes travel as the value of a single pvalue with slot 1, the ballot (1, sender) and the sender as its origin. The
+ * answer ACCEPTED of a register has a stamp in first and next. Earlier releases ignore stamps and extras.
+ *
+ * NOTES (peer_message_is_greeting()) consist of varints, and begin with their kind. Each release ignores the kinds
+ * that it does not know.
+ *
+ *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
+ *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
+ *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises; and 64, 256 and 512 for the
+ *                   levels from FEATURES_USERS up to the sender's
+ *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
+ *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
+ *                   end. Commit eca6e676 is the first that sends these notes
+ *     4 registers   see register/catch_up.h
+ */
+#ifndef DECREE_MEMBER_MESSAGES_H
+#define DECREE_MEMBER_MESSAGES_H
+
+#include "engine_types.h"
+#include "journal.h"
+#include "roster.h"
+
+#define GREETING_INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
+#define SAMPLES_IN_NOTE 16u
+#define PIECE_BYTES (128u << 10) /* of a checkpoint; as in its file, so nothing is copied */
+#define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
+
+struct packed { /* a message for a peer; it can be copied until it is sealed */
+    struct decree_message message;
+    struct decree_pvalue carrier; /* has a reference on the bytes, if the message has any */
+};
+
+/* Completes the message for the transport; and drops its bytes afterwards. */
+const struct decree_message *packed_seal(struct packed *packed, decree_node_id from);
+void packed_release(struct packed *packed);
+
+/* ---- notes ---- */
+
+struct greeting_mark {    /* how far a node's journal has come */
+    uint64_t run;         /* random, of each start; never 0 in a sender's own mark */
+    uint64_t incarnation; /* 0: the sender gives no marks yet */
+    decree_lsn lsn;       /* durable */
+};
+
+struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
+    enum feature_level level;
+    bool can_load, has_registers;
+    bool is_fresh;                /* see standing.h */
+    bool is_volatile, lacks_base; /* see engine_members.h */
+    bool wants_renewal;           /* the sender is in doubt, and asks the leader for a move */
+    bool asks;                    /* for a greeting in return */
+    bool recognises; /* the sender has found the receiver's mark of it in its lineage */
+    uint64_t identity, former, epoch; /* of the sender's latest roster */
+    uint64_t applied_epoch;
+    decree_slot applied;
+    uint64_t moved_era; /* the sender has done its part of this move; 0: of none */
+    uint64_t folder, doubt;
+    struct greeting_mark mark;
+    /* What the sender knows of the receiver; 0: nothing. */
+    uint64_t your_run, your_folder;
+    struct greeting_mark your_mark; /* see marks.h */
+    struct roster_contact contact;
+};
+
+struct sample {
+    decree_slot slot;
+    uint64_t digests[SAMPLE_PARTS];
+    uint32_t backed; /* in a note, a bit for each part: a majority of the voters has this digest */
+};
+
+struct samples_note {
+    uint64_t run, epoch; /* of the sender, and of its latest roster */
+    decree_slot base;    /* only sums with equal bases can be compared */
+    uint64_t kind;       /* only digests of states with equal kinds can */
+    uint32_t count;
+    struct sample samples[SAMPLES_IN_NOTE];
+};
+
+/* They return NULL without memory. roster may be NULL. */
+struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster);
+struct decree_value *samples_encode(const struct samples_note *note);
+
+/* Input is untrusted. They return false if it is invalid or another kind of note, and the output is undefined then.
+ * roster->count is 0 if no roster came. */
+bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting,
+                     struct roster *roster);
+bool samples_decode(const struct decree_value *bytes, struct samples_note *note);
+bool note_is_of_registers(const struct decree_value *bytes);
+
+/* Takes over the reference on bytes. */
+struct packed note_pack(decree_node_id to, struct decree_value *bytes);
+const struct decree_value *note_unpack(const struct decree_message *message);
+
+/* ---- additions to the messages of the cores ---- */
+
+struct heartbeat_extra {
+    bool greets;                   /* the sender knows greetings */
+    bool can_load, has_checkpoint; /* earlier releases take the second for the first */
+};
+
+void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat);
+struct heartbeat_extra heartbeat_extra_unpack(const struct decree_message *heartbeat);
+
+struct stamp { /* the short form of the sender's mark */
+    decree_lsn lsn;
+    uint64_t run; /* only the bits of STAMP_RUN_MASK */
+};
+
+/* Returns true for a vote, and for the messages that announce a decision in which the leader's vote counts. */
+static inline bool stamp_travels_with(enum decree_message_type type)
+{
+    return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
+}
+
+static inline void stamp_pack(struct stamp stamp, struct decree_message *vote)
+{
+    vote->last = stamp.lsn;
+    vote->age_ns = stamp.run;
+}
+
+static inline struct stamp stamp_unpack(const struct decree_message *vote)
+{
+    return (struct stamp){vote->last, vote->age_ns};
+}
+
+/* The same for an ACCEPTED of the registers. */
+void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote);
+struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
+
+/* ---- slots and checkpoints ---- */
+
+struct slots_ask { /* for the decided slots from first on */
+    decree_slot first;
+    bool is_repeated;
+};
+
+struct piece_ask {
+    uint64_t digest; /* of the checkpoint */
+    uint64_t offset;
+    uint32_t count; /* of pieces */
+};
+
+struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask);
+struct slots_ask slots_ask_unpack(const struct decree_message *message);
+struct packed piece_ask_pack(decree_node_id to, struct piece_ask ask);
+struct piece_ask piece_ask_unpack(const struct decree_message *message);
+struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
+
+/* Returns false if the piece is invalid. Its value is borrowed from the message. */
+bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
+
+/* ---- the survey of a repair; see member_repair.h ---- */
+
+struct survey_ask {
+    uint64_t question; /* its number */
+    uint64_t epoch;    /* of the sender's roster */
+    decree_slot first; /* of a page of votes; 0: the question is about the bounds */
+    bool is_repeated;
+};
+
+struct survey_answer {
+    struct survey_ask ask; /* only question and first reach the peer */
+    decree_slot decided;
+    /* The bounds: */
+    struct decree_ballot promised;
+    decree_slot last; /* with a vote */
+    bool is_damaged;
+    /* A page: */
+    uint32_t slot_count, vote_count;
+    const struct decree_pvalue *votes; /* borrowed */
+};
+
+struct packed survey_ask_pack(decree_node_id to, struct survey_ask ask);
+struct survey_ask survey_ask_unpack(const struct decree_message *message);
+struct packed survey_answer_pack(decree_node_id to, const struct survey_answer *answer);
+struct survey_answer survey_answer_unpack(const struct decree_message *message);
+
+#endif

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: MIT */
+/* part.h -- what each part of a member may read, and how it answers.
+ *
+ *     engine --- a call; the view --->  part, with its own state
+ *     engine <-------- effects --------
+ *
+ * A part changes its own struct, and steps the cores that it was given. It knows neither the engine nor the journal,
+ * the transport or the owner's hooks. What it wants from these is an effect, and the engine carries out the effects
+ * in their order when the call has returned. The pointers at the head of a part's struct are all its inputs.
+ */
+#ifndef DECREE_MEMBER_PART_H
+#define DECREE_MEMBER_PART_H
+
+#include <assert.h>
+
+#include "messages.h"
+#include "standing.h"
+
+#define EFFECTS_MAX (4 * DECREE_MEMBERS_MAX) /* of one call, which may greet all peers */
+
+struct view { /* of the whole member; only the engine writes it */
+    decree_node_id self;
+    uint64_t now_ns;
+    uint64_t incarnation;
+    bool is_started;
+    bool is_busy;    /* the effects of the cores are borrowed, so no core may be stepped */
+    bool is_writing; /* the journal has an order for a checkpoint */
+    bool can_load;   /* a peer's checkpoint */
+    decree_slot applied;
+    decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
+    decree_lsn persisted;     /* by the journal's numbers */
+    decree_lsn awaited;       /* likewise: the last record that a sync was asked for */
+    uint32_t seats;           /* of the members that get messages, and of this one */
+    enum feature_level level; /* of all members */
+
+    /* The rest is all zero if the members cannot change. */
+    bool has_roster;
+    bool is_volatile, lacks_base; /* see engine_members.h */
+    bool is_repairing;            /* the node is in doubt, or recovering */
+    bool took_effect;             /* the configuration that was decided last */
+    enum engine_fate fate;
+    uint64_t run, folder;
+    uint64_t started_ns, heartbeat_ns, election_ns;
+    uint64_t applied_epoch;
+    struct membership configured; /* the members as the core knows them, in that epoch */
+    struct roster_contact contact;
+    struct standing standing;
+};
+
+/* Returns false while the core must stay silent: the node is a newcomer there, or in doubt. */
+static inline bool view_takes_part(const struct view *view)
+{
+    return !view->is_repairing && view->configured.self != DECREE_MEMBERS_MAX;
+}
+
+/* Returns true if a node must begin with a checkpoint instead of this slot. lacks_base: as it says of itself. */
+static inline bool view_needs_base(const struct view *view, decree_node_id id, bool lacks_base,
+                                   decree_slot slot)
+{
+    return slot == 1 && (view->standing.roster.flags & ROSTER_HAS_BASE) != 0 &&
+           (lacks_base || roster_added_in(id) != 0);
+}
+
+enum effect_type {
+    EFFECT_SEND = 1,
+    EFFECT_EVENT,      /* for the owner */
+    EFFECT_DIFFERENCE, /* likewise */
+    EFFECT_END,        /* the node takes no further part */
+    EFFECT_WRITE,      /* the next piece of a checkpoint goes to the journal */
+    EFFECT_FINISH,     /* the journal completes the checkpoint */
+    EFFECT_SAVE_REFUSED,
+    EFFECT_TRANSFER_ENDS
+};
+
+struct ending {
+    enum engine_fate fate;
+    decree_node_id peer; /* that has shown it; 0: none */
+    uint64_t twin;       /* OUTDATED: the highest incarnation that a twin is known to have */
+};
+
+struct effect { /* it has a reference on its value */
+    enum effect_type type;
+    union {
+        struct packed send;
+        struct engine_event event;
+        struct ending end;
+        struct {
+            enum engine_difference kind;
+            decree_node_id peer;
+        } difference;
+        struct {
+            struct decree_value *piece;
+            bool is_first;
+        } write;
+        struct { /* as for finish_checkpoint() */
+            decree_lsn first_lsn;
+            uint64_t again_bytes;
+        } finish;
+        struct { /* as for on_transfer() */
+            decree_node_id from;
+            decree_slot slot;
+            uint64_t bytes;
+            int error;
+        } transfer;
+    } u;
+};
+
+/* Effects without data or order. Several parts may want the same, and the engine then does it once. */
+enum want {
+    WANT_TURN = 1 << 0,      /* of the parts that depend on the roster, before the next heartbeat */
+    WANT_GREETINGS = 1 << 1, /* that turn greets all peers */
+    WANT_PEERS = 1 << 2,     /* it tells the owner that the peers have changed */
+    WANT_SAVE = 1 << 3       /* it stores the standing */
+};
+
+struct effects {
+    uint32_t wants;
+    uint32_t count, done;
+    struct effect list[EFFECTS_MAX];
+};
+
+static inline void effects_add(struct effects *out, struct effect effect)
+{
+    assert(out->count < EFFECTS_MAX);
+    out->list[out->count++] = effect;
+}
+
+static inline void effects_send(struct effects *out, struct packed packed)
+{
+    effects_add(out, (struct effect){EFFECT_SEND, {.send = packed}});
+}
+
+static inline void effects_report(struct effects *out, enum engine_event_type type,
+                                  decree_node_id peer, decree_slot slot)
+{
+    effects_add(
+        out, (struct effect){EFFECT_EVENT, {.event = {.type = type, .peer = peer, .slot = slot}}});
+}
+
+static inline void effects_end(struct effects *out, enum engine_fate fate, decree_node_id peer)
+{
+    effects_add(out, (struct effect){EFFECT_END, {.end = {.fate = fate, .peer = peer}}});
+}
+
+#endif

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* abilities.h -- members may differ in whether they can load a checkpoint, and whether they serve registers.
+ *
+ * A member that is behind a cut of the journals can only catch up by a checkpoint. So a node cuts its journal when
+ * every member has said that it can load one. Once the cluster has its identity, which locks out release 0.1.0, two
+ * kinds of silent members do not delay that:
+ *
+ *     - a member that has never started. It has no votes, and begins with a checkpoint like an added member.
+ *     - any member, if a peer has a checkpoint already. That peer has heard the members that this node has missed.
+ *
+ * Each heartbeat says what its sender can do; see struct heartbeat_extra.
+ */
+#ifndef DECREE_MEMBER_ABILITIES_H
+#define DECREE_MEMBER_ABILITIES_H
+
+#include "peers.h"
+
+struct abilities { /* sets are of seats */
+    const struct view *view;
+    struct effects *out;
+
+    uint32_t loading; /* members that can load a checkpoint; this one too */
+    uint32_t unable;  /* peers that cannot */
+    uint32_t without_registers;
+    bool peer_has_checkpoint;
+};
+
+/* peer: its sender; NULL if that is unknown, or if this node has no registers itself. */
+void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
+                            const struct peer *peer);
+
+/* Returns true if the journal may be cut from now on. The journal remembers that. */
+bool abilities_permit_cut(const struct abilities *abilities);
+
+/* Returns true if the first checkpoint should wait all the same, because a member that came later cannot load. */
+bool abilities_delay_cut(const struct abilities *abilities);
+
+/* Returns true if the peer knows the messages of a checkpoint. One that cannot load then reports what it lacks. */
+bool abilities_may_offer(const struct abilities *abilities, decree_node_id to);
+
+/* Returns true if so many voters run without registers that the operation cannot get its quorums. */
+bool abilities_lack_registers(const struct abilities *abilities,
+                              enum decree_register_operation operation);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* lineage.h -- the latest starts of a member, and how far its journal came in each.
+ *
+ * A mark names a moment in the life of a member: a start, and a record that was durable then. A folder has the
+ * state of that moment if its lineage lists the start, and the journal reached the record in it. An old copy
+ * lacks the later starts, however often it starts itself, because each start has a random name.
+ *
+ * Only starts that gave marks to a peer are listed. So a member that starts again and again without reaching
+ * a peer displaces none of them.
+ *
+ * BYTES. Varints: the floor, the number of starts, and their marks, oldest first.
+ * A mark is three varints: run, incarnation, lsn.
+ */
+#ifndef DECREE_NODE_LINEAGE_H
+#define DECREE_NODE_LINEAGE_H
+
+#include "messages.h"
+
+#define LINEAGE_STARTS_MAX 32u
+#define LINEAGE_OPEN UINT64_MAX /* the lsn of a start that has not ended */
+#define MARK_BYTES_MAX ((size_t)3 * VARINT_BYTES_MAX)
+#define LINEAGE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + LINEAGE_STARTS_MAX * MARK_BYTES_MAX)
+
+struct lineage {
+    uint64_t
+        floor; /* starts up to this incarnation were displaced, or a repair has followed them */
+    uint32_t count;
+    struct greeting_mark starts[LINEAGE_STARTS_MAX]; /* run 0: of a release without lineages */
+};
+
+/* Lists a start with a higher incarnation than all others. */
+void lineage_add(struct lineage *lineage, struct greeting_mark start);
+
+/* The member starts again: its last start has ended with this record, unless it had ended before. */
+void lineage_close(struct lineage *lineage, decree_lsn lsn);
+
+/* Raises the floor. */
+void lineage_forget(struct lineage *lineage, uint64_t incarnation);
+
+/* Returns true if the folder has the state of the mark, or the mark is too old to tell. */
+bool lineage_has(const struct lineage *lineage, struct greeting_mark mark);
+
+void lineage_write(const struct lineage *lineage, struct writer *writer);
+void mark_write(struct greeting_mark mark, struct writer *writer);
+struct greeting_mark mark_read(struct reader *reader);
+
+/* Returns false if the bytes are invalid; the lineage is empty then. */
+bool lineage_read(struct reader *reader, struct lineage *lineage);
+
+#endif

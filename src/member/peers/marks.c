@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: MIT */
+/* marks.c -- see marks.h. */
+#include "marks.h"
+
+#include "numbers.h"
+#include "register_numbers.h"
+
+#define MEMOS_PER_HEARTBEAT 10u /* of the peers, at most */
+#define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
+
+enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
+
+/* When the present wait for the peers ends; UINT64_MAX: there is none. */
+static uint64_t marks_wait_ends_ns(const struct marks *marks)
+{
+    if (marks->has_heard)
+        return UINT64_MAX;
+    if (marks->hearing_ends_ns != 0)
+        return marks->hearing_ends_ns;
+    return marks->answers ? UINT64_MAX : marks->view->started_ns + marks->view->election_ns / 2;
+}
+
+/* Follows each change that gives the next turn work. */
+static void marks_plan(struct marks *marks)
+{
+    marks->wake_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
+    if (marks->peers_due && marks->peers_at_ns < marks->wake_ns)
+        marks->wake_ns = marks->peers_at_ns;
+    marks->is_waiting = marks->read_due || (marks->listed_lsn != 0 && !marks->gives_marks);
+}
+
+/* ---- memos ---- */
+
+static void marks_write_peers(const struct marks *marks, struct writer *writer)
+{
+    for (uint32_t seat = 0; seat < ROSTER_SEATS; seat++) {
+        if (marks->peers[seat].id == 0)
+            continue;
+        write_varint(writer, marks->peers[seat].id);
+        mark_write(marks->peers[seat].mark, writer);
+        write_varint(writer, marks->peers[seat].has_release_3);
+    }
+}
+
+static void marks_read_peers(struct marks *marks, struct reader *reader)
+{
+    while (!reader->failed && reader_left(reader) > 0) {
+        uint64_t id = read_varint(reader);
+        struct greeting_mark mark = mark_read(reader);
+        bool has_release_3 = read_varint(reader) == 1;
+
+        if (!reader->failed && id <= INT32_MAX)
+            marks_witness(marks, (struct peer_mark){(decree_node_id)id, mark, has_release_3});
+    }
+}
+
+/* Returns the core's lsn of the memo; 0: there is no room now. */
+static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
+{
+    struct decree_status status;
+    struct writer writer;
+    struct decree_value *value = roster_value_begin(
+        1 + (kind == MEMO_LINEAGE ? LINEAGE_BYTES_MAX : PEERS_BYTES_MAX), &writer);
+    bool is_appended;
+
+    if (value == NULL)
+        return 0;
+    write_varint(&writer, kind);
+    if (kind == MEMO_LINEAGE)
+        lineage_write(&marks->lineage, &writer);
+    else
+        marks_write_peers(marks, &writer);
+    is_appended = paxos_append_memo(marks->log->paxos, roster_value_end(value, &writer));
+    decree_value_unref(value);
+    marks->log->stepped = true;
+    decree_paxos_status(marks->log->paxos, &status);
+    return is_appended ? status.appended : 0;
+}
+
+static void marks_append_lineage(struct marks *marks)
+{
+    decree_lsn lsn = marks_append(marks, MEMO_LINEAGE);
+
+    marks->lineage_due = lsn == 0;
+    if (lsn != 0 && marks->is_listed && marks->listed_lsn == 0)
+        marks->listed_lsn = marks->log->sync_wanted = lsn;
+}
+
+static void marks_append_peers(struct marks *marks)
+{
+    marks->peers_lsn = marks_append(marks, MEMO_PEERS);
+    marks->peers_due = marks->peers_lsn == 0;
+    marks->peers_at_ns = marks->view->now_ns + marks->view->heartbeat_ns / MEMOS_PER_HEARTBEAT;
+}
+
+bool marks_rewrite(struct marks *marks)
+{
+    if (!marks->view->has_roster || marks->view->is_volatile)
+        return true;
+    marks_append_lineage(marks);
+    marks_append_peers(marks);
+    marks_plan(marks);
+    return !marks->lineage_due && !marks->peers_due;
+}
+
+/* ---- the start ---- */
+
+void marks_restore(struct marks *marks, const struct decree_record *record, bool is_salvaged)
+{
+    const struct decree_command *boot = &record->pvalue.command;
+    struct reader reader;
+    uint64_t kind;
+
+    if (boot->origin == 0)
+        marks->has_lineage = false;
+    if (boot->value == NULL)
+        return;
+    reader_init(&reader, boot->value->data, boot->value->size);
+    kind = read_varint(&reader);
+    if (kind == MEMO_PEERS)
+        marks_read_peers(marks, &reader);
+    else if (kind == MEMO_LINEAGE && !is_salvaged)
+        marks->has_lineage = lineage_read(&reader, &marks->lineage);
+}
+
+/* An earlier release has not recorded the name of its start, so any name counts for that one. */
+void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
+{
+    struct decree_status status;
+
+    decree_paxos_status(marks->log->paxos, &status);
+    if (!marks->has_lineage && status.incarnation > 0) {
+        marks->lineage = (struct lineage){.floor = status.incarnation - 1};
+        lineage_add(&marks->lineage, (struct greeting_mark){0, status.incarnation, LINEAGE_OPEN});
+    }
+    lineage_close(&marks->lineage, lsn);
+    lineage_forget(&marks->lineage, marks->view->standing.doubt);
+    paxos_skip_numbers(marks->log->paxos, numbers->sequences, numbers->rounds);
+    if (marks->registers->core != NULL)
+        registers_skip_numbers(marks->registers->core, numbers->sequences, numbers->requests);
+}
+
+static void marks_randomise_ballots(struct marks *marks, uint64_t bits)
+{
+    paxos_leap_ballot(marks->log->paxos, bits);
+    if (marks->registers->core != NULL)
+        registers_mask_ballots(marks->registers->core, bits);
+}
+
+static void marks_begin_to_answer(struct marks *marks)
+{
+    marks->answers = marks->log->stepped = true;
+    marks->out->wants |= WANT_TURN;
+    paxos_hold_reads(marks->log->paxos, false);
+}
+
+static void marks_confirm(struct marks *marks)
+{
+    marks->has_heard = marks->is_confirmed = true;
+    marks->read_due = false;
+    marks_begin_to_answer(marks);
+    marks_randomise_ballots(marks, 0);
+    marks_on_read(marks);
+}
+
+/* A folder at its first start is no copy of a used one, and a recovery makes a cluster without witnesses. */
+void marks_start(struct marks *marks, const struct engine_numbers *numbers)
+{
+    (void)marks_rewrite(marks);
+    paxos_hold_proposals(marks->log->paxos, true);
+    paxos_hold_reads(marks->log->paxos, true);
+    marks_randomise_ballots(marks, numbers->ballots);
+    if (marks->view->incarnation == 1 || marks->view->standing.recovering)
+        marks_confirm(marks);
+    marks_plan(marks);
+}
+
+/* ---- marks ---- */
+
+/* A later mark of this very start comes from a machine that was resumed with its memory. */
+bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen)
+{
+    if (seen.run == marks->view->run ? seen.lsn <= marks->view->persisted
+                                     : lineage_has(&marks->lineage, seen))
+        return true;
+    effects_add(
+        marks->out,
+        (struct effect){EFFECT_END, {.end = {ENGINE_FATE_OUTDATED, witness, seen.incarnation}}});
+    return false;
+}
+
+struct peer_mark marks_of_peer(const struct marks *marks, decree_node_id id)
+{
+    const struct peer_mark *kept = &marks->peers[roster_seat(id)];
+
+    return kept->id == id ? *kept : (struct peer_mark){.id = 0};
+}
+
+static void marks_note_change(struct marks *marks)
+{
+    if (marks->peers_due || marks->view->is_volatile)
+        return;
+    marks->peers_due = true;
+    marks_plan(marks);
+}
+
+/* A later member at the same seat has a higher id. */
+void marks_witness(struct marks *marks, struct peer_mark seen)
+{
+    struct peer_mark *kept = &marks->peers[roster_seat(seen.id)];
+    bool is_new_start = seen.id > kept->id || seen.mark.incarnation > kept->mark.incarnation;
+
+    if (seen.mark.incarnation == 0 || seen.mark.incarnation >= GREETING_INCARNATION_MAX ||
+        seen.id < kept->id ||
+        !(is_new_start || (seen.mark.run == kept->mark.run && seen.mark.lsn > kept->mark.lsn)))
+        return;
+    *kept = seen;
+    marks_note_change(marks);
+}
+
+void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp)
+{
+    struct peer_mark *kept = &marks->peers[roster_seat(id)];
+
+    if (stamp.lsn <= kept->mark.lsn || kept->id != id ||
+        stamp.run != (kept->mark.run & STAMP_RUN_MASK))
+        return;
+    kept->mark.lsn = stamp.lsn;
+    kept->has_release_3 = true;
+    marks_note_change(marks);
+}
+
+/* ---- turns ---- */
+
+void marks_hear(struct marks *marks, bool any, bool all)
+{
+    const struct view *view = marks->view;
+
+    if (any && !marks->is_listed && !view->is_volatile) {
+        lineage_add(&marks->lineage,
+                    (struct greeting_mark){view->run, view->incarnation, LINEAGE_OPEN});
+        marks->is_listed = marks->lineage_due = true;
+    }
+    if (any && marks->hearing_ends_ns == 0)
+        marks->hearing_ends_ns = view->now_ns + view->election_ns / 2;
+    if (all && !marks->is_confirmed)
+        marks_confirm(marks);
+    marks_plan(marks);
+}
+
+void marks_on_read(struct marks *marks)
+{
+    paxos_hold_proposals(marks->log->paxos, false);
+    marks->log->stepped = true;
+}
+
+void marks_turn(struct marks *marks)
+{
+    if (marks->lineage_due)
+        marks_append_lineage(marks);
+    if (marks->peers_due && marks->view->now_ns >= marks->peers_at_ns)
+        marks_append_peers(marks);
+    if (!marks->gives_marks && marks->listed_lsn != 0 &&
+        marks->listed_lsn <= marks->log->persisted) {
+        marks->gives_marks = true;
+        marks->out->wants |= WANT_TURN | WANT_GREETINGS;
+    }
+    if (marks->view->now_ns >= marks_wait_ends_ns(marks)) {
+        marks->has_heard = marks->hearing_ends_ns != 0;
+        marks->read_due = marks->read_due || !marks->answers;
+        marks_begin_to_answer(marks);
+    }
+    if (marks->read_due) {
+        struct decree_event event = {.type = DECREE_EVENT_READ, .u.read = MARKS_READ};
+
+        marks->read_due = log_core_step(marks->log, &event) != 0;
+    }
+    marks_plan(marks);
+}

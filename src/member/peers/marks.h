@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: MIT */
+/* marks.h -- a member on an old copy of its folder is exposed, and answers nothing wrongly before that.
+ *
+ * A copy cannot know by itself that it is one. Its twins are the starts that it has forgotten, and a witness is
+ * a member that has worked with a twin.
+ *
+ * WITNESSES. Greetings and votes carry a mark of their sender (lineage.h). Each member keeps the latest mark of
+ * every peer in its journal, and repeats it in its greetings. A member whose lineage lacks the mark ends as
+ * OUTDATED, and its next start repairs it. Two members exchange nothing but greetings before that comparison,
+ * so a copy never works with a witness. A witness takes marks only from a start that has passed the comparison,
+ * so the copy cannot replace the evidence.
+ *
+ * THE HEARING. A member that was away is no witness, and may answer first. So a start takes no part until all
+ * peers have answered, or for half an election timeout after the first answer. When all have answered, the
+ * start is confirmed: it has no twin that any member knows. Some answers need no peer: those to outside proposers,
+ * and all of a node that is a quorum by itself. They wait likewise, or as long from the start if no peer answers.
+ *
+ * UNTIL IT IS CONFIRMED, a start assumes that it has twins:
+ *
+ *     names      It proposes nothing until a linearizable read has brought it all decided commands. One of a
+ *                twin among them exposes it (paxos/numbers.h). That also protects the names of broadcasts.
+ *     ballots    Its first scout leaps by a random number of rounds. The ballots of its registers end with
+ *                random bits instead of the incarnation.
+ *
+ * Commands, rounds and requests of a twin may still be under way. So the sequences and rounds of every start
+ * begin at random numbers. A command of a twin is then taken for an open one of this start with a chance of
+ * 2^-36, and otherwise exposes the copy before the machine applies it.
+ *
+ * BEYOND ANY PROTOCOL. If no witness answers, a copy and the members that were away look exactly like a cluster
+ * whose other members have failed. If they are a quorum, they continue without the writes that only the twin and
+ * the witnesses had. So does a copy from a time when the member had no peers, until a later member greets it.
+ * A witness that crashes forgets the marks of its last milliseconds.
+ *
+ * BYTES, as commit 56c9e1cc first writes them. A memo is the value of a BOOT record, which earlier releases ignore.
+ * A later memo replaces an earlier one of its kind. Each start and each checkpoint appends both kinds.
+ *
+ *     1, the lineage
+ *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
+ *
+ * Votes carry a short form of the mark, the stamp of messages.h.
+ */
+#ifndef DECREE_MEMBER_MARKS_H
+#define DECREE_MEMBER_MARKS_H
+
+#include "lineage.h"
+#include "log_core.h"
+#include "register_core.h"
+
+#define MARKS_READ UINT64_MAX /* the name of the read that precedes the first proposal */
+
+struct peer_mark {
+    decree_node_id id; /* 0: the place is free */
+    struct greeting_mark mark;
+    bool has_release_3; /* in the start of that mark */
+};
+
+struct marks {
+    const struct view *view;
+    struct effects *out;
+    struct log_core *log;
+    struct register_core *registers;
+
+    uint64_t wake_ns; /* marks_turn() has nothing to do before this time, ... */
+    bool is_waiting;  /* ... unless it waits for the journal or for room in the core */
+    struct lineage lineage;
+    struct peer_mark peers[ROSTER_SEATS]; /* by seat */
+    bool has_lineage;                     /* while restoring: a memo follows the last start */
+    bool lineage_due, peers_due;          /* a memo is to be appended */
+    uint64_t peers_at_ns;                 /* the next memo of the peers waits until then */
+    decree_lsn peers_lsn;                 /* the core's lsn of the last one */
+    bool is_listed;                       /* the lineage has this start ... */
+    decree_lsn listed_lsn;    /* ... and its memo has this lsn of the core; 0: none yet */
+    bool gives_marks;         /* that memo is durable */
+    uint64_t hearing_ends_ns; /* 0: no peer has answered */
+    bool has_heard, is_confirmed;
+    bool answers; /* it has heard, or no peer has answered for as long */
+    bool read_due;
+};
+
+/* ---- the start ---- */
+
+/* A BOOT record; is_salvaged: of a damaged journal, where later records may be missing. */
+void marks_restore(struct marks *marks, const struct decree_record *record, bool is_salvaged);
+
+/* After the last record, which has this lsn of the journal; and after the cores have started. */
+void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn);
+void marks_start(struct marks *marks, const struct engine_numbers *numbers);
+
+/* Appends both memos again, for a cut of the journal. Returns false if there is no room. */
+bool marks_rewrite(struct marks *marks);
+
+/* ---- this node's marks ---- */
+
+/* Records that nobody waits for do not count, or the memos of two members would cause each other for ever. */
+static inline struct greeting_mark marks_own(const struct marks *marks)
+{
+    const struct view *view = marks->view;
+
+    return (struct greeting_mark){view->run, marks->gives_marks ? view->incarnation : 0,
+                                  view->persisted < view->awaited ? view->persisted
+                                                                  : view->awaited};
+}
+
+static inline struct stamp marks_stamp(const struct marks *marks)
+{
+    return (struct stamp){marks_own(marks).lsn, marks->view->run & STAMP_RUN_MASK};
+}
+
+/* Returns false, and ends the node, if the folder lacks the state that the witness has seen. */
+bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen);
+
+/* ---- the marks of peers ---- */
+
+/* Of any start of the peer; all zero: none. */
+struct peer_mark marks_of_peer(const struct marks *marks, decree_node_id id);
+
+/* Keep the mark, unless a later one is known. */
+void marks_witness(struct marks *marks, struct peer_mark seen);
+void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp);
+
+/* ---- turns ---- */
+
+/* Whether any peer has answered this start, and whether all members have. */
+void marks_hear(struct marks *marks, bool any, bool all);
+
+/* The read MARKS_READ is complete. */
+void marks_on_read(struct marks *marks);
+
+void marks_turn(struct marks *marks);
+
+#endif

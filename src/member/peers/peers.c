@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: MIT */
+/* peers.c -- the table of the nodes that a member talks to, and how they are doing; see peers.h. */
+#include "peers.h"
+
+#define STRANGERS_MAX 8u
+#define STRANGER_ELECTIONS 3u /* so long a stranger gets greetings */
+
+static struct peer *peers_add(struct peers *peers, decree_node_id id)
+{
+    struct peer *peer = &peers->all[peers->count];
+
+    assert(peers->count < PEERS_MAX);
+    peers->count++;
+    peers->out->wants |= WANT_PEERS;
+    *peer = (struct peer){.id = id, .state = PEER_UNKNOWN};
+    return peer;
+}
+
+static uint64_t peers_stranger_until(const struct peers *peers)
+{
+    return peers->view->now_ns + STRANGER_ELECTIONS * peers->view->election_ns;
+}
+
+struct peer *peers_meet(struct peers *peers, decree_node_id id)
+{
+    uint32_t index = peers_index(peers, id);
+
+    if (index < peers->count)
+        return &peers->all[index];
+    if (peers->count >= peers->view->standing.roster.count + STRANGERS_MAX ||
+        id == peers->view->self || id > INT32_MAX || roster_seat(id) == 0)
+        return NULL;
+    peers_add(peers, id)->until_ns = peers_stranger_until(peers);
+    return &peers->all[index];
+}
+
+static void peers_forget_strangers(struct peers *peers, uint64_t now_ns)
+{
+    for (uint32_t i = peers->count; i-- > 0;) {
+        if (peers->all[i].is_member || peers->all[i].until_ns > now_ns)
+            continue;
+        peers->all[i] = peers->all[--peers->count];
+        peers->out->wants |= WANT_PEERS;
+    }
+}
+
+static void peers_admit(struct peers *peers, const struct roster_member *member)
+{
+    uint32_t index = peers_index(peers, member->id);
+    bool is_new = index == peers->count;
+    struct peer *peer;
+
+    if (is_new && peers->count == PEERS_MAX)
+        peers_forget_strangers(peers, UINT64_MAX);
+    peer = is_new ? peers_add(peers, member->id) : &peers->all[index];
+    peer->is_member = true;
+    if (member->folder == 0)
+        return;
+    peer->folder = member->folder;
+    if (peer->state == PEER_RECOGNISED && peer->greeting.folder != member->folder)
+        peer->state = PEER_UNKNOWN;
+}
+
+/* A member that has left stays for a while if it runs, so that it hears of its removal. */
+uint32_t peers_follow_roster(struct peers *peers)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < peers->count; i++) {
+        struct peer *peer = &peers->all[i];
+
+        if (peer->is_member)
+            peer->until_ns = peers_progress(peers, peer->id).heard ? peers_stranger_until(peers)
+                                                                   : 0;
+        peer->is_member = false;
+    }
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if (member->id == peers->view->self || (member->flags & ROSTER_REPLACED) != 0)
+            continue;
+        peers_admit(peers, member);
+        seats |= roster_seat_bit(member->id);
+    }
+    peers_forget_strangers(peers, peers->view->now_ns);
+    peers->out->wants |= WANT_PEERS; /* an address may have changed */
+    return seats;
+}
+
+void peers_tick(struct peers *peers)
+{
+    peers_forget_strangers(peers, peers->view->now_ns);
+    if (peers->view->now_ns - peers->sampled_ns < peers->view->election_ns / 2)
+        return;
+    peers->sampled_ns = peers->view->now_ns;
+    peers->recent[1] = peers->recent[0];
+    peers->recent[0] = peers->view->applied;
+}
+
+void peers_hear(struct peers *peers)
+{
+    bool all = true, any = false;
+
+    for (uint32_t i = 0; i < peers->count; i++) {
+        const struct peer *peer = &peers->all[i];
+
+        all = all && !(peer->is_member && peer->state == PEER_UNKNOWN);
+        any = any || peer->state == PEER_RECOGNISED || peer->state == PEER_OLD_RELEASE;
+    }
+    marks_hear(peers->marks, any, all);
+}
+
+bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat)
+{
+    uint32_t index = peers_index(peers, heartbeat->from);
+    struct peer *peer = &peers->all[index];
+
+    if (index == peers->count)
+        return false;
+    peer->heard_ns = peers->view->now_ns;
+    peer->applied = heartbeat->decided;
+    if (heartbeat_extra_unpack(heartbeat).greets || peer->state == PEER_OLD_RELEASE)
+        return false;
+    peer->state = PEER_OLD_RELEASE;
+    peers_hear(peers);
+    return true;
+}
+
+void peers_on_unreachable(struct peers *peers, decree_node_id id)
+{
+    uint32_t index = peers_index(peers, id);
+
+    if (index < peers->count)
+        peers->all[index].heard_ns = 0;
+}
+
+/* A member has caught up if it has what this node had up to an election timeout ago. */
+struct engine_progress peers_progress(const struct peers *peers, decree_node_id member)
+{
+    const struct peer *peer = peers_find(peers, member);
+    struct engine_progress progress = {.heard = false};
+
+    if (member == peers->view->self)
+        return (struct engine_progress){.heard = true,
+                                        .caught_up = view_takes_part(peers->view),
+                                        .in_doubt = peers->view->standing.doubt != 0,
+                                        .applied = peers->view->applied};
+    if (peer == NULL)
+        return progress;
+    progress.emptied = peer->state == PEER_EMPTIED;
+    if (!peers_is_partner(peers, peer))
+        return progress;
+    progress.heard = peer->heard_ns != 0 &&
+                     peers->view->now_ns - peer->heard_ns < peers->view->election_ns;
+    progress.in_doubt = peer->greeting.doubt != 0;
+    progress.applied = peer->applied;
+    progress.caught_up = progress.heard && !progress.in_doubt &&
+                         peer->greeting.applied_epoch >= roster_added_in(member) &&
+                         peer->applied >= peers->recent[1];
+    return progress;
+}
+
+struct roster_health peers_health(const struct peers *peers)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    struct roster_health health = {0, 0};
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct engine_progress progress = peers_progress(peers, roster->members[i].id);
+        uint32_t seat = roster_seat_bit(roster->members[i].id);
+
+        health.running |= progress.heard && !progress.in_doubt ? seat : 0;
+        health.caught_up |= progress.caught_up ? seat : 0;
+    }
+    return health;
+}
+
+/* A member that has not greeted this start has at least the level that the identity demands. So has one without
+ * greetings, because it is ignored until it is upgraded. */
+static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
+{
+    enum feature_level least = peers->view->standing.roster.identity != 0 ? FEATURES_USERS
+                                                                          : FEATURES_0_1;
+    enum feature_level seen = peer->greeting.level;
+
+    if (peer->greeting.mark.run == 0)
+        seen = marks_of_peer(peers->marks, peer->id).has_release_3 ? FEATURES_0_3 : least;
+    return peer->state == PEER_OLD_RELEASE && least < seen ? least : seen;
+}
+
+enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member)
+{
+    enum feature_level lowest = FEATURES_OWN;
+
+    *ret_member = 0;
+    for (uint32_t i = 0; i < peers->count; i++) {
+        const struct peer *peer = &peers->all[i];
+        enum feature_level level = peers_level_of(peers, peer);
+
+        if (!peer->is_member || level > lowest)
+            continue;
+        if (level < lowest)
+            *ret_member = 0;
+        lowest = level;
+        if (*ret_member == 0 && (peer->greeting.mark.run != 0 || peer->state == PEER_OLD_RELEASE))
+            *ret_member = peer->id;
+    }
+    return lowest;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+/* peers.h -- the nodes that a member talks to. Two nodes work together only when each has recognised the other.
+ *
+ *     this node                                        a peer
+ *     "run 7, folder F, cluster I" ------------------> compares them with what it knows
+ *     <--------------- "your run is 7, your folder F, and your last run got this far"
+ *
+ * After a start, a node exchanges nothing else with a peer until that peer has repeated its run and has not
+ * contradicted it (marks.h). A folder can only change between two runs. So a node with an emptied, foreign or outdated
+ * folder never gives a vote to, or counts a vote of, a peer that knows better.
+ */
+#ifndef DECREE_MEMBER_PEERS_H
+#define DECREE_MEMBER_PEERS_H
+
+#include "marks.h"
+#include "roster_change.h"
+
+#define PEERS_MAX (2 * DECREE_MEMBERS_MAX)
+
+enum peer_state {
+    PEER_UNKNOWN = 1, /* it has not answered a greeting of this run */
+    PEER_RECOGNISED,
+    PEER_OLD_RELEASE, /* it sends heartbeats, but no greetings */
+    PEER_FOREIGN,     /* it has another cluster's identity, or refuses this node's folder */
+    PEER_EMPTIED      /* this node refuses its folder */
+};
+
+struct peer {
+    decree_node_id id;
+    enum peer_state state;
+    bool is_member;    /* otherwise a stranger ... */
+    uint64_t until_ns; /* ... that is forgotten then */
+    bool needs_answer;
+    uint64_t heard_ns; /* 0: not since its port has refused a connection */
+    uint64_t greeted_ns;
+    uint64_t folder; /* from the roster, or else the first that it came with */
+    decree_slot applied;
+    struct greeting greeting; /* its last one; all zero but the contact before the first */
+};
+
+struct peers {
+    const struct view *view;
+    struct effects *out;
+    struct marks *marks;
+
+    decree_slot recent[2]; /* applied one and two samples ago: the measure of "caught up" */
+    uint64_t sampled_ns;
+    uint32_t count;
+    struct peer all[PEERS_MAX];
+};
+
+/* Returns count for an unknown node. */
+static inline uint32_t peers_index(const struct peers *peers, decree_node_id id)
+{
+    uint32_t i = 0;
+
+    while (i < peers->count && peers->all[i].id != id)
+        i++;
+    return i;
+}
+
+/* NULL: unknown. */
+static inline const struct peer *peers_find(const struct peers *peers, decree_node_id id)
+{
+    uint32_t i = peers_index(peers, id);
+
+    return i < peers->count ? &peers->all[i] : NULL;
+}
+
+/* Returns true if messages other than greetings may pass. peer may be NULL. A release without greetings would take
+ * a roster in the log for a command of the state machine. */
+static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
+{
+    return peer != NULL && peer->is_member &&
+           (peer->state == PEER_RECOGNISED ||
+            (peer->state == PEER_OLD_RELEASE && peers->view->standing.roster.identity == 0));
+}
+
+/* ---- peers.c: the table ---- */
+
+/* Returns the node, as a new stranger if it was unknown. NULL: there are too many. */
+struct peer *peers_meet(struct peers *peers, decree_node_id id);
+
+/* Makes the peers those of the latest roster. Returns the seats of the members among them. */
+uint32_t peers_follow_roster(struct peers *peers);
+
+/* Once in a heartbeat. */
+void peers_tick(struct peers *peers);
+
+/* Tells the marks which peers have answered. */
+void peers_hear(struct peers *peers);
+
+/* Returns true if the heartbeat is the first that shows a release without greetings. */
+bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
+void peers_on_unreachable(struct peers *peers, decree_node_id id);
+
+/* Of a peer or of this node; without its registers. */
+struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
+struct roster_health peers_health(const struct peers *peers);
+
+/* As engine_level(). *ret_member is 0 instead of NULL. */
+enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member);
+
+/* ---- greet.c: the greetings ---- */
+
+/* Greets the peers that are due. own: what this node reports of itself to each. */
+void greet_turn(struct peers *peers, const struct greeting *own);
+
+/* Takes in a greeting, and the roster that came with it. Returns its sender if that is of this cluster and accepts
+ * this node's folder, else NULL. is_blank: this node has never promised or voted. */
+struct peer *greet_receive(struct peers *peers, decree_node_id from,
+                           const struct greeting *greeting, const struct roster *roster,
+                           bool is_blank);
+
+/* Follows when the engine has learned that roster. Returns true if the sender is recognised. */
+bool greet_recognise(struct peers *peers, struct peer *peer);
+
+#endif

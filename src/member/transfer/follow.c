@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* follow.c -- see follow.h. */
+#include "follow.h"
+
+#define DOUBLINGS_MAX 4u /* of the time between two requests for the same slot */
+
+void follow_on_decision(struct follow *follow, const struct decree_message *message)
+{
+    const struct view *view = follow->view;
+
+    if (message->pvalue_count == 0 ||
+        view_needs_base(view, view->self, view->lacks_base, view->applied + 1) ||
+        !log_core_take_over(follow->log, DECREE_EVENT_LEARN, message->pvalues,
+                            message->pvalue_count))
+        return;
+    follow->answered = true;
+    follow->out->wants |= WANT_TURN;
+}
+
+static bool follow_can_ask(const struct follow *follow, const struct peer *peer)
+{
+    return peers_is_partner(follow->peers, peer) && peer->applied > follow->view->applied &&
+           (!view_takes_part(follow->view) ||
+            !membership_has(&follow->view->configured, peer->id)) &&
+           peers_progress(follow->peers, peer->id).heard;
+}
+
+/* The same peer while it answers, otherwise the next one. NULL: none is ahead. */
+static const struct peer *follow_choose(struct follow *follow, bool repeats)
+{
+    for (uint32_t i = 0; i < follow->peers->count; i++) {
+        uint32_t turn = (follow->turn + i + (repeats ? 1 : 0)) % follow->peers->count;
+
+        if (follow_can_ask(follow, &follow->peers->all[turn])) {
+            follow->turn = turn;
+            return &follow->peers->all[turn];
+        }
+    }
+    return NULL;
+}
+
+void follow_turn(struct follow *follow)
+{
+    decree_slot first = follow->view->applied + 1;
+    bool repeats = first == follow->asked;
+    const struct peer *peer;
+
+    if ((repeats || !follow->answered) && follow->view->now_ns < follow->again_ns)
+        return;
+    peer = follow_choose(follow, repeats);
+    if (peer == NULL)
+        return;
+    if (!repeats)
+        follow->doublings = 0;
+    else if (follow->doublings < DOUBLINGS_MAX)
+        follow->doublings++;
+    follow->asked = first;
+    follow->answered = false;
+    follow->again_ns = follow->view->now_ns + (follow->view->heartbeat_ns << follow->doublings);
+    effects_send(follow->out, slots_ask_pack(peer->id, (struct slots_ask){first, repeats}));
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* follow.h -- fetches decided slots where the core cannot.
+ *
+ * The core talks only to the members of the last slot that it has applied. A newcomer is not among these, a
+ * member that was away for long may know none of the present ones, and the core of a node in doubt is silent.
+ * The present members know all of them, and answer their catch_up as usual.
+ */
+#ifndef DECREE_MEMBER_FOLLOW_H
+#define DECREE_MEMBER_FOLLOW_H
+
+#include "peers.h"
+
+struct follow {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+    struct log_core *log;
+
+    decree_slot asked; /* the first slot of the last request */
+    uint32_t turn;     /* the index of the peer that it went to */
+    uint32_t doublings;
+    uint64_t again_ns;
+    bool answered;
+};
+
+void follow_on_decision(struct follow *follow, const struct decree_message *message);
+
+/* Not while a checkpoint arrives. */
+void follow_turn(struct follow *follow);
+
+#endif

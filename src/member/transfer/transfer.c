@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: MIT */
+/* transfer.c -- the member that receives a checkpoint; see transfer.h. */
+#include "transfer.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#define RETRY_NS UINT64_C(1000000000)    /* without a piece: ask again */
+#define MOVING_NS UINT64_C(3000000000)   /* without a piece: also take another peer's checkpoint */
+#define GIVE_UP_NS UINT64_C(60000000000) /* without a piece */
+#define QUICK_NS UINT64_C(50000000)      /* a window that arrives within this time may grow */
+#define SLOW_NS UINT64_C(200000000)      /* one that takes longer must shrink */
+
+void transfer_abandon(struct transfer *transfer)
+{
+    for (; transfer->queue_count > 0; transfer->queue_count--)
+        decree_value_unref(transfer->queue[transfer->queue_first++ % TRANSFER_PIECES_MAX]);
+    if (transfer->from != 0)
+        loader_drop(transfer->loader, transfer->machine);
+    memset(&transfer->from, 0, sizeof(*transfer) - offsetof(struct transfer, from));
+}
+
+/* slot: of the loaded state; 0 after an error. */
+static void transfer_end(struct transfer *transfer, decree_slot slot, int error)
+{
+    effects_add(transfer->out,
+                (struct effect){EFFECT_TRANSFER_ENDS,
+                                {.transfer = {transfer->from, slot, transfer->received, error}}});
+    transfer_abandon(transfer);
+}
+
+bool transfer_is_moving(const struct transfer *transfer)
+{
+    return transfer->from != 0 &&
+           (transfer->accepted || transfer->view->now_ns - transfer->moved_ns < MOVING_NS);
+}
+
+/* ---- pieces ---- */
+
+static void transfer_ask(struct transfer *transfer)
+{
+    uint32_t room = TRANSFER_PIECES_MAX - transfer->queue_count;
+    uint64_t limit = transfer->received +
+                     (transfer->window < room ? transfer->window : room) * (uint64_t)PIECE_BYTES;
+    struct piece_ask ask = {.digest = transfer->digest, .offset = transfer->asked};
+
+    if (limit > transfer->bytes)
+        limit = transfer->bytes;
+    if (transfer->asked >= limit)
+        return;
+    ask.count = (uint32_t)((limit - transfer->asked + PIECE_BYTES - 1) / PIECE_BYTES);
+    transfer->asked += ask.count * (uint64_t)PIECE_BYTES;
+    transfer->asked_ns = transfer->view->now_ns;
+    effects_send(transfer->out, piece_ask_pack(transfer->from, ask));
+}
+
+/* All that was asked for has come. */
+static void transfer_adapt(struct transfer *transfer)
+{
+    uint64_t took_ns = transfer->view->now_ns - transfer->asked_ns;
+
+    if (took_ns < QUICK_NS && transfer->window < TRANSFER_PIECES_MAX)
+        transfer->window *= 2;
+    if (took_ns > SLOW_NS && transfer->window > 1)
+        transfer->window /= 2;
+}
+
+/* Hands a piece that has come in order to the machine, and keeps it for the journal. */
+static void transfer_take(struct transfer *transfer, struct decree_value *piece)
+{
+    int error = loader_add(transfer->loader, transfer->paxos, transfer->machine, piece->data,
+                           piece->size);
+
+    if (error != 0) {
+        transfer_end(transfer, 0, error);
+        return;
+    }
+    assert(transfer->queue_count < TRANSFER_PIECES_MAX);
+    transfer->queue[(transfer->queue_first + transfer->queue_count++) % TRANSFER_PIECES_MAX] =
+        decree_value_ref(piece);
+    transfer->received += piece->size;
+    transfer->moved_ns = transfer->view->now_ns;
+    if (transfer->received >= transfer->asked)
+        transfer_adapt(transfer);
+}
+
+static bool transfer_knows(const struct transfer *transfer, const struct journal_piece *piece)
+{
+    return transfer->from != 0 && transfer->digest == piece->digest;
+}
+
+bool transfer_wants(struct transfer *transfer, const struct journal_piece *piece)
+{
+    if (transfer_knows(transfer, piece) || piece->offset != 0 || transfer_is_moving(transfer) ||
+        transfer->durable)
+        return false;
+    transfer_abandon(transfer);
+    return loader_peek(transfer->paxos, piece->value->data, piece->value->size) >
+           transfer->view->applied;
+}
+
+void transfer_begin(struct transfer *transfer, decree_node_id from,
+                    const struct journal_piece *piece)
+{
+    assert(transfer->from == 0);
+    transfer->from = from;
+    transfer->digest = piece->digest;
+    transfer->bytes = piece->bytes;
+    transfer->asked = piece->value->size;
+    transfer->asked_ns = transfer->view->now_ns;
+    transfer->window = 1;
+}
+
+void transfer_on_piece(struct transfer *transfer, decree_node_id from,
+                       const struct journal_piece *piece)
+{
+    if (!transfer_knows(transfer, piece))
+        return;
+    if (from != transfer->from && !transfer_is_moving(transfer)) {
+        transfer->from = from; /* the sender is silent, and this peer has the same bytes */
+        transfer->asked = transfer->received;
+        transfer_ask(transfer);
+    }
+    if (piece->offset != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
+        return;            /* out of order, a copy, or no room: it is asked for again */
+    transfer->from = from; /* equal checkpoints may come from anyone */
+    transfer_take(transfer, piece->value);
+}
+
+/* ---- to the journal, and the end ---- */
+
+static void transfer_write(struct transfer *transfer)
+{
+    struct decree_value *piece = transfer->queue[transfer->queue_first++ % TRANSFER_PIECES_MAX];
+
+    transfer->queue_count--;
+    effects_add(transfer->out, (struct effect){EFFECT_WRITE, {.write = {piece, !transfer->begun}}});
+    transfer->begun = true;
+}
+
+bool transfer_accept(struct transfer *transfer)
+{
+    int error = transfer->loader->slot <= transfer->view->machine_slot
+                    ? 0
+                    : loader_accept(transfer->loader, transfer->machine);
+
+    if (error != 0) {
+        transfer_end(transfer, 0, error);
+        return false;
+    }
+    transfer->accepted = true;
+    effects_add(transfer->out, (struct effect){EFFECT_FINISH, {.finish = {0, 0}}});
+    return true;
+}
+
+void transfer_on_followed(struct transfer *transfer, int error)
+{
+    transfer->waits = error == DECREE_FULL;
+    if (!transfer->waits)
+        transfer_end(transfer, transfer->loader->slot, error == DECREE_MISUSE ? 0 : error);
+}
+
+void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error)
+{
+    transfer->moved_ns = transfer->view->now_ns;
+    if (error != 0)
+        transfer_abandon(transfer); /* the disk is full, say; a peer offers it again */
+    else if (transfer->accepted && bytes > 0)
+        transfer->durable = true;
+}
+
+uint64_t transfer_wake_at(const struct transfer *transfer)
+{
+    if (transfer->waits || (transfer->accepted && !transfer->durable))
+        return UINT64_MAX;
+    if (transfer->durable || (!transfer->view->is_writing && transfer->queue_count > 0) ||
+        (!transfer->view->is_writing && transfer->received == transfer->bytes))
+        return transfer->view->now_ns;
+    if (transfer->received == transfer->bytes || transfer->queue_count == TRANSFER_PIECES_MAX)
+        return UINT64_MAX; /* the journal is writing */
+    return transfer->asked_ns + RETRY_NS;
+}
+
+bool transfer_turn(struct transfer *transfer)
+{
+    const struct view *view = transfer->view;
+    bool is_written = !view->is_writing && transfer->queue_count == 0 &&
+                      transfer->received == transfer->bytes;
+
+    if (transfer->accepted)
+        return false;
+    if (view->now_ns - transfer->moved_ns > GIVE_UP_NS ||
+        (is_written &&
+         transfer->loader->slot <= view->applied)) { /* the slots have come otherwise */
+        transfer_abandon(transfer);
+        return false;
+    }
+    if (!view->is_writing && transfer->queue_count > 0)
+        transfer_write(transfer);
+    if (transfer->received == transfer->bytes)
+        return is_written;
+    if (view->now_ns - transfer->asked_ns >= RETRY_NS)
+        transfer->asked = transfer->received;
+    if (transfer->asked <= transfer->received + transfer->window * (uint64_t)PIECE_BYTES / 2)
+        transfer_ask(transfer);
+    return false;
+}

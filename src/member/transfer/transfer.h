@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: MIT */
+/* transfer.h -- a member that was away for long gets a peer's checkpoint, because the journals
+ * no longer have the slots that it lacks.
+ *
+ *     this member                              a peer, not only the leader
+ *     catch_up (slot) ------------------------> its journal no longer has the slot
+ *     <------------------------- checkpoint (the first piece)
+ *     checkpoint_ask (some pieces) -----------> reads them from its latest checkpoint
+ *     <------------------------- checkpoint ...
+ *
+ * Each piece goes to the state machine, which builds the new state beside the present one, and to a
+ * checkpoint of this member's own. When all have come, the machine changes over, the checkpoint gets its
+ * name, which is the one durable step, and the core continues after its slot.
+ *
+ * The number of pieces under way adapts to the link. After a break the transfer goes on where it was. If
+ * the sender falls silent, a peer with an equal checkpoint continues the transfer. An offer of another
+ * checkpoint begins a new one.
+ *
+ * A crash before the checkpoint has its name leaves the old state, a crash after it the new one. In
+ * between, the machine may have the new state and the core the old one: then decisions that the state
+ * contains are not applied again (engine.c).
+ */
+#ifndef DECREE_MEMBER_TRANSFER_H
+#define DECREE_MEMBER_TRANSFER_H
+
+#include "loader.h"
+#include "part.h"
+
+#define TRANSFER_PIECES_MAX 16u
+
+struct transfer {
+    const struct view *view;
+    struct effects *out;
+    const struct decree_machine *machine;
+    const struct decree_paxos *paxos;
+    struct loader *loader;
+
+    decree_node_id from;      /* 0: no transfer */
+    uint64_t digest, bytes;   /* of the peer's checkpoint */
+    uint64_t received, asked; /* offsets: all before them has come, or was asked for */
+    uint64_t moved_ns, asked_ns;
+    uint32_t window;                                 /* pieces under way at most */
+    struct decree_value *queue[TRANSFER_PIECES_MAX]; /* have come, and wait for the journal */
+    uint32_t queue_first, queue_count;
+    bool begun;    /* the journal has the first piece */
+    bool accepted; /* the machine has the new state */
+    bool durable;  /* the checkpoint has its name; the core must follow */
+    bool waits;    /* the core must follow, but is full until the journal has written more */
+};
+
+/* Returns true if the piece begins a checkpoint that is of use; a stalled transfer is given up for it. The engine
+ * then calls transfer_begin(), if the node can load. */
+bool transfer_wants(struct transfer *transfer, const struct journal_piece *piece);
+void transfer_begin(struct transfer *transfer, decree_node_id from,
+                    const struct journal_piece *piece);
+
+/* Takes in any piece, the first one too. */
+void transfer_on_piece(struct transfer *transfer, decree_node_id from,
+                       const struct journal_piece *piece);
+
+/* The journal has carried out an order of the transfer. */
+void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error);
+
+/* These four need a transfer. When the turn returns true, all pieces are written, and the engine calls
+ * transfer_accept(): the machine changes over, or false is returned. Once the checkpoint is durable, the engine lets
+ * the core follow, and passes the result of that step. */
+bool transfer_turn(struct transfer *transfer);
+bool transfer_accept(struct transfer *transfer);
+void transfer_on_followed(struct transfer *transfer, int error);
+uint64_t transfer_wake_at(const struct transfer *transfer);
+
+/* Returns true while pieces arrive, so that this node need not ask for slots. */
+bool transfer_is_moving(const struct transfer *transfer);
+
+/* Gives up, if there is a transfer. */
+void transfer_abandon(struct transfer *transfer);
+
+#endif
