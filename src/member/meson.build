@@ -9,7 +9,7 @@ engine_lib = static_library('engine', 'messages.c',
   'engine/engine.c', 'engine/engine_effects.c', 'engine/engine_members.c', 'engine/engine_open.c',
   'peers/abilities.c', 'peers/greet.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c',
   'repair/member_repair.c',
-  'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/standing.c',
+  'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/standing.c',
   'transfer/follow.c', 'transfer/transfer.c',
   include_directories: [public_inc, engine_inc],
   dependencies: [base_dep, paxos_dep, register_dep, port_dep], kwargs: library_rules)

@@ -63,7 +63,8 @@ static void run_until(struct world *world, const bool *flag)
 static void complete_late(const char *path, const char *body)
 {
     struct world *world = test_calloc(1, sizeof(*world));
-    struct etcd_front_options options = {.backend = &world->backend.base};
+    struct etcd_front_options options = {
+        .etcd = {.backend = &world->backend.base, .settings = {SETTINGS_DEFAULTS}}};
     struct sockaddr_in address;
     uint16_t port;
 
@@ -93,6 +94,7 @@ static void complete_late(const char *path, const char *body)
     while (world->backend.count > 0)
         uv_run(&world->loop, UV_RUN_NOWAIT);
     memory_backend_close(&world->backend);
+    etcd_front_end_turns(world->front, on_front_closed, world);
     uv_run(&world->loop, UV_RUN_DEFAULT);
     etcd_front_free(world->front);
     memory_backend_release(&world->backend);

@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "data_folder.h"
 #include "disk_journal.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
-#include "founders_file.h"
 #include "fs_util.h"
 #include "kv_stores.h"
 #include "output_finish.h"
@@ -187,7 +187,6 @@ static int make_directory(struct restoring *restoring)
 static int make_journal(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;
-    uint32_t majority = options->cluster.count / 2 + 1;
     char token[SNAPSHOT_TOKEN_BYTES], identity[CLUSTER_IDENTITY_BYTES];
     struct disk_journal_options disk = {
         .fs = restoring->fs,
@@ -203,9 +202,8 @@ static int make_journal(struct restoring *restoring)
 
     if (error != 0)
         return error;
-    (void)cluster_spec_identity(
-        &options->cluster, token, options->prepare_quorum > 0 ? options->prepare_quorum : majority,
-        options->vote_quorum > 0 ? options->vote_quorum : majority, identity);
+    (void)cluster_spec_identity(&options->cluster, token, options->settings.prepare_quorum,
+                                options->settings.vote_quorum, identity);
     error = disk_journal_open(&journal, &disk, &store_error);
     if (error != 0)
         return sentence_fail(restoring->sentence, error, "%s", store_error.text);
@@ -306,13 +304,13 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
 static int restore_read_settings(struct restoring *restoring,
                                  const struct restore_arguments *arguments)
 {
-    const struct serve_arguments *serve = &arguments->serve;
+    const struct serve_flags *serve = &arguments->serve;
 
     restoring->file = serve->snapshot;
     restoring->bump = arguments->bump;
     restoring->fs = fs_system();
-    restoring->names_cluster = serve->cluster != NULL || serve->token != NULL ||
-                               etcd_flags_given(&serve->etcd, ETCD_FLAG_INITIAL_CLUSTER);
+    restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
+                               setting_has_own(serve, SETTING(token));
     return serve_settings_read(&restoring->settings, serve, restoring->sentence);
 }
 

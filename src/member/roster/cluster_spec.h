@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT */
+/* cluster_spec.h -- who is in the cluster, from one string: "n1=127.0.0.1:7001,n2=[::1]:7002".
+ *
+ * The members get the ids 1, 2, ... in the order of the string, which must be the same on all
+ * nodes. A name is one word that needs no quotes, because log lines, the protocol of the ordered log and
+ * printed commands contain it. A host is a name or an address, one of IPv6 in brackets.
+ * An address may begin with http://, which means nothing, or with https://. Ids do not depend on addresses.
+ */
+#ifndef DECREE_NODE_CLUSTER_SPEC_H
+#define DECREE_NODE_CLUSTER_SPEC_H
+
+#include <stdbool.h>
+
+#include <decree/paxos.h>
+
+#include "roster.h"
+#include "sentence.h"
+
+#define CLUSTER_NAME_BYTES 254u /* with the zero at the end */
+#define CLUSTER_HOST_BYTES 254u
+#define CLUSTER_IDENTITY_BYTES 128u
+#define CLUSTER_ADDRESS_BYTES (CLUSTER_HOST_BYTES + sizeof("https://[]:65535"))
+#define CLUSTER_ENTRY_BYTES 600u /* of name=address */
+#define CLUSTER_NAME_RULE \
+    "up to 253 bytes of UTF-8: letters of any script, digits and - _ . : @ + /, without spaces"
+
+struct cluster_member {
+    char name[CLUSTER_NAME_BYTES];
+    char host[CLUSTER_HOST_BYTES]; /* without brackets */
+    uint16_t port;                 /* 0: it has no address */
+    bool is_https;                 /* it is never called without TLS */
+};
+
+struct cluster_spec {
+    uint32_t count;
+    struct cluster_member members[DECREE_MEMBERS_MAX]; /* that of id i is at i - 1 */
+};
+
+/* Reads text into ret_spec. addresses_optional: names alone will do, for nodes that need no
+ * network. INVALID: sentence says what is wrong with which part; it holds
+ * SENTENCE_BYTES. */
+int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
+                       char *sentence);
+
+bool cluster_name_is_valid(const char *name);
+
+/* Copies an entry of a list, without the blanks around it, into size + 1 bytes. */
+void cluster_entry_copy(const char *text, size_t size, char *ret_entry);
+
+/* Reads "host:port" or "[host]:port"; port 0 is allowed when port_zero is. Errors as above. */
+int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
+                          char *sentence);
+
+/* Reads an address, which may have a scheme, into a member. Errors as above. */
+int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence);
+
+void cluster_member_contact(const struct cluster_member *member,
+                            struct roster_contact *ret_contact);
+
+/* Writes "host:port" or "https://host:port" into CLUSTER_ADDRESS_BYTES. */
+void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text);
+
+/* The id of the member with that name; 0: there is none. */
+decree_node_id cluster_spec_find(const struct cluster_spec *spec, const char *name);
+
+/* The member's name, for log lines; "?" for an id that is none. */
+const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id);
+
+/* What tells this cluster from others on the wire and on disk: token, names in order and quorum
+ * sizes. Nodes that do not agree on these must not work together: their votes would not mean the
+ * same. Never 0. */
+uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
+                         uint32_t prepare_quorum, uint32_t vote_quorum);
+
+/* The same as text, for data directories; returns the number. A quorum of 0 is a majority. ret_text has CLUSTER_IDENTITY_BYTES. */
+uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
+                               uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
+
+/* That text from its parts, and back. The token in it has at most 64 bytes. Reading returns 0 for any other text. */
+void cluster_identity_write(const char *token, uint64_t id, char *ret_text);
+uint64_t cluster_identity_read(const char *text, char *ret_token);
+
+#endif
