@@ -3,7 +3,7 @@
  *
  * A journal with a hole cannot be replayed. So its segments are set aside, under other names, and an
  * empty journal begins. The records that are still whole are read from there at each start, until the
- * node is repaired (member/engine/engine_repair.h).
+ * node is repaired (member/repair/member_repair.h).
  */
 #ifndef DECREE_STORE_SALVAGE_H
 #define DECREE_STORE_SALVAGE_H

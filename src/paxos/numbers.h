@@ -8,7 +8,7 @@
  *
  * An old copy of a journal repeats an incarnation. So the engine lets sequences and rounds begin at random
  * numbers. A decided command with this node's id that no start in its journal can have named is that of a
- * twin: a start that the journal has forgotten. member/engine/engine_marks.h has the whole argument.
+ * twin: a start that the journal has forgotten. member/peers/marks.h has the whole argument.
  */
 #ifndef DECREE_PAXOS_NUMBERS_H
 #define DECREE_PAXOS_NUMBERS_H

@@ -45,7 +45,7 @@
  *     propose                        replica.c: replica_forward; leader.c: leader_propose_next
  *     receive decision               receive.c: receive_decision; replica.c: replica_decide
  *     perform                        replica.c: replica_perform
- *     state, send response           member/engine/engine.c: engine_hand_out_decision
+ *     state, send response           member/engine/engine.c: engine_apply
  *     slot_in, slot_out              commander.h: next; log.h: delivered (slot_out - 1)
  *     requests, proposals            replica.h: proposals
  *     decisions                      log.h: decided (pvalues up to it)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* repair.h -- decisions and votes that reach a core outside of the protocol, and what the engine needs to
- * repair a node that has lost records. member/engine/engine_repair.h says when that is safe. */
+ * repair a node that has lost records. member/repair/member_repair.h says when that is safe. */
 #ifndef DECREE_PAXOS_REPAIR_H
 #define DECREE_PAXOS_REPAIR_H
 

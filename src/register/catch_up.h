@@ -16,7 +16,7 @@
  * when the last vote of a quorum is given, and that vote is listed afterwards. So the get finds the value. When a
  * peer has confirmed all lists of a source, it has each chosen version that the source has, or a compaction.
  *
- * BYTES. Lists travel as notes between engines (greeting.h), which earlier releases ignore. Commit aa5aff4a is
+ * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore. Commit aa5aff4a is
  * the first that sends them. All numbers are varints:
  *
  *     CATCH_UP_NOTE

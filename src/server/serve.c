@@ -269,7 +269,8 @@ static void after_node_turn(void *context)
 {
     struct member *member = context;
 
-    kv_backend_follow_roster(&member->backend);
+    if (member->backend.base.role == BACKEND_IN_DOUBT) /* a repair ends without a new roster */
+        kv_backend_follow_roster(&member->backend);
     kv_backend_follow_registers(&member->backend);
     member_tidy(&member->tidying);
     if (member_has_front(member))

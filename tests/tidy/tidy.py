@@ -52,11 +52,11 @@ LAYERS = {
 }
 # Folders with rooms: each room is in the map of ARCHITECTURE.md, and rooms have an order too.
 WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/io/", "src/member/", "src/server/", "src/sim/", "web/lab/")
-PURE = ("base", "paxos", "register", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
+PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
-PURE_SYSTEM = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
-               "stdlib.h", "string.h", "strings.h", "xxhash.h", "protobuf-c/protobuf-c.h"}
+PURE_SYSTEM = {"assert.h", "ctype.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h",
+               "stdio.h", "stdlib.h", "string.h", "strings.h", "xxhash.h", "protobuf-c/protobuf-c.h"}
 
 # What the pure libraries may ask of the C library: memory, strings, asserts, and printing into memory.
 PURE_SYMBOLS = re.compile(

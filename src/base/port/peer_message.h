@@ -123,7 +123,7 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     return false;
 }
 
-/* See member/roster/greeting.h. It is the only message that a stranger may send. */
+/* See member/messages.h. It is the only message that a stranger may send. */
 static inline bool peer_message_is_greeting(const struct peer_message *message)
 {
     return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&

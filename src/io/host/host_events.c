@@ -93,7 +93,7 @@ static void note_fate(struct host *host, const char *witness)
         .name = host->name,
         .other = witness,
         .folder = host->data_dir,
-        .detail = is_rotten ? comparison.rot : difference_text(host),
+        .detail = is_rotten ? comparison.rot : difference_text(comparison.part),
         .numbers = {slot, comparison.agreed < slot ? comparison.agreed : 0}};
 
     (void)start_refuse_fate(&refusal, fate, comparison.is_repaired_next);

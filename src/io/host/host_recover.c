@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host_recover.c -- makes a new cluster of one member; see RECOVERY in engine_repair.h. */
+/* host_recover.c -- makes a new cluster of one member; see RECOVERY in member_repair.h. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -10,7 +10,7 @@
  *   5. Fetches for peers. Their answers may arrive during the call, so nothing may use the effects
  *      after it.
  *
- * Then the other parts get their turn. Most takes find them idle, and that test reads a few fields and calls nothing.
+ * Then the other parts get their turn. Most takes find them idle, which costs only a look at a few fields.
  */
 #include "engine_inside.h"
 

@@ -27,8 +27,7 @@ struct engine {
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;
-    struct engine_members_config
-        config; /* without its pointers to structs; all zero without a roster */
+    struct engine_members_config config; /* its standing and contact are in the view */
 
     decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
     bool can_save;             /* machine and journal know checkpoints */

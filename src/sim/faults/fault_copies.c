@@ -2,7 +2,7 @@
 /* fault_copies.c -- an operator copies the disk of a running node, and later puts the copy back.
  *
  * The copy returns only when each other member has seen a later state, because a copy and members that were away
- * may be a quorum that no protocol can stop (member/engine/engine_marks.h). Then the others may lose power or
+ * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them.
  */
 #include "fault_kinds.h"
