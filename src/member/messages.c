@@ -69,6 +69,7 @@ static uint64_t greeting_flags(const struct greeting *greeting)
 {
     uint64_t flags = 0;
 
+    assert(greeting->level <= FEATURES_OWN);
 #define GREETING_SET(field, bit) flags |= greeting->field ? (bit) : 0u;
     GREETING_FLAGS(GREETING_SET)
 #undef GREETING_SET

@@ -330,6 +330,23 @@ static void a_transfer_that_has_begun_gets_no_further_piece(void **state)
     assert_int_equal(n1->pieces_read, 0);
 }
 
+static void a_digest_that_is_unknown_at_times_does_not_delay_the_dispute(void **state)
+{
+    (void)state;
+    stop(n1);
+    start(n1);
+    for (unsigned i = 0; i < 8; i++) {
+        n2->digest = 22;
+        run(2 * ELECTION_NS);
+        n2->digest = 0;
+        run(ELECTION_NS);
+    }
+    assert_true(engine_comparison(n1->engine).is_disputed);
+    stop(n2);
+    run(5 * ELECTION_NS);
+    assert_false(engine_comparison(n1->engine).is_disputed);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin_dispute, stop_all)
 
 int main(void)
@@ -341,6 +358,7 @@ int main(void)
         TEST(a_removed_opponent_counts_no_more),
         TEST(a_start_offers_nothing_before_its_first_comparison),
         TEST(a_transfer_that_has_begun_gets_no_further_piece),
+        TEST(a_digest_that_is_unknown_at_times_does_not_delay_the_dispute),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

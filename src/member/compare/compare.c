@@ -262,14 +262,19 @@ static uint64_t verdict_latest_doubt(const struct compare *compare,
                                                                   : member->renewed;
 }
 
-static void verdict_note_objections(struct compare *compare, uint32_t set, decree_slot slot,
+/* A voter that has come to this node's digest withdraws its objection. */
+static void verdict_note_objections(struct compare *compare, struct tally tally, decree_slot slot,
                                     enum sample_part part)
 {
-    for (set &= verdict_voters(compare); set != 0; set &= set - 1) {
+    for (uint32_t set = (tally.equal | tally.different) & verdict_voters(compare); set != 0;
+         set &= set - 1) {
         const struct roster_member *member = verdict_member(compare, set);
         struct objection *objection = &compare->objections[part][roster_seat(member->id) - 1];
 
-        if (objection->id != member->id || objection->slot <= slot)
+        if (objection->id == member->id && objection->slot > slot)
+            continue;
+        *objection = (struct objection){.id = 0};
+        if ((tally.different >> __builtin_ctz(set) & 1) != 0)
             *objection = (struct objection){member->id, slot,
                                             verdict_latest_doubt(compare, member)};
     }
@@ -291,6 +296,19 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
             verdict_latest_doubt(compare, member) > objection->doubt)
             objection->id = 0;
     }
+}
+
+/* Returns true if a voter that objects still sends notes. */
+static bool verdict_hears_objection(const struct compare *compare)
+{
+    const struct roster *roster = &compare->view->standing.roster;
+
+    for (uint32_t i = 0; i < roster->count; i++)
+        for (enum sample_part part = 0; part < SAMPLE_PARTS; part++)
+            if (compare->objections[part][roster_seat(roster->members[i].id) - 1].id != 0 &&
+                verdict_note(compare, i) != NULL)
+                return true;
+    return false;
 }
 
 bool compare_is_contradicted(const struct compare *compare)
@@ -345,9 +363,9 @@ static struct finding verdict_examine(struct compare *compare, enum sample_part 
             finding.agreed = own->slot;
             break;
         }
+        verdict_note_objections(compare, tally, own->slot, part);
         if (tally.winner == 0 && (tally.different & verdict_voters(compare)) == 0)
             continue;
-        verdict_note_objections(compare, tally.different, own->slot, part);
         finding.slot = own->slot;
         if (finding.tally.winner == 0)
             finding.tally = tally;
@@ -398,12 +416,13 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
                    verdict_member(compare, tally->different)->id, finding->slot);
 }
 
-/* agreed: by a majority, in all parts that this node has; 0: no slot is. */
+/* agreed: by a majority, in all parts that this node has; 0: no slot is. A digest that is unknown for
+ * a moment hides a difference, but must neither delay nor end the dispute, because no checkpoint moves meanwhile. */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)
 {
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;
 
-    compare->is_unbacked = false;
+    compare->is_unbacked = compare->is_unbacked && verdict_hears_objection(compare);
     if (agreed > compare->status.agreed) {
         compare->status.agreed = agreed;
         compare->status.agreements++;
@@ -411,7 +430,7 @@ static void verdict_on_peace(struct compare *compare, decree_slot agreed)
     if (agreed != 0 ||
         compare->view->now_ns - compare->view->started_ns >= elections * compare->view->election_ns)
         compare->status.is_checked = true;
-    if (!compare->status.is_disputed)
+    if (!compare->status.is_disputed || compare->is_unbacked)
         return;
     compare->status.is_disputed = false;
     effects_report(compare->out, ENGINE_EVENT_DISPUTE_ENDS, 0, compare->view->applied);

@@ -20,7 +20,7 @@
  * THE REPAIR is that of a node in doubt (member_repair.h), without its checkpoints. Its votes are salvaged, but
  * not its decisions. A node that differs from a voter offers no checkpoint until a majority backs it, because
  * the receiver would be a copy and count as a witness. That voter's silence or restart proves nothing. So its
- * objection lasts until a majority backs this node at that slot or a later one, until the voter gives up its state,
+ * objection lasts until a majority backs this node at that slot or a later one, until the voter agrees or gives up its state,
  * or until an operator removes it. Objections are only in memory, so a start offers nothing before is_checked.
  *
  * Only engines with members compare, and only if their settings ask for it.
