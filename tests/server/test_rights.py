@@ -78,7 +78,7 @@ def reflected_methods(caller):
 
 
 def gateway_routes():
-    with open(os.path.join(os.environ["DECREE_SOURCE"], "src/server/method_table.h"), encoding="utf-8") as file:
+    with open(os.path.join(os.environ["DECREE_SOURCE"], "src/etcd/method_table.h"), encoding="utf-8") as file:
         text = file.read()
     rows = re.findall(r'\("/\S+\.(\w+/\w+)",[^()]*\.json = \{(.*?)\}', text)
     return [(path, method) for method, paths in rows for path in re.findall(r'"(\S+)"', paths)]
