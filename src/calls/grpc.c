@@ -16,6 +16,133 @@
 #define CLOCK_STEPS_MS 2u /* the clock is coarse, and rounded down */
 #define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
 
+/* ---- counters ---- */
+
+#define VERSION_UNKNOWN 0u
+#define VERSION_OTHER 1u
+
+/* As Prometheus' clients have them by default. */
+static const uint64_t BOUNDS_MS[] = {5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000};
+
+/* Errors: NOMEM. */
+static int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods)
+{
+    *counters = (struct grpc_counters){
+        .version_count = 2,
+        .versions =
+            {[VERSION_UNKNOWN] = {.version = "unknown"}, [VERSION_OTHER] = {.version = "other"}},
+    };
+    counters->methods = calloc(methods->count > 0 ? methods->count : 1, sizeof(*counters->methods));
+    if (counters->methods == NULL)
+        return DECREE_NOMEM;
+    counters->count = methods->count;
+    for (size_t i = 0; i < methods->count; i++) {
+        const struct grpc_method *method = &methods->methods[i];
+
+        counters->methods[i].path = method->path;
+        counters->methods[i].is_stream = method->stream != NULL && !method->stream->answers_once;
+        histogram_init_bounds(&counters->methods[i].handling_ms, BOUNDS_MS,
+                              sizeof(BOUNDS_MS) / sizeof(BOUNDS_MS[0]));
+    }
+    return 0;
+}
+
+static void grpc_counters_release(struct grpc_counters *counters)
+{
+    free(counters->methods);
+    counters->methods = NULL;
+}
+
+static struct grpc_method_counters *counters_of(const struct grpc_call *call)
+{
+    return &call->server->counters.methods[call->method_index];
+}
+
+uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size)
+{
+    struct grpc_version_counters *row;
+    uint32_t i;
+
+    if (size >= GRPC_VERSION_BYTES)
+        return VERSION_OTHER;
+    for (i = 0; i < counters->version_count; i++)
+        if (strlen(counters->versions[i].version) == size &&
+            memcmp(counters->versions[i].version, version, size) == 0)
+            return (uint8_t)i;
+    if (i == GRPC_VERSIONS_MAX)
+        return VERSION_OTHER;
+    row = &counters->versions[counters->version_count++];
+    memcpy(row->version, version, size);
+    return (uint8_t)i;
+}
+
+void grpc_count_started(struct grpc_call *call)
+{
+    struct grpc_method_counters *counters;
+
+    if (call->method == NULL || call->counted)
+        return;
+    call->method_index = (size_t)(call->method - call->server->methods.methods);
+    assert(call->method_index < call->server->counters.count);
+    counters = counters_of(call);
+    counters->started++;
+    call->counted = true;
+    call->started_ms = tasks_now_ms(call->server->tasks);
+    if (counters->is_stream)
+        call->server->counters.versions[call->version].stream++;
+    else
+        call->server->counters.versions[call->version].unary++;
+}
+
+static void grpc_count_handled(struct grpc_call *call, enum grpc_status status)
+{
+    struct grpc_method_counters *counters;
+
+    if (!call->counted)
+        return;
+    call->counted = false;
+    counters = counters_of(call);
+    assert((unsigned)status < GRPC_STATUSES);
+    counters->handled[status]++;
+    histogram_add(&counters->handling_ms, tasks_now_ms(call->server->tasks) - call->started_ms);
+}
+
+void grpc_count_received(struct grpc_call *call, size_t size)
+{
+    if (!call->counted)
+        return;
+    call->has_message = true;
+    counters_of(call)->received++;
+    call->server->counters.bytes_received += size;
+}
+
+static void grpc_count_sent(struct grpc_call *call, size_t size)
+{
+    if (!call->counted)
+        return;
+    counters_of(call)->sent++;
+    call->server->counters.bytes_sent += size;
+}
+
+const struct grpc_method_counters *grpc_method_counters(const struct grpc_server *server,
+                                                        size_t index)
+{
+    return index < server->counters.count ? &server->counters.methods[index] : NULL;
+}
+
+const struct grpc_version_counters *grpc_version_counters(const struct grpc_server *server,
+                                                          size_t index)
+{
+    return index < server->counters.version_count ? &server->counters.versions[index] : NULL;
+}
+
+void grpc_message_bytes(const struct grpc_server *server, uint64_t *ret_received,
+                        uint64_t *ret_sent)
+{
+    *ret_received = server->counters.bytes_received;
+    *ret_sent = server->counters.bytes_sent;
+}
+
 /* ---- tokens ---- */
 
 /* Reused, so that a call with a token needs no allocation. */
@@ -127,7 +254,8 @@ void grpc_call_close(struct grpc_call *call)
         grpc_call_finish(call, GRPC_CANCELLED);
     if (call->opened) {
         list_remove(&call->stream_link);
-        call->method->stream->gone(call);
+        if (call->method->stream->gone != NULL)
+            call->method->stream->gone(call);
     }
     if (call->has_admission)
         call->server->options.dismiss(call);
@@ -467,8 +595,19 @@ bool grpc_stream_admit(struct grpc_call *call)
     grpc_lift_own_deadline(call);
     call->opened = true;
     list_append(&server->streams, &call->stream_link);
-    call->method->stream->open(call);
+    memset(call->state, 0, sizeof(call->state));
+    if (call->method->stream->open != NULL)
+        call->method->stream->open(call);
     return true;
+}
+
+void grpc_stream_half_close(struct grpc_call *call)
+{
+    call->half_closed = true;
+    if (call->method->stream->half_close != NULL)
+        call->method->stream->half_close(call);
+    else if (!call->has_message)
+        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
 }
 
 void grpc_stream_resume(struct grpc_call *call)
@@ -614,8 +753,7 @@ int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
     list_init(&server->streams);
     list_init(&server->locals);
     deadline_wheel_init(&server->wheel, tasks_now_ms(tasks));
-    error = grpc_methods_init(&server->methods, options->services, options->routes,
-                              options->stream_routes);
+    error = grpc_methods_init(&server->methods, options->services, options->routes);
     if (error == 0)
         error = grpc_counters_init(&server->counters, &server->methods);
     if (error != 0) {

@@ -49,6 +49,7 @@ struct grpc_call {
     size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
     void (*answer)(struct grpc_call *call); /* waits for the client to read; NULL: nothing does */
+    void (*then)(void);                     /* for the services: any function, while it is kept */
     bool is_local;                          /* it comes from inside the process */
     bool own_deadline;                      /* the deadline is the server's own, not the client's */
     bool has_token;
@@ -65,6 +66,7 @@ struct grpc_call {
     bool bad_version;             /* what the client says of his version is no text */
     uint8_t version;              /* that the client says he speaks, see grpc_counters.h */
     bool opened;                  /* a stream: its handler knows of it */
+    bool has_message;             /* ... and has taken a message */
     bool half_closed;             /* ... and that the client has said all */
     bool wants_writable;          /* ... and waits for room */
     struct list_link stream_link; /* the server's open streams */
@@ -83,41 +85,36 @@ struct grpc_call {
  * FULL: nothing was done, offer the call again after a turn; otherwise 0. */
 typedef int grpc_handle(struct grpc_call *call, const uint8_t *message, size_t size);
 
-struct grpc_route {
-    const char *path; /* "/package.Service/Method", of one of the services */
-    grpc_handle *handle;
-};
-
 /* How a stream is served. The call lives until gone. */
 struct grpc_stream_handler {
     /* The method is none of a stream, but takes one message and gives one: it waits for as long as the
      * client likes, and has to know when he is gone. */
     bool answers_once;
-    /* The client has called. May answer, and end the call at once. */
+    /* The client has called, and the call's state is all zero. May answer, and end the call at once. May
+     * be NULL. */
     void (*open)(struct grpc_call *call);
     /* The next message, borrowed for the call. FULL: it was not taken, nothing more is to come until
      * grpc_stream_resume(), which offers it again; otherwise 0. */
     int (*message)(struct grpc_call *call, const uint8_t *message, size_t size);
-    /* The client has sent all that it has to send. */
+    /* The client has sent all that it has to send. NULL: that is an error unless it has sent a message. */
     void (*half_close)(struct grpc_call *call);
     /* There is room again, after grpc_stream_send() was FULL. NULL if that is not waited for. */
     void (*writable)(struct grpc_call *call);
     /* It is over, for whatever reason, ended by us or not; always the last. Nothing may be done with
-     * the call any more. */
+     * the call any more. May be NULL. */
     void (*gone)(struct grpc_call *call);
 };
 
-struct grpc_stream_route {
-    const char *path;
-    const struct grpc_stream_handler *handler;
+struct grpc_route {
+    const char *path;    /* "/package.Service/Method", of one of the services */
+    grpc_handle *handle; /* this or the next */
+    const struct grpc_stream_handler *stream;
 };
 
 struct grpc_options { /* what they point to is borrowed until grpc_server_free() */
     void *context;    /* of the services: grpc_context() */
     const ProtobufCServiceDescriptor *const *services; /* all that the port knows; ends with NULL */
-    const struct grpc_route *const
-        *routes; /* what there is of them; each ends with a NULL path, the list with NULL */
-    const struct grpc_stream_route *const *stream_routes; /* likewise; NULL: there are none */
+    const struct grpc_route *routes; /* what there is of them; ends with a NULL path */
     /* Every call passes here before its handler: when it is whole, a stream when it opens. False: it
      * was answered, or is kept until grpc_offer_again(). A call may pass more than once. */
     bool (*admit)(struct grpc_call *call);

@@ -335,10 +335,8 @@ static void local_hand_on(struct grpc_local *local)
     if (at > 0)
         memmove(local->in.data, local->in.data + at, local->in.size - at);
     local->in.size -= at;
-    if (local->has_said_all && local->in.size == 0 && !call->half_closed && !call->is_over) {
-        call->half_closed = true;
-        call->method->stream->half_close(call);
-    }
+    if (local->has_said_all && local->in.size == 0 && !call->half_closed && !call->is_over)
+        grpc_stream_half_close(call);
     arena_reset(&call->server->arena);
 }
 

@@ -67,18 +67,7 @@ static int add_routes(struct grpc_methods *methods, const struct grpc_route *rou
         if (method == NULL)
             return DECREE_INVALID;
         method->handle = routes->handle;
-    }
-    return 0;
-}
-
-static int add_stream_routes(struct grpc_methods *methods, const struct grpc_stream_route *routes)
-{
-    for (; routes->path != NULL; routes++) {
-        struct grpc_method *method = find(methods, routes->path);
-
-        if (method == NULL)
-            return DECREE_INVALID;
-        method->stream = routes->handler;
+        method->stream = routes->stream;
     }
     return 0;
 }
@@ -97,8 +86,7 @@ static int alloc_tables(struct grpc_methods *methods, size_t count)
 
 int grpc_methods_init(struct grpc_methods *methods,
                       const ProtobufCServiceDescriptor *const *services,
-                      const struct grpc_route *const *routes,
-                      const struct grpc_stream_route *const *stream_routes)
+                      const struct grpc_route *routes)
 {
     size_t count = count_methods(services);
     int error;
@@ -109,10 +97,8 @@ int grpc_methods_init(struct grpc_methods *methods,
     error = alloc_tables(methods, count);
     for (size_t i = 0; error == 0 && services[i] != NULL; i++)
         error = add_service(methods, services[i]);
-    for (size_t i = 0; error == 0 && routes[i] != NULL; i++)
-        error = add_routes(methods, routes[i]);
-    for (size_t i = 0; error == 0 && stream_routes != NULL && stream_routes[i] != NULL; i++)
-        error = add_stream_routes(methods, stream_routes[i]);
+    if (error == 0)
+        error = add_routes(methods, routes);
     if (error != 0)
         grpc_methods_release(methods);
     return error;

@@ -21,11 +21,10 @@ struct grpc_methods {
     size_t table_mask;
 };
 
-/* stream_routes may be NULL. Errors: NOMEM, INVALID (a route that no service has, or a path that is too long). */
+/* Errors: NOMEM, INVALID (a route that no service has, or a path that is too long). */
 int grpc_methods_init(struct grpc_methods *methods,
                       const ProtobufCServiceDescriptor *const *services,
-                      const struct grpc_route *const *routes,
-                      const struct grpc_stream_route *const *stream_routes);
+                      const struct grpc_route *routes);
 void grpc_methods_release(struct grpc_methods *methods);
 
 /* NULL: there is none. */

@@ -72,7 +72,8 @@ static inline void grpc_call_begin(struct grpc_call *call)
     call->answer = NULL;
     call->is_over = call->has_timeout = call->is_taken = call->was_full = false;
     call->is_once_only = call->requires_leader = call->has_admission = call->is_own = false;
-    call->bad_version = call->opened = call->half_closed = call->wants_writable = false;
+    call->bad_version = call->opened = call->has_message = call->half_closed =
+        call->wants_writable = false;
     call->waits = call->version = 0;
     call->path[0] = '\0';
 }
@@ -95,14 +96,10 @@ int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* Returns true if the stream has opened. */
 bool grpc_stream_admit(struct grpc_call *call);
+void grpc_stream_half_close(struct grpc_call *call);
 
-/* grpc_counters.c: only the first grpc_count_handled() of a started call counts. Errors: NOMEM. */
-int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
-void grpc_counters_release(struct grpc_counters *counters);
 uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size);
 void grpc_count_started(struct grpc_call *call);
-void grpc_count_handled(struct grpc_call *call, enum grpc_status status);
 void grpc_count_received(struct grpc_call *call, size_t size);
-void grpc_count_sent(struct grpc_call *call, size_t size);
 
 #endif

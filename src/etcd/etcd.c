@@ -15,7 +15,7 @@
 #include "register_load.h"
 #include "rights.h"
 #include "services.h"
-#include "snapshot_pump.h"
+#include "snapshot_service.h"
 #include "txn_request.h"
 #include "watch_hub.h"
 
@@ -50,12 +50,9 @@ struct etcd {
     bool is_draining;
 };
 
-#define ROUTE(path, name, ...) {path, &name},
-static const struct grpc_route UNARY[] = {METHOD_TABLE(ROUTE, METHOD_SKIP, METHOD_SKIP){0}};
-static const struct grpc_stream_route STREAMS[] = {
-    METHOD_TABLE(METHOD_SKIP, ROUTE, METHOD_SKIP){0}};
-static const struct grpc_route *const ROUTES[] = {UNARY, NULL};
-static const struct grpc_stream_route *const STREAM_ROUTES[] = {STREAMS, NULL};
+#define UNARY(path, name, ...) {path, name, NULL},
+#define STREAM(path, name, ...) {path, NULL, &name},
+static const struct grpc_route ROUTES[] = {METHOD_TABLE(UNARY, STREAM, METHOD_SKIP){0}};
 
 /* ---- times without a leader ---- */
 
@@ -206,7 +203,6 @@ static int make_calls(struct etcd *etcd)
         .context = &etcd->services,
         .services = method_services,
         .routes = ROUTES,
-        .stream_routes = STREAM_ROUTES,
         .admit = admit,
         .dismiss = call_dismiss,
         .message_bytes_max = (uint32_t)(etcd->services.request_bytes_max + MESSAGE_OVERHEAD_BYTES),

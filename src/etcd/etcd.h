@@ -40,17 +40,18 @@ struct etcd_options { /* copied; what they point to is borrowed until etcd_free(
     uint32_t request_timeout_ms;  /* 0: 7000, etcd's with its default election timeout */
     uint32_t election_ms;         /* 0: 1000, etcd's */
     uint32_t lease_seconds_min;   /* 0: 2, etcd's with its default election timeout */
-    uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_pump.h */
+    uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_service.h */
     uint32_t watch_progress_ms;   /* 0: ten minutes, as etcd; up to a tenth is added */
     uint32_t turn_steps_max;      /* see tasks_init() */
-    size_t request_bytes_max; /* of a change; 0: 1.5 MiB, as etcd. A call may have half a MiB more */
-    size_t txn_ops_max;       /* of a level of a txn; 0: 128, as etcd */
+    size_t
+        request_bytes_max; /* of a change; 0: 1.5 MiB, as etcd. A call may have half a MiB more */
+    size_t txn_ops_max;    /* of a level of a txn; 0: 128, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to be like this one, each after a space. NULL: none.
      * If the text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;
     struct auth_options auth; /* its files and its kind of token are the driver's matter */
-    const char *root_hash;    /* the member gives root this password once it can; NULL: it does not */
+    const char *root_hash; /* the member gives root this password once it can; NULL: it does not */
     struct auto_compaction_options compaction;
 };
 
@@ -80,8 +81,9 @@ uint64_t etcd_next_ms(const struct etcd *etcd);
 void etcd_drain(struct etcd *etcd);
 
 enum etcd_stopping {
-    ETCD_STOP_GENTLY = 1, /* a leader first saves the time of its leases, in half a second of turns */
-    ETCD_STOP_AT_ONCE     /* as in a crash: the backend is asked for nothing; may follow the other */
+    ETCD_STOP_GENTLY =
+        1,            /* a leader first saves the time of its leases, in half a second of turns */
+    ETCD_STOP_AT_ONCE /* as in a crash: the backend is asked for nothing; may follow the other */
 };
 
 /* Ends all local calls as grpc_locals_end_all() does; a port has ended its calls before. No call may

@@ -61,12 +61,23 @@ int kept_call_offered_change(struct grpc_call *call, int error)
     return 0;
 }
 
-int kept_call_read(struct grpc_call *call, decree_done *done)
+static void kept_call_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+
+    (void)slot;
+    (void)result;
+    if (kept_call_resume(call, error))
+        ((kept_call_then *)call->then)(call);
+}
+
+int kept_call_read(struct grpc_call *call, kept_call_then *then)
 {
     struct backend *backend = call_backend(call);
 
+    call->then = (void (*)(void))then;
     grpc_keep(call);
-    return kept_call_offered(call, backend->ops->read(backend, done, call));
+    return kept_call_offered(call, backend->ops->read(backend, kept_call_on_read, call));
 }
 
 bool kept_call_resume(struct grpc_call *call, int error)

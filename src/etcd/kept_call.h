@@ -34,9 +34,10 @@ int kept_call_offered(struct grpc_call *call, int error);
  * end in a time-out. */
 int kept_call_offered_change(struct grpc_call *call, int error);
 
-/* Keeps the call, and has done called when the store shows all that was decided before. Returns
- * what the handler has to return: 0, or FULL. */
-int kept_call_read(struct grpc_call *call, decree_done *done);
+/* Keeps the call until the store shows all that was decided before. then answers it, and is not called
+ * after an error, or if the client has gone. Returns what the handler has to return: 0, or FULL. */
+typedef void kept_call_then(struct grpc_call *call);
+int kept_call_read(struct grpc_call *call, kept_call_then *then);
 
 /* For done(). Returns true if the call is to be answered now; false if its client has gone, or it
  * was answered with the error. */

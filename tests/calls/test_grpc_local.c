@@ -71,14 +71,10 @@ static int open_world(void **state)
                                                     .gone = echo_gone};
     static const ProtobufCServiceDescriptor *const SERVICES[] = {
         &etcdserverpb__kv__descriptor, &etcdserverpb__watch__descriptor, NULL};
-    static const struct grpc_route UNARY[] = {{"/etcdserverpb.KV/Put", hold}, {NULL, NULL}};
-    static const struct grpc_stream_route STREAMS[] = {{"/etcdserverpb.Watch/Watch", &ECHO},
-                                                       {NULL, NULL}};
-    static const struct grpc_route *const ROUTES[] = {UNARY, NULL};
-    static const struct grpc_stream_route *const STREAM_ROUTES[] = {STREAMS, NULL};
+    static const struct grpc_route ROUTES[] = {
+        {"/etcdserverpb.KV/Put", hold, NULL}, {"/etcdserverpb.Watch/Watch", NULL, &ECHO}, {0}};
     const struct grpc_options options = {.services = SERVICES,
                                          .routes = ROUTES,
-                                         .stream_routes = STREAM_ROUTES,
                                          .admit = admit,
                                          .request_timeout_ms = 1000,
                                          .stream_unsent_bytes_max = 8};

@@ -31,12 +31,11 @@ static const struct grpc_method *find(const struct grpc_methods *methods, const 
 
 static void test_find(void **state)
 {
-    static const struct grpc_route ROUTE[] = {{"/etcdserverpb.KV/Put", handle}, {NULL, NULL}};
-    static const struct grpc_route *const ROUTES[] = {ROUTE, NULL};
+    static const struct grpc_route ROUTES[] = {{"/etcdserverpb.KV/Put", handle, NULL}, {0}};
     struct grpc_methods methods;
 
     (void)state;
-    assert_int_equal(grpc_methods_init(&methods, SERVICES, ROUTES, NULL), 0);
+    assert_int_equal(grpc_methods_init(&methods, SERVICES, ROUTES), 0);
     assert_int_equal(methods.count, 6 + 17);
     assert_ptr_equal(find(&methods, "/etcdserverpb.KV/Put")->handle, handle);
     for (size_t i = 0; i < methods.count; i++) {
@@ -53,12 +52,11 @@ static void test_find(void **state)
 
 static void test_a_route_without_a_method(void **state)
 {
-    static const struct grpc_route ROUTE[] = {{"/etcdserverpb.KV/Puts", handle}, {NULL, NULL}};
-    static const struct grpc_route *const ROUTES[] = {ROUTE, NULL};
+    static const struct grpc_route ROUTES[] = {{"/etcdserverpb.KV/Puts", handle, NULL}, {0}};
     struct grpc_methods methods;
 
     (void)state;
-    assert_int_equal(grpc_methods_init(&methods, SERVICES, ROUTES, NULL), DECREE_INVALID);
+    assert_int_equal(grpc_methods_init(&methods, SERVICES, ROUTES), DECREE_INVALID);
 }
 
 int main(void)

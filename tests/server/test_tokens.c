@@ -132,9 +132,7 @@ static void member_open(void)
 {
     static const ProtobufCServiceDescriptor *const SERVICES[] = {&etcdserverpb__kv__descriptor,
                                                                  NULL};
-    static const struct grpc_route RANGE[] = {{"/etcdserverpb.KV/Range", note_caller},
-                                              {NULL, NULL}};
-    static const struct grpc_route *const ROUTES[] = {RANGE, NULL};
+    static const struct grpc_route ROUTES[] = {{"/etcdserverpb.KV/Range", note_caller, NULL}, {0}};
     struct auth_options options = {.common_names = true};
     struct grpc_options grpc = {.context = &member.services,
                                 .services = SERVICES,

@@ -62,20 +62,6 @@ int health_list_call(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- Watch: sends the status once, since it does not change ---- */
 
-struct health_watch { /* in the state of the call */
-    bool asked;
-};
-
-static struct health_watch *watch_of(struct grpc_call *call)
-{
-    return (struct health_watch *)(void *)call->state;
-}
-
-static void health_watch_open(struct grpc_call *call)
-{
-    *watch_of(call) = (struct health_watch){0};
-}
-
 static int health_watch_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Grpc__Health__V1__HealthCheckRequest *request = read_request(call, message, size);
@@ -83,31 +69,16 @@ static int health_watch_message(struct grpc_call *call, const uint8_t *message, 
 
     if (request == NULL)
         return 0;
-    if (watch_of(call)->asked) {
+    if (call->has_message) {
         grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
         return 0;
     }
-    watch_of(call)->asked = true;
     response = status_of(request->service);
     if (grpc_stream_send_message(call, &response.base) == DECREE_NOMEM)
         etcd_fail(call, ETCD_NO_MEMORY);
     return 0;
 }
 
-static void health_watch_half_close(struct grpc_call *call)
-{
-    if (!watch_of(call)->asked)
-        grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
-}
-
-static void health_watch_gone(struct grpc_call *call)
-{
-    assert(call->method != NULL);
-}
-
 const struct grpc_stream_handler health_watch_handler = {
-    .open = health_watch_open,
     .message = health_watch_message,
-    .half_close = health_watch_half_close,
-    .gone = health_watch_gone,
 };

@@ -165,11 +165,6 @@ static bool make_answer(struct grpc_call *call, struct answer *answer,
     return false;
 }
 
-static void reflection_open(struct grpc_call *call)
-{
-    *dialogue_of(call) = (struct dialogue){0};
-}
-
 static int reflection_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     Grpc__Reflection__V1__ServerReflectionRequest *request = grpc_decode(
@@ -206,15 +201,8 @@ static void reflection_writable(struct grpc_call *call)
     grpc_stream_resume(call);
 }
 
-static void reflection_gone(struct grpc_call *call)
-{
-    assert(call->method != NULL);
-}
-
 const struct grpc_stream_handler reflection_handler = {
-    .open = reflection_open,
     .message = reflection_message,
     .half_close = reflection_half_close,
     .writable = reflection_writable,
-    .gone = reflection_gone,
 };

@@ -116,9 +116,22 @@ int kv_ask(struct grpc_call *call, const struct command *command, decree_done *d
     return kv_offer(call_backend(call), command, done, call);
 }
 
-int kv_propose(struct grpc_call *call, const struct command *command, decree_done *done)
+static void kv_on_applied(void *argument, int error, decree_slot slot, void *result)
 {
-    return kept_call_offered(call, kv_ask(call, command, done));
+    struct grpc_call *call = argument;
+    const struct kv_result *outcome = kv_proposed(call, error, result);
+
+    (void)slot;
+    if (outcome != NULL && call->then != NULL)
+        ((kv_applied *)call->then)(call, outcome);
+    else if (outcome != NULL)
+        kv_reply(call, outcome->revision);
+}
+
+int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then)
+{
+    call->then = (void (*)(void))then;
+    return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
 }
 
 const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result)
@@ -129,7 +142,10 @@ const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *res
         return NULL;
     if (outcome->error == KV_OK)
         return outcome;
-    etcd_fail(call, etcd_error_of_kv(outcome->error));
+    if (call_method(call)->wording == RIGHTS_BARE)
+        etcd_fail_bare(call, etcd_error_of_kv(outcome->error));
+    else
+        etcd_fail(call, etcd_error_of_kv(outcome->error));
     return NULL;
 }
 

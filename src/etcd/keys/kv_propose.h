@@ -25,11 +25,12 @@ int kv_offer(struct backend *backend, const struct command *command, decree_done
  * kept_call_offered(). */
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
 
-/* Keeps the call and proposes the command. The result in done() is a struct kv_result. Returns what
- * the handler has to return: 0, or FULL. */
-int kv_propose(struct grpc_call *call, const struct command *command, decree_done *done);
+/* Keeps the call and proposes the command. then answers it, and is not called after an error, or if the
+ * client has gone; NULL: the answer is a header alone. Returns what the handler has to return: 0, or FULL. */
+typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
+int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* For such a done(). Returns the outcome if the call is to be answered with it now; NULL if its
+/* For the done() of kv_ask(). Returns the outcome if the call is to be answered with it now; NULL if its
  * client has gone, or it was answered with the error. */
 const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result);
 

@@ -20,15 +20,10 @@
 
 /* ---- Put and DeleteRange ---- */
 
-static void put_done(void *argument, int error, decree_slot slot, void *result)
+static void put_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
     struct answer answer;
 
-    (void)slot;
-    if (outcome == NULL)
-        return;
     if (outcome->pair_count == 0) {
         kv_reply(call, outcome->revision);
         return;
@@ -67,15 +62,10 @@ static struct delete_range_request *deletion_of(struct grpc_call *call)
     return (struct delete_range_request *)(void *)call->state;
 }
 
-static void delete_range_done(void *argument, int error, decree_slot slot, void *result)
+static void delete_range_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
     struct answer answer;
 
-    (void)slot;
-    if (outcome == NULL)
-        return;
     answer_begin(&answer, call, outcome->revision);
     number_write(answer.out, 2, outcome->deleted);
     for (size_t i = 0; i < outcome->pair_count; i++)
@@ -128,14 +118,9 @@ static void reply_range(struct grpc_call *call)
         answer_fail(&answer, error);
 }
 
-static void range_done(void *argument, int error, decree_slot slot, void *result)
+static void range_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
-
-    (void)slot;
-    (void)result;
-    if (kept_call_resume(call, error))
-        grpc_answer_in_turn(call, reply_range);
+    grpc_answer_in_turn(call, reply_range);
 }
 
 int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)

@@ -259,14 +259,9 @@ static void answer_query(struct grpc_call *call)
     txn_pending_free(&pending);
 }
 
-static void read_done(void *argument, int error, decree_slot slot, void *result)
+static void read_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
-
-    (void)slot;
-    (void)result;
-    if (kept_call_resume(call, error))
-        grpc_answer_in_turn(call, answer_query);
+    grpc_answer_in_turn(call, answer_query);
 }
 
 static int ask_query(struct grpc_call *call, const struct txn_request *txn)
@@ -327,7 +322,7 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 
 /* ---- Compact ---- */
 
-struct compaction { /* of a call that waits until the store is tidy */
+struct compaction { /* in the state of a call that waits until the store is tidy */
     struct deferred_call deferred;
     int64_t revision;
 };
@@ -340,33 +335,16 @@ static enum deferred_state wait_until_tidy(struct deferred_call *deferred, bool 
         return DEFERRED_WAITS;
     if (deferred_call_resume(deferred, stop))
         kv_reply(deferred->call, compaction->revision);
-    free(compaction);
     return DEFERRED_DONE;
 }
 
-static void compact_store_done(void *argument, int error, decree_slot slot, void *result)
-{
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
-
-    (void)slot;
-    if (outcome != NULL)
-        kv_reply(call, outcome->revision);
-}
-
 /* Waits until the store has freed what the compaction left, which it does in slices. */
-static void physical_compact_done(void *argument, int error, decree_slot slot, void *result)
+static void physical_compact_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = result;
-    struct compaction *compaction = error == 0 && outcome->error == KV_OK
-                                        ? calloc(1, sizeof(*compaction))
-                                        : NULL;
+    struct compaction *compaction = (struct compaction *)(void *)call->state;
 
-    if (compaction == NULL) {
-        compact_store_done(argument, error, slot, result);
-        return;
-    }
+    _Static_assert(sizeof(*compaction) <= GRPC_STATE_BYTES, "a call has room for it");
+    grpc_keep(call);
     grpc_lift_own_deadline(call);
     *compaction = (struct compaction){.deferred = {.call = call, .step = wait_until_tidy},
                                       .revision = outcome->revision};
@@ -388,6 +366,5 @@ int kv_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
         return 0;
     }
     command.u.compact = (uint64_t)request.revision;
-    return kv_propose(call, &command,
-                      request.physical ? physical_compact_done : compact_store_done);
+    return kv_propose(call, &command, request.physical ? physical_compact_done : NULL);
 }

@@ -26,15 +26,10 @@ static struct grant *grant_of(struct grpc_call *call)
     return (struct grant *)(void *)call->state;
 }
 
-static void grant_done(void *argument, int error, decree_slot slot, void *result)
+static void grant_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
     struct byte_buffer *out;
 
-    (void)slot;
-    if (outcome == NULL)
-        return;
     out = kv_reply_begin(call, outcome->revision);
     number_write(out, 2, (uint64_t)grant_of(call)->id);
     number_write(out, 3, (uint64_t)grant_of(call)->seconds);
@@ -66,15 +61,6 @@ int lease_grant_call(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- LeaseRevoke ---- */
 
-static void revoke_done(void *argument, int error, decree_slot slot, void *result)
-{
-    const struct kv_result *outcome = kv_proposed(argument, error, result);
-
-    (void)slot;
-    if (outcome != NULL)
-        kv_reply(argument, outcome->revision);
-}
-
 int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__LeaseRevokeRequest *request = grpc_decode(
@@ -84,7 +70,7 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
     if (request == NULL)
         return 0;
     command.u.lease_revoke = request->id;
-    return kv_propose(call, &command, revoke_done);
+    return kv_propose(call, &command, NULL);
 }
 
 /* ---- LeaseTimeToLive ---- */
@@ -155,14 +141,11 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
 
 /* The store shows all that was decided when the call came. How much time is left only the leader
  * knows, so the lessor is asked. */
-static void time_to_live_done(void *argument, int error, decree_slot slot, void *result)
+static void time_to_live_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
     struct asked *asked;
 
-    (void)slot;
-    (void)result;
-    if (!kept_call_resume(call, error) || !question_is_permitted(call))
+    if (!question_is_permitted(call))
         return;
     asked = malloc(sizeof(*asked));
     if (asked == NULL) {
@@ -294,16 +277,13 @@ static void listing_begin(struct grpc_call *call, struct listed *list, size_t co
     deferred_call_add(&listing->deferred);
 }
 
-static void leases_done(void *argument, int error, decree_slot slot, void *result)
+static void leases_done(struct grpc_call *call)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1}; /* as key and end: all keys */
-    struct grpc_call *call = argument;
     struct listed *list;
     size_t count;
 
-    (void)slot;
-    (void)result;
-    if (!rights_resume(call, error))
+    if (!rights_remain(call))
         return;
     list = list_leases(call, &count);
     if (list == NULL) {
@@ -477,7 +457,6 @@ static void keep_alive_late(struct lease_renewal *renewal)
 
 static void keep_alive_open(struct grpc_call *call)
 {
-    *lease_stream_of(call) = (struct lease_stream){0};
     list_init(&lease_stream_of(call)->under_way);
     list_init(&lease_stream_of(call)->answers);
 }

@@ -363,11 +363,6 @@ static void observer_run(struct task *task)
 
 /* ---- the call ---- */
 
-static void observe_open(struct grpc_call *call)
-{
-    *observer_of(call) = NULL;
-}
-
 static int observe_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     static const struct wire_field fields[] = {{WIRE_BYTES, 0}};
@@ -394,12 +389,6 @@ static int observe_message(struct grpc_call *call, const uint8_t *message, size_
     return 0;
 }
 
-static void observe_half_close(struct grpc_call *call)
-{
-    if (*observer_of(call) == NULL)
-        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
-}
-
 static void observe_writable(struct grpc_call *call)
 {
     struct observer *observer = *observer_of(call);
@@ -423,9 +412,7 @@ static void observe_gone(struct grpc_call *call)
 }
 
 const struct grpc_stream_handler election_observe_handler = {
-    .open = observe_open,
     .message = observe_message,
-    .half_close = observe_half_close,
     .writable = observe_writable,
     .gone = observe_gone,
 };

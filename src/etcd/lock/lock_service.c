@@ -33,23 +33,6 @@ static struct lock_call *lock_call_of(struct grpc_call *call)
     return (struct lock_call *)(void *)call->state;
 }
 
-/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
- * there. */
-static void lock_call_open(struct grpc_call *call)
-{
-    *lock_call_of(call) = (struct lock_call){0};
-}
-
-/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
- * there. */
-static void lock_call_half_close(struct grpc_call *call)
-{
-    if (!lock_call_of(call)->begun)
-        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
-}
-
-/* Handlers of the stream's events. Each method has its own for message, and calls lock_call_begin()
- * there. */
 static void lock_call_gone(struct grpc_call *call)
 {
     struct lock_call *state = lock_call_of(call);
@@ -103,27 +86,12 @@ static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *res
 }
 
 /* For lost(). */
-static void lock_call_lost(struct grpc_call *call, enum etcd_error error)
+static void lock_call_lost(void *call, enum etcd_error error)
 {
     assert(lock_call_of(call)->contender != NULL);
     lock_call_of(call)->contender = NULL;
     etcd_fail_bare(call, error);
 }
-
-/* Does what kv_proposed() does, with errors as bare texts. */
-static const struct kv_result *lock_call_outcome(struct grpc_call *call, int error, void *result)
-{
-    const struct kv_result *outcome = result;
-
-    if (!kept_call_resume(call, error))
-        return NULL;
-    if (outcome->error == KV_OK)
-        return outcome;
-    etcd_fail_bare(call, etcd_error_of_kv(outcome->error));
-    return NULL;
-}
-
-/* ---- Lock ---- */
 
 /* ---- Lock ---- */
 
@@ -138,14 +106,9 @@ static bool lock_won(void *context, const struct lock_contender *contender, int6
     return lock_call_answer(context, &response.base);
 }
 
-static void lock_lost(void *context, enum etcd_error error)
-{
-    lock_call_lost(context, error);
-}
-
 static int lock(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    static const struct lock_contender_events events = {lock_won, lock_lost};
+    static const struct lock_contender_events events = {lock_won, lock_call_lost};
     const V3lockpb__LockRequest *request = grpc_decode(call, &v3lockpb__lock_request__descriptor,
                                                        message, size);
     struct lock_request wanted = {0};
@@ -159,22 +122,11 @@ static int lock(struct grpc_call *call, const uint8_t *message, size_t size)
 
 const struct grpc_stream_handler lock_handler = {
     .answers_once = true,
-    .open = lock_call_open,
     .message = lock,
-    .half_close = lock_call_half_close,
     .gone = lock_call_gone,
 };
 
 /* ---- Unlock ---- */
-
-static void unlock_done(void *argument, int error, decree_slot slot, void *result)
-{
-    const struct kv_result *outcome = lock_call_outcome(argument, error, result);
-
-    (void)slot;
-    if (outcome != NULL)
-        kv_reply(argument, outcome->revision);
-}
 
 int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
@@ -189,7 +141,7 @@ int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size
         return 0;
     }
     command.u.delete_range.key = (struct kv_bytes){request->key.data, request->key.len};
-    return kv_propose(call, &command, unlock_done);
+    return kv_propose(call, &command, NULL);
 }
 
 /* ---- Election ----
@@ -255,9 +207,7 @@ static int campaign(struct grpc_call *call, const uint8_t *message, size_t size)
 
 const struct grpc_stream_handler election_campaign_handler = {
     .answers_once = true,
-    .open = lock_call_open,
     .message = campaign,
-    .half_close = lock_call_half_close,
     .gone = lock_call_gone,
 };
 
@@ -274,17 +224,12 @@ static enum etcd_error check_leader_key(const struct grpc_call *call,
     return size > call_services(call)->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
 }
 
-static void proclaim_done(void *argument, int error, decree_slot slot, void *result)
+static void proclaim_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    const struct kv_result *outcome = lock_call_outcome(argument, error, result);
-
-    (void)slot;
-    if (outcome == NULL)
-        return;
     if (outcome->succeeded)
-        kv_reply(argument, outcome->revision);
+        kv_reply(call, outcome->revision);
     else
-        etcd_fail_bare(argument, ETCD_NOT_LEADER);
+        etcd_fail_bare(call, ETCD_NOT_LEADER);
 }
 
 int election_proclaim_call(struct grpc_call *call, const uint8_t *message, size_t size)
@@ -308,15 +253,6 @@ int election_proclaim_call(struct grpc_call *call, const uint8_t *message, size_
     return kv_propose(call, lock_proclaim(&parts, &entry, request->leader->rev), proclaim_done);
 }
 
-static void resign_done(void *argument, int error, decree_slot slot, void *result)
-{
-    const struct kv_result *outcome = lock_call_outcome(argument, error, result);
-
-    (void)slot;
-    if (outcome != NULL)
-        kv_reply(argument, outcome->revision);
-}
-
 int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const V3electionpb__ResignRequest *request = grpc_decode(
@@ -333,7 +269,7 @@ int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t 
     }
     return kv_propose(
         call, lock_release(&parts, bytes_of_message(request->leader->key), request->leader->rev),
-        resign_done);
+        NULL);
 }
 
 /* ---- Leader ---- */
@@ -363,17 +299,12 @@ static void answer_leader(struct grpc_call *call, const struct lock_prefix *pref
     grpc_reply_end(call);
 }
 
-static void leader_done(void *argument, int error, decree_slot slot, void *result)
+static void leader_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
     struct kv_bytes name = leader_question_of(call)->name;
     struct lock_prefix prefix;
     uint8_t *bytes;
 
-    (void)slot;
-    (void)result;
-    if (!kept_call_resume(call, error))
-        return;
     bytes = malloc(2 * (name.size + 1));
     if (bytes == NULL) {
         etcd_fail_bare(call, ETCD_NO_MEMORY);

@@ -70,18 +70,12 @@ struct auth_task {
     uint8_t message[]; /* a copy: the task may outlive its client */
 };
 
-/* ---- jobs ---- */
-
-static inline struct auth_task *auth_task_of_job(struct auth_job *job)
+static const struct kv *auth_task_kv(const struct auth_task *task)
 {
-    return list_owner(job, struct auth_task, job);
+    return task->auth->backend->ops->kv(task->auth->backend);
 }
 
 /* ---- ends: each frees the task ---- */
-
-/* ---- ends ---- */
-
-static const struct kv *auth_task_kv(const struct auth_task *task);
 
 static void auth_task_audit(const struct auth_task *task, enum audit_outcome outcome,
                             const char *reason)
@@ -175,11 +169,6 @@ static void auth_reply_bytes(struct byte_buffer *out, uint32_t field, struct kv_
 
 /* ---- steps ---- */
 
-static const struct kv *auth_task_kv(const struct auth_task *task)
-{
-    return task->auth->backend->ops->kv(task->auth->backend);
-}
-
 static enum deferred_state auth_task_step(struct deferred_call *deferred, bool stop)
 {
     struct auth_task *task = list_owner(deferred, struct auth_task, deferred);
@@ -266,6 +255,11 @@ static enum etcd_error auth_task_judge_root(struct auth_task *task)
 }
 
 /* ---- jobs ---- */
+
+static struct auth_task *auth_task_of_job(struct auth_job *job)
+{
+    return list_owner(job, struct auth_task, job);
+}
 
 /* A seeded hash of the client's address without its port. */
 static uint64_t auth_task_host(const struct auth_task *task)

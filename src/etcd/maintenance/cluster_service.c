@@ -215,12 +215,10 @@ static void reply_added(struct grpc_call *call, const struct roster_member *memb
     grpc_reply(call, &response.base);
 }
 
-static void member_list_done(void *argument, int error, decree_slot slot, void *result)
+static void member_list_done(struct grpc_call *call)
 {
-    (void)slot;
-    (void)result;
-    if (rights_resume(argument, error))
-        reply_members(argument);
+    if (rights_remain(call))
+        reply_members(call);
 }
 
 int cluster_member_list_call(struct grpc_call *call, const uint8_t *message, size_t size)

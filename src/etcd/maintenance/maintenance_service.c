@@ -126,16 +126,13 @@ static void reply_alarms(struct grpc_call *call, const struct kv_alarm *alarms, 
     grpc_reply_end(call);
 }
 
-static void list_done(void *argument, int error, decree_slot slot, void *result)
+static void list_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
-    uint32_t type = pending_of(call)->type; /* the call may be gone after rights_resume() */
+    uint32_t type = pending_of(call)->type;
     const struct kv_alarm *alarms;
     size_t count;
 
-    (void)slot;
-    (void)result;
-    if (!rights_resume(call, error))
+    if (!rights_remain(call))
         return;
     alarms = kv_alarms(call_kv(call), &count);
     reply_alarms(call, alarms, count, type);
@@ -143,16 +140,12 @@ static void list_done(void *argument, int error, decree_slot slot, void *result)
 
 /* As in etcd, the response to ACTIVATE has the alarm even if it was active before; that to
  * DEACTIVATE has it only if it was active. */
-static void change_done(void *argument, int error, decree_slot slot, void *result)
+static void change_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
     struct pending pending = *pending_of(call);
-    const struct kv_result *outcome = kv_proposed(call, error, result);
     struct kv_alarm alarm = {pending.member, (enum alarm_type)pending.type};
 
-    (void)slot;
-    if (outcome != NULL)
-        reply_alarms(call, &alarm, outcome->succeeded ? 1 : 0, 0);
+    reply_alarms(call, &alarm, outcome->succeeded ? 1 : 0, 0);
 }
 
 static int change_alarm(struct grpc_call *call, bool activate)
@@ -306,7 +299,7 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
 #define WRITE_STEPS_MAX 100u /* of 10 ms */
 #define ASK_AGAIN_STEPS 50u
 
-struct move {
+struct move { /* in the state of the call */
     struct deferred_call deferred;
     struct backend *backend;
     struct lessor *lessor;
@@ -354,7 +347,6 @@ static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
     }
     if (deferred_call_resume(deferred, !moved))
         move_reply(deferred->call);
-    free(move);
     return DEFERRED_DONE;
 }
 
@@ -367,12 +359,9 @@ static bool is_voter(struct backend *backend, uint64_t id)
 
 static void move_begin(struct grpc_call *call, uint64_t target)
 {
-    struct move *move = calloc(1, sizeof(*move));
+    struct move *move = (struct move *)(void *)call->state;
 
-    if (move == NULL) {
-        etcd_fail(call, ETCD_NO_MEMORY);
-        return;
-    }
+    _Static_assert(sizeof(*move) <= GRPC_STATE_BYTES, "a call has room for it");
     grpc_keep(call);
     *move = (struct move){.deferred = {.call = call, .step = move_step},
                           .backend = call_backend(call),

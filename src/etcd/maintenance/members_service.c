@@ -256,12 +256,10 @@ static void members_reply(struct grpc_call *call, uint64_t added_id)
 
 /* ---- Status ---- */
 
-static void members_on_read(void *argument, int error, decree_slot slot, void *result)
+static void members_on_read(struct grpc_call *call)
 {
-    (void)slot;
-    (void)result;
-    if (rights_resume(argument, error))
-        members_reply(argument, 0);
+    if (rights_remain(call))
+        members_reply(call, 0);
 }
 
 int members_status_call(struct grpc_call *call, const uint8_t *message, size_t size)
@@ -411,16 +409,6 @@ void members_observers_turn(const struct services *services)
     observers_send(services, roster, observers->calls, observers->count);
 }
 
-static bool *observer_has_asked(struct grpc_call *call)
-{
-    return (bool *)call->state;
-}
-
-static void observer_open(struct grpc_call *call)
-{
-    *observer_has_asked(call) = false;
-}
-
 static void observer_begin(struct grpc_call *call)
 {
     struct members_observers *observers = call_services(call)->members_observers;
@@ -428,14 +416,13 @@ static void observer_begin(struct grpc_call *call)
 
     if (roster == NULL)
         return;
-    *observer_has_asked(call) = true;
     observers->calls[observers->count++] = call;
     observers_send(call_services(call), roster, &call, 1);
 }
 
 static int observer_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    if (*observer_has_asked(call))
+    if (call->has_message)
         grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
     else if (call_services(call)->members_observers->count == MEMBERS_OBSERVERS_MAX)
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many clients observe the members");
@@ -443,12 +430,6 @@ static int observer_message(struct grpc_call *call, const uint8_t *message, size
              NULL)
         observer_begin(call);
     return 0;
-}
-
-static void observer_half_close(struct grpc_call *call)
-{
-    if (!*observer_has_asked(call))
-        grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
 }
 
 static void observer_gone(struct grpc_call *call)
@@ -461,8 +442,6 @@ static void observer_gone(struct grpc_call *call)
 }
 
 const struct grpc_stream_handler members_observe_handler = {
-    .open = observer_open,
     .message = observer_message,
-    .half_close = observer_half_close,
     .gone = observer_gone,
 };

@@ -7,61 +7,307 @@
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
  * Clients check that the total size modulo 512 is 32, the size of the sum.
  */
-#include "services.h"
+#include "snapshot_service.h"
 
-#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <decree/error.h>
 
 #include "etcd_version.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
-#include "snapshot_pump.h"
+#include "snapshot.h"
 
-struct asked { /* in the state of a call */
-    struct snapshot_stream stream;
-    bool begun;
+#define SNAPSHOT_BLOB_BYTES (32u << 10)
+#define STREAMS_MAX 8u
+#define TIMEOUT_MS (2u * 60 * 1000)
+#define BYTES_PER_TIMEOUT ((uint64_t)8 << 20) /* a snapshot gets one more for each */
+#define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
+#define CHECK_MS_MAX 1000u
+
+/* ---- a stream ---- */
+
+struct snapshot_stream { /* the state of its call */
+    struct list_link link;
+    struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
+    struct snapshot_writer *writer;
+    struct sha256 *sum;
+    uint8_t *blob;
+    size_t blob_size;
+    uint64_t begun_ms, waiting_since_ms;
+    uint64_t time_ms; /* that it may take, once it is measured */
+    bool measured, summed;
 };
 
-_Static_assert(sizeof(struct asked) <= GRPC_STATE_BYTES, "a call has room for it");
+_Static_assert(sizeof(struct snapshot_stream) <= GRPC_STATE_BYTES, "a call has room for it");
 
-static struct asked *snapshot_state_of(struct grpc_call *call)
+static struct snapshot_stream *snapshot_stream_of(struct grpc_call *call)
 {
-    return (struct asked *)(void *)call->state;
+    return (struct snapshot_stream *)(void *)call->state;
 }
 
 static struct grpc_call *snapshot_call_of(struct snapshot_stream *stream)
 {
-    return list_owner(list_owner(stream, struct asked, stream), struct grpc_call, state);
+    return list_owner(stream, struct grpc_call, state);
 }
 
-static int send_blob(struct snapshot_stream *stream, uint64_t left, const uint8_t *blob,
-                     size_t size)
+/* Frees the stream's memory. Does nothing if it has ended, or never began. */
+static void snapshot_close(struct grpc_call *call)
 {
-    Etcdserverpb__SnapshotResponse response = ETCDSERVERPB__SNAPSHOT_RESPONSE__INIT;
+    struct snapshot_stream *stream = snapshot_stream_of(call);
 
-    response.remaining_bytes = left;
-    response.blob.data = (uint8_t *)(uintptr_t)blob;
-    response.blob.len = size;
-    if (!stream->summed)
-        response.version = (char *)(uintptr_t)ETCD_VERSION;
-    return grpc_stream_send_message(snapshot_call_of(stream), &response.base);
+    if (stream->pump == NULL)
+        return;
+    list_remove(&stream->link);
+    stream->pump->count--;
+    stream->pump->crypto->sum_free(stream->sum);
+    stream->pump = NULL;
+    snapshot_writer_free(stream->writer);
+    free(stream->blob);
+    stream->writer = NULL;
+    stream->sum = NULL;
+    stream->blob = NULL;
 }
 
-static void snapshot_call_end(struct snapshot_stream *stream, enum grpc_status status,
-                              const char *text)
+/* Closes the stream first, so that its memory is free when the client gets the status. */
+static void stream_end(struct snapshot_stream *stream, enum grpc_status status, const char *text)
 {
+    snapshot_close(snapshot_call_of(stream));
     grpc_stream_end(snapshot_call_of(stream), status, text);
 }
 
-static const struct snapshot_sink SINK = {send_blob, snapshot_call_end};
-
-static void snapshot_call_open(struct grpc_call *call)
+/* Returns true when the blob is complete, or the last one. */
+static bool fill_blob(struct snapshot_stream *stream)
 {
-    *snapshot_state_of(call) = (struct asked){0};
+    size_t got;
+
+    if (stream->blob_size == SNAPSHOT_BLOB_BYTES || snapshot_writer_left(stream->writer) == 0)
+        return true;
+    if (!snapshot_writer_read(stream->writer, stream->blob + stream->blob_size,
+                              SNAPSHOT_BLOB_BYTES - stream->blob_size, &got)) {
+        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+        return false;
+    }
+    stream->blob_size += got;
+    return stream->blob_size == SNAPSHOT_BLOB_BYTES || snapshot_writer_left(stream->writer) == 0;
+}
+
+static void wait_for_client(struct snapshot_stream *stream)
+{
+    list_remove(&stream->link);
+    list_append(&stream->pump->waiting, &stream->link);
+    stream->waiting_since_ms = tasks_now_ms(stream->pump->tasks);
+}
+
+/* Returns true if the blob was sent. */
+static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
+{
+    Etcdserverpb__SnapshotResponse response = ETCDSERVERPB__SNAPSHOT_RESPONSE__INIT;
+    int error;
+
+    response.remaining_bytes = left;
+    response.blob = (ProtobufCBinaryData){stream->blob_size, stream->blob};
+    if (!stream->summed)
+        response.version = (char *)(uintptr_t)ETCD_VERSION;
+    error = grpc_stream_send_message(snapshot_call_of(stream), &response.base);
+    if (error == DECREE_FULL)
+        wait_for_client(stream);
+    else if (error != 0)
+        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+    return error == 0;
+}
+
+/* The sum is the last blob. */
+static void make_sum(struct snapshot_stream *stream)
+{
+    stream->pump->crypto->sum_end(stream->sum, stream->blob);
+    stream->blob_size = SHA256_BYTES;
+    stream->summed = true;
+}
+
+static void stream_measure(struct snapshot_stream *stream)
+{
+    uint64_t timeout_ms = stream->pump->timeout_ms;
+
+    stream->measured = !snapshot_writer_measure(stream->writer);
+    if (stream->measured)
+        stream->time_ms = timeout_ms +
+                          snapshot_writer_left(stream->writer) * timeout_ms / BYTES_PER_TIMEOUT;
+}
+
+/* One slice of work, about 0.1 ms. */
+static void stream_work(struct snapshot_stream *stream)
+{
+    if (!stream->measured) {
+        stream_measure(stream);
+    } else if (stream->summed) {
+        if (stream_send_blob(stream, 0))
+            stream_end(stream, GRPC_OK, "");
+    } else if (fill_blob(stream)) {
+        uint64_t left = snapshot_writer_left(stream->writer);
+
+        if (!stream_send_blob(stream, left))
+            return;
+        stream->pump->crypto->sum_add(stream->sum, stream->blob, stream->blob_size);
+        stream->blob_size = 0;
+        if (left == 0)
+            make_sum(stream);
+    }
+}
+
+/* ---- turns ---- */
+
+/* The streams take turns, one slice each. */
+static void pump_work(struct task *task)
+{
+    struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
+
+    for (bool has_room = true; has_room && !list_alone(&pump->working);
+         has_room = tasks_spend(pump->tasks)) {
+        struct list_link *link = pump->working.next;
+
+        list_remove(link);
+        list_append(&pump->working, link);
+        stream_work(list_owner(link, struct snapshot_stream, link));
+    }
+    if (!list_alone(&pump->working))
+        tasks_add(pump->tasks, task);
+}
+
+/* ---- limits of time and memory ---- */
+
+static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
+{
+    struct kv_stats stats;
+
+    kv_stats(pump->backend->ops->kv(pump->backend), &stats);
+    return stats.record_bytes;
+}
+
+/* Called for the first of the streams under way. */
+static void pump_begin_to_pin(struct snapshot_pump *pump)
+{
+    struct backend_status status;
+    uint64_t quota, bytes = pump_record_bytes(pump);
+
+    pump->backend->ops->status(pump->backend, &status);
+    pump->pinned_bytes = bytes;
+    pump->growth_max = bytes > GROWTH_BYTES_MIN ? bytes : GROWTH_BYTES_MIN;
+    if (status.storage_quota_bytes < 0)
+        return;
+    quota = (uint64_t)status.storage_quota_bytes;
+    if (quota < bytes || (quota - bytes) / 2 < pump->growth_max)
+        pump->growth_max = quota < bytes ? 0 : (quota - bytes) / 2;
+}
+
+/* Bytes of records that were added since snapshots hold back compaction. Counted only while a
+ * compaction waits, though some of them may be needed after it. Another store may have taken the
+ * place of the one that they read, and have less. */
+static uint64_t pump_growth(const struct snapshot_pump *pump)
+{
+    uint64_t bytes = pump_record_bytes(pump);
+
+    if (kv_is_tidy(pump->backend->ops->kv(pump->backend)) || bytes < pump->pinned_bytes)
+        return 0;
+    return bytes - pump->pinned_bytes;
+}
+
+static bool is_late(const struct snapshot_stream *stream, uint64_t now_ms)
+{
+    return stream->measured && now_ms - stream->begun_ms >= stream->time_ms;
+}
+
+static bool is_unread(const struct snapshot_stream *stream, uint64_t now_ms)
+{
+    return now_ms - stream->waiting_since_ms >= stream->pump->timeout_ms;
+}
+
+static void end_streams(struct list_link *list, uint64_t now_ms,
+                        bool (*is)(const struct snapshot_stream *stream, uint64_t now_ms),
+                        enum grpc_status status, const char *text)
+{
+    for (struct list_link *link = list->next, *next; link != list; link = next) {
+        struct snapshot_stream *stream = list_owner(link, struct snapshot_stream, link);
+
+        next = link->next;
+        if (is(stream, now_ms))
+            stream_end(stream, status, text);
+    }
+}
+
+static bool is_open(const struct snapshot_stream *stream, uint64_t now_ms)
+{
+    (void)now_ms;
+    return stream->pump != NULL;
+}
+
+static void pump_check_later(struct snapshot_pump *pump)
+{
+    uint64_t check_ms = pump->timeout_ms / 4 + 1;
+
+    tasks_add_in(pump->tasks, &pump->check, check_ms < CHECK_MS_MAX ? check_ms : CHECK_MS_MAX);
+}
+
+static void pump_check_limits(struct task *task)
+{
+    static const char SLOW[] = "decree: the snapshot was read too slowly";
+    static const char COSTLY[] =
+        "decree: the snapshot was cancelled: the store has grown too much while a compaction waited for snapshots";
+    struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, check);
+    uint64_t now_ms = tasks_now_ms(pump->tasks);
+
+    end_streams(&pump->waiting, now_ms, is_unread, GRPC_DEADLINE_EXCEEDED,
+                "decree: the snapshot was not read for too long");
+    end_streams(&pump->waiting, now_ms, is_late, GRPC_DEADLINE_EXCEEDED, SLOW);
+    end_streams(&pump->working, now_ms, is_late, GRPC_DEADLINE_EXCEEDED, SLOW);
+    if (pump->count > 0 && pump_growth(pump) > pump->growth_max) {
+        end_streams(&pump->waiting, now_ms, is_open, GRPC_RESOURCE_EXHAUSTED, COSTLY);
+        end_streams(&pump->working, now_ms, is_open, GRPC_RESOURCE_EXHAUSTED, COSTLY);
+    }
+    if (pump->count > 0)
+        pump_check_later(pump);
+}
+
+/* ---- beginning ---- */
+
+/* Why no other stream may begin now; NULL: it may. */
+static const char *stream_refusal(const struct snapshot_pump *pump)
+{
+    if (pump->count == STREAMS_MAX)
+        return "decree: too many snapshots are in progress; try again later";
+    if (pump->count > 0 && pump_growth(pump) > pump->growth_max / 2)
+        return "decree: compaction waits for other snapshots; try again later";
+    return NULL;
+}
+
+static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump)
+{
+    const char *why_not = stream_refusal(pump);
+
+    *stream = (struct snapshot_stream){.pump = pump, .begun_ms = tasks_now_ms(pump->tasks)};
+    list_init(&stream->link);
+    list_append(&pump->working, &stream->link);
+    if (++pump->count == 1) {
+        pump_begin_to_pin(pump);
+        pump_check_later(pump);
+    }
+    if (why_not != NULL) {
+        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, why_not);
+        return;
+    }
+    stream->writer = snapshot_writer_new(pump->backend->ops->kv(pump->backend));
+    stream->sum = pump->crypto->sum_new();
+    stream->blob = malloc(SNAPSHOT_BLOB_BYTES);
+    if (stream->writer == NULL || stream->sum == NULL || stream->blob == NULL)
+        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+    else
+        tasks_add(pump->tasks, &pump->work);
 }
 
 static int snapshot_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    if (snapshot_state_of(call)->begun) {
+    if (call->has_message) {
         grpc_stream_end(call, GRPC_INTERNAL, "decree: this call takes one request only");
         return 0;
     }
@@ -69,31 +315,43 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
         return 0;
     if (!rights_admit(call))
         return DECREE_FULL;
-    snapshot_state_of(call)->begun = true;
-    snapshot_stream_begin(&snapshot_state_of(call)->stream, call_services(call)->snapshots, &SINK);
+    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots);
     return 0;
 }
 
 static void snapshot_call_half_close(struct grpc_call *call)
 {
-    if (!snapshot_state_of(call)->begun)
+    if (!call->has_message)
         grpc_stream_end(call, GRPC_INTERNAL, "decree: the request is missing");
 }
 
 static void snapshot_call_writable(struct grpc_call *call)
 {
-    snapshot_stream_writable(&snapshot_state_of(call)->stream);
-}
+    struct snapshot_stream *stream = snapshot_stream_of(call);
 
-static void snapshot_call_gone(struct grpc_call *call)
-{
-    snapshot_stream_close(&snapshot_state_of(call)->stream);
+    if (stream->pump == NULL)
+        return;
+    list_remove(&stream->link);
+    list_append(&stream->pump->working, &stream->link);
+    tasks_add(stream->pump->tasks, &stream->pump->work);
 }
 
 const struct grpc_stream_handler maintenance_snapshot_handler = {
-    .open = snapshot_call_open,
     .message = snapshot_call_message,
     .half_close = snapshot_call_half_close,
     .writable = snapshot_call_writable,
-    .gone = snapshot_call_gone,
+    .gone = snapshot_close,
 };
+
+void snapshot_pump_init(struct snapshot_pump *pump, const struct services *services,
+                        uint32_t timeout_ms)
+{
+    *pump = (struct snapshot_pump){.tasks = services->tasks,
+                                   .crypto = services->ports->crypto,
+                                   .backend = services->backend,
+                                   .timeout_ms = timeout_ms > 0 ? timeout_ms : TIMEOUT_MS};
+    list_init(&pump->working);
+    list_init(&pump->waiting);
+    task_init(&pump->work, pump_work, NULL);
+    task_init(&pump->check, pump_check_limits, NULL);
+}

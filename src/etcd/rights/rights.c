@@ -168,9 +168,9 @@ bool rights_admit(struct grpc_call *call)
     return rule->wait == RIGHTS_WAIT_NEVER || !rights_wait(call, rule->wait);
 }
 
-bool rights_resume(struct grpc_call *call, int error)
+bool rights_remain(struct grpc_call *call)
 {
-    return kept_call_resume(call, error) && rights_enforce(call, rights_on_method(call));
+    return rights_enforce(call, rights_on_method(call));
 }
 
 void rights_end_stream(struct grpc_call *call)

@@ -54,8 +54,8 @@ bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
 /* Both: returns true if the handler goes on. */
 bool rights_pass(struct grpc_call *call, enum etcd_error verdict);
 
-/* As kept_call_resume() after a linearizable read, and judges the method again. */
-bool rights_resume(struct grpc_call *call, int error);
+/* After a linearizable read: judges the method again. Returns false if the call was refused. */
+bool rights_remain(struct grpc_call *call);
 
 /* Ends a stream that has lost a right, with Unavailable. Its client then opens another one, and gets
  * a refusal that it understands. */

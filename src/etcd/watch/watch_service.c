@@ -126,7 +126,6 @@ static void watch_call_open(struct grpc_call *call)
 {
     const struct services *services = grpc_context(call);
 
-    *watch_spool_of(watch_stream_of(call)) = (struct spool){0};
     watch_stream_open(watch_stream_of(call), services->watch_hub, &SINK);
 }
 

@@ -8,7 +8,7 @@ rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/ht
 rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser])
 rpc_call_sources = files(
   'http_port.c', 'request_budget.c',
-  'grpc/grpc_client.c', 'grpc/grpc_client_call.c', 'grpc/grpc_port.c', 'grpc/reply.c',
+  'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
   'http1/http1_server.c',

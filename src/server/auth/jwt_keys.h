@@ -33,10 +33,4 @@ int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logge
                   char *error_text);
 void jwt_keys_release(struct jwt_keys *keys); /* also of keys that are all zero */
 
-/* ret_signature has JWT_SIGNATURE_BYTES_MAX bytes. Returns the size, or 0 if out of memory. */
-size_t jwt_signature_make(const struct jwt_keys *keys, struct kv_bytes text,
-                          uint8_t *ret_signature);
-bool jwt_signature_is_valid(const struct jwt_keys *keys, struct kv_bytes text,
-                            struct kv_bytes signature);
-
 #endif

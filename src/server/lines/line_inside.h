@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* line_inside.h -- what the files of the line server share. Only they include it. */
+/* line_inside.h -- the line server's state, for it and for its tests. */
 #ifndef DECREE_SERVER_LINE_INSIDE_H
 #define DECREE_SERVER_LINE_INSIDE_H
 
@@ -67,28 +67,5 @@ struct line_connection {
     bool closing;
     uint64_t finish_at_ms;
 };
-
-/* Accepts the connection that waits at the listener. Errors: libuv's or NOMEM. */
-int line_connection_accept(struct line_server *server);
-
-/* Does what is due: hands over lines, writes, pauses and resumes reading. */
-void line_connection_turn(struct line_connection *connection);
-
-/* Writes the output, as far as the system takes it. */
-void line_connection_write(struct line_connection *connection);
-
-/* Whether the connection was reset. To be asked after the client's end of file, when nothing is
- * read any more that could show it. */
-bool line_connection_is_gone(const struct line_connection *connection);
-
-/* Gives the connection a turn before the loop waits for events. */
-void line_server_note_dirty(struct line_server *server, struct line_connection *connection);
-
-/* Checks from time to time whether connections that are finishing, or whose clients send no more,
- * are to be closed. */
-void line_server_note_waiting(struct line_server *server);
-
-/* To be called when a connection has closed; may free the server. */
-void line_server_connection_gone(struct line_server *server);
 
 #endif

@@ -152,7 +152,6 @@ static int open_grpc(struct rpc_server *server, char **argv)
     struct grpc_options options = {.context = server,
                                    .services = rpc_server_services,
                                    .routes = rpc_server_routes,
-                                   .stream_routes = rpc_server_stream_routes,
                                    .request_timeout_ms = 1000,
                                    .admit = admit};
     struct grpc_port_options port = {

@@ -21,8 +21,7 @@ struct rpc_server {
 
 extern const struct http_route rpc_server_http1_routes[];
 extern const ProtobufCServiceDescriptor *const rpc_server_services[];
-extern const struct grpc_route *const rpc_server_routes[];
-extern const struct grpc_stream_route *const rpc_server_stream_routes[];
+extern const struct grpc_route rpc_server_routes[];
 
 /* Lets a stream of Hold take so many messages more. */
 void rpc_server_let_go(struct grpc_call *call, unsigned count);

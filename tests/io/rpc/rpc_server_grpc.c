@@ -189,10 +189,6 @@ static const ProtobufCServiceDescriptor SERVICE = {
     .name = "test.Test", .n_methods = sizeof(METHODS) / sizeof(METHODS[0]), .methods = METHODS};
 const ProtobufCServiceDescriptor *const rpc_server_services[] = {&SERVICE, NULL};
 
-static const struct grpc_route ROUTES[] = {
-    {"/test.Test/Say", say}, {"/test.Test/Nap", nap}, {NULL, NULL}};
-const struct grpc_route *const rpc_server_routes[] = {ROUTES, NULL};
-
 static const struct grpc_stream_handler ECHO_STREAM = {false,      open_stream, echo,
                                                        half_close, writable,    gone};
 static const struct grpc_stream_handler FLOOD_STREAM = {false,   open_stream,    flood,
@@ -201,9 +197,10 @@ static const struct grpc_stream_handler HOLD_STREAM = {false,           hold_ope
                                                        hold_half_close, NULL,      gone};
 static const struct grpc_stream_handler REFUSE_STREAM = {false,      refuse, echo,
                                                          half_close, NULL,   gone};
-static const struct grpc_stream_route STREAM_ROUTES[] = {{"/test.Test/Echo", &ECHO_STREAM},
-                                                         {"/test.Test/Flood", &FLOOD_STREAM},
-                                                         {"/test.Test/Hold", &HOLD_STREAM},
-                                                         {"/test.Test/Refuse", &REFUSE_STREAM},
-                                                         {NULL, NULL}};
-const struct grpc_stream_route *const rpc_server_stream_routes[] = {STREAM_ROUTES, NULL};
+const struct grpc_route rpc_server_routes[] = {{"/test.Test/Say", say, NULL},
+                                               {"/test.Test/Nap", nap, NULL},
+                                               {"/test.Test/Echo", NULL, &ECHO_STREAM},
+                                               {"/test.Test/Flood", NULL, &FLOOD_STREAM},
+                                               {"/test.Test/Hold", NULL, &HOLD_STREAM},
+                                               {"/test.Test/Refuse", NULL, &REFUSE_STREAM},
+                                               {0}};

@@ -72,7 +72,6 @@ static int set_up(void **state)
     struct grpc_options options = {.context = &bed.server,
                                    .services = rpc_server_services,
                                    .routes = rpc_server_routes,
-                                   .stream_routes = rpc_server_stream_routes,
                                    .admit = admit};
     uint16_t port;
 

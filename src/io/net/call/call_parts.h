@@ -15,11 +15,11 @@
 #include "arena.h"
 #include "call_transport.h"
 #include "decree.pb-c.h"
+#include "grpc.h"
 #include "http1.h"
 #include "peer_links_parts.h"
 #include "peer_proto.h"
 
-struct grpc_route;
 struct grpc_port;
 
 struct call_link {
@@ -83,7 +83,7 @@ void call_server_close(struct peer_links *links);
 
 extern const struct http_route http_inbound_routes[];
 extern const ProtobufCServiceDescriptor *const grpc_inbound_services[];
-extern const struct grpc_route *const grpc_inbound_routes[];
+extern const struct grpc_route grpc_inbound_routes[];
 
 /* ---- call_answers.c ---- */
 

@@ -64,8 +64,7 @@ static int grpc_on_get_value(struct grpc_call *call, const uint8_t *bytes, size_
 const ProtobufCServiceDescriptor *const grpc_inbound_services[] = {
     &decree__v1__peer__descriptor, &decree__v1__synod__descriptor, NULL};
 
-static const struct grpc_route peer_routes[] = {{"/decree.v1.Peer/Handle", grpc_on_handle}, {0}};
-static const struct grpc_route synod_routes[] = {{"/decree.v1.Synod/GetValue", grpc_on_get_value},
-                                                 {0}};
-
-const struct grpc_route *const grpc_inbound_routes[] = {peer_routes, synod_routes, NULL};
+const struct grpc_route grpc_inbound_routes[] = {
+    {"/decree.v1.Peer/Handle", grpc_on_handle, NULL},
+    {"/decree.v1.Synod/GetValue", grpc_on_get_value, NULL},
+    {0}};

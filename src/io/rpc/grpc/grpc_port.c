@@ -534,12 +534,10 @@ static void hand_on_messages(struct grpc_call *call)
 
 static void half_close(struct grpc_call *call)
 {
-    if (stream_of(call)->in.size > 0) {
+    if (call->in->size > 0)
         grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
-        return;
-    }
-    call->half_closed = true;
-    call->method->stream->half_close(call);
+    else
+        grpc_stream_half_close(call);
 }
 
 static void grpc_stream_turn(struct grpc_call *call)

@@ -18,7 +18,7 @@ void reply_init(struct reply *reply)
 void reply_release(struct reply *reply)
 {
     assert(reply != NULL);
-    free(reply->body);
+    byte_buffer_release(&reply->body);
     *reply = (struct reply){.code = GRPC_UNKNOWN};
 }
 
@@ -75,39 +75,17 @@ void reply_header(struct reply *reply, const uint8_t *name, size_t name_size, co
     }
 }
 
-static bool make_room(struct reply *reply, size_t size)
-{
-    size_t room = reply->room == 0 ? 4096 : reply->room;
-    uint8_t *body;
-
-    while (room - reply->size < size)
-        room *= 2;
-    if (room == reply->room)
-        return true;
-    body = realloc(reply->body, room);
-    if (body == NULL)
-        return false;
-    reply->body = body;
-    reply->room = room;
-    return true;
-}
-
 void reply_data(struct reply *reply, const uint8_t *data, size_t size)
 {
-    assert(reply->size <= REPLY_BYTES_MAX);
+    assert(reply->body.size <= REPLY_BYTES_MAX);
     assert(data != NULL || size == 0);
-    if (reply->too_large || reply->no_memory || size == 0)
+    if (reply->too_large || reply->body.failed || size == 0)
         return;
-    if (size > REPLY_BYTES_MAX - reply->size) {
+    if (size > REPLY_BYTES_MAX - reply->body.size) {
         reply->too_large = true;
         return;
     }
-    if (!make_room(reply, size)) {
-        reply->no_memory = true;
-        return;
-    }
-    memcpy(reply->body + reply->size, data, size);
-    reply->size += size;
+    byte_buffer_append(&reply->body, data, size);
 }
 
 void reply_fail(struct reply *reply, enum grpc_status code, const char *text)
@@ -122,30 +100,31 @@ const uint8_t *reply_next_message(const struct reply *reply, size_t at, size_t *
 {
     uint32_t size;
 
-    assert(at <= reply->size);
-    if (reply->size - at < REPLY_HEAD_BYTES || reply->body[at] != 0)
+    assert(at <= reply->body.size);
+    if (reply->body.size - at < REPLY_HEAD_BYTES || reply->body.data[at] != 0)
         return NULL;
-    size = grpc_prefix_length(reply->body + at);
-    if (reply->size - at - REPLY_HEAD_BYTES < size)
+    size = grpc_prefix_length(reply->body.data + at);
+    if (reply->body.size - at - REPLY_HEAD_BYTES < size)
         return NULL;
     *ret_size = size;
-    return reply->body + at + REPLY_HEAD_BYTES;
+    return reply->body.data + at + REPLY_HEAD_BYTES;
 }
 
 void reply_drop(struct reply *reply, size_t size)
 {
-    assert(size <= reply->size);
+    assert(size <= reply->body.size);
     if (size == 0)
         return;
-    memmove(reply->body, reply->body + size, reply->size - size);
-    reply->size -= size;
+    memmove(reply->body.data, reply->body.data + size, reply->body.size - size);
+    reply->body.size -= size;
 }
 
 static bool is_one_message(const struct reply *reply)
 {
     size_t size;
 
-    return reply_next_message(reply, 0, &size) != NULL && size == reply->size - REPLY_HEAD_BYTES;
+    return reply_next_message(reply, 0, &size) != NULL &&
+           size == reply->body.size - REPLY_HEAD_BYTES;
 }
 
 void reply_finish(struct reply *reply, bool is_stream)
@@ -160,9 +139,9 @@ void reply_finish(struct reply *reply, bool is_stream)
         return;
     } else if (reply->too_large) {
         reply_fail(reply, GRPC_RESOURCE_EXHAUSTED, "the answer is larger than 2 GiB");
-    } else if (reply->no_memory) {
+    } else if (reply->body.failed) {
         reply_fail(reply, GRPC_RESOURCE_EXHAUSTED, "out of memory for the answer");
-    } else if (is_stream && reply->size > 0) {
+    } else if (is_stream && reply->body.size > 0) {
         reply_fail(reply, GRPC_INTERNAL, "the answer ends within a message");
     } else if (!is_stream && !is_one_message(reply)) {
         reply_fail(reply, GRPC_INTERNAL, "the answer must have exactly one uncompressed message");
@@ -172,7 +151,7 @@ void reply_finish(struct reply *reply, bool is_stream)
 const uint8_t *reply_message(const struct reply *reply, size_t *ret_size)
 {
     assert(reply->code == GRPC_OK);
-    assert(reply->size >= REPLY_HEAD_BYTES);
-    *ret_size = reply->size - REPLY_HEAD_BYTES;
-    return reply->body + REPLY_HEAD_BYTES;
+    assert(reply->body.size >= REPLY_HEAD_BYTES);
+    *ret_size = reply->body.size - REPLY_HEAD_BYTES;
+    return reply->body.data + REPLY_HEAD_BYTES;
 }

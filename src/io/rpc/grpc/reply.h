@@ -18,6 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "byte_buffer.h"
 #include "grpc_status.h"
 
 #define REPLY_HEAD_BYTES 5u
@@ -27,11 +28,10 @@
 struct reply {
     unsigned http_status;        /* 0: none yet */
     bool has_status;             /* a grpc-status came */
-    bool too_large, no_memory;   /* the body was dropped */
+    bool too_large;              /* the body was dropped */
     enum grpc_status code;       /* set by reply_finish() */
     char text[REPLY_TEXT_BYTES]; /* the sentence that came with an error, cut to fit */
-    uint8_t *body;
-    size_t size, room;
+    struct byte_buffer body;
 };
 
 void reply_init(struct reply *reply);

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* snapshot_service.h -- writes the snapshots that clients have asked for, in slices.
+ *
+ * All snapshots share the budget of a turn of the tasks. A snapshot whose
+ * client does not read waits, and costs no work.
+ *
+ * While a snapshot is under way compaction frees no memory: overwritten records stay, and count for
+ * the quota. So a snapshot ends with an error
+ *
+ *     when its client has read nothing for two minutes,
+ *     when it takes longer than two minutes, and two more for every 8 MiB of it.
+ *
+ * All snapshots end with an error when a compaction waits and the records have grown too much since
+ * the first of them began. The limit is the size that they had then, 256 MiB at least, but never
+ * more than half of what the quota had left. From half of that limit on no new snapshot begins, so
+ * that those under way can finish.
+ */
+#ifndef DECREE_ETCD_SNAPSHOT_SERVICE_H
+#define DECREE_ETCD_SNAPSHOT_SERVICE_H
+
+#include "services.h"
+
+struct snapshot_pump {
+    struct tasks *tasks;
+    struct task work, check; /* queued while a stream works, and while there are streams */
+    const struct etcd_crypto *crypto;
+    struct backend *backend;
+    struct list_link working, waiting; /* streams; a waiting one's client does not read */
+    uint32_t count;
+    uint64_t timeout_ms;
+    uint64_t pinned_bytes; /* of records, when the first of those under way began */
+    uint64_t growth_max;
+};
+
+/* timeout_ms: 0 takes the default, two minutes. The services are borrowed. */
+void snapshot_pump_init(struct snapshot_pump *pump, const struct services *services,
+                        uint32_t timeout_ms);
+
+#endif
