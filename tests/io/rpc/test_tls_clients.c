@@ -98,7 +98,7 @@ static void serve_and_ask(const struct tls_policy *policy, struct tls_context *c
     grpc_close(server.grpc, 0, on_server_closed, &closed);
     RUN_UNTIL(closed);
     grpc_free(server.grpc);
-    http1_free(options.http1);
+    http1_free(carrier.http1);
 }
 
 static void expect_outcome(const struct outcome *outcome, bool handshake_failed, const char *words)
