@@ -35,12 +35,12 @@
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
-#include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "services.h"
 #include "snapshot_file.h"
 #include "spinner.h"
+#include "start.h"
 #include "start_report.h"
 #include "store_checks.h"
 
@@ -101,29 +101,23 @@ static void close_handles(struct member *member)
     signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
 }
 
-static void on_log_closed(void *context)
+/* Closes the next part, which calls this again. The node comes first, because it completes what the log's
+ * service waits for. */
+static void member_close_next(void *context)
 {
     struct member *member = context;
+    struct host *host = member->host;
+    struct log_service *log_service = member->log_service;
 
-    member->log_service = NULL;
-    close_handles(member);
-}
-
-/* Called when the node has completed everything. */
-static void close_log_service(struct member *member)
-{
-    if (member->log_service != NULL)
-        log_service_close(member->log_service, on_log_closed, member);
-    else
+    if (host != NULL) {
+        member->host = NULL;
+        host_close(host, member_close_next, member);
+    } else if (log_service != NULL) {
+        member->log_service = NULL;
+        log_service_close(log_service, member_close_next, member);
+    } else {
         close_handles(member);
-}
-
-static void on_member_node_closed(void *context)
-{
-    struct member *member = context;
-
-    member->host = NULL;
-    close_log_service(member);
+    }
 }
 
 static void on_front_closed(void *context)
@@ -135,10 +129,7 @@ static void on_front_closed(void *context)
         return;
     member->backend.host = NULL; /* completions must not ask a host that is being freed */
     log_backend_detach(&member->log_backend);
-    if (member->host != NULL)
-        host_close(member->host, on_member_node_closed, member);
-    else
-        close_log_service(member);
+    member_close_next(member);
 }
 
 static bool member_has_front(const struct member *member)
@@ -451,27 +442,18 @@ static int open_front(struct member *member, char *error_text)
         .answer_bytes_max = (size_t)budget->answers,
         .connection_answer_bytes_max = (size_t)budget->connection_answers,
         .request_ms = options->settings.request_read_ms};
-    struct etcd_options etcd = {
-        .backend = &member->backend.base,
-        .logger = options->logger,
-        .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
-        .election_ms = election_ms,
-        .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
-        .watch_progress_ms = (uint32_t)options->settings.watch_progress_ms,
-        .request_bytes_max = options->settings.request_bytes_max,
-        .txn_ops_max = options->settings.txn_ops_max,
-        .shared_flags = options->shared_flags,
-        .auth = options->auth,
-        .compaction = options->compaction,
-    };
     struct etcd_front_options front = {
-        .etcd = etcd,
+        .etcd = {.backend = &member->backend.base,
+                 .settings = options->settings,
+                 .logger = options->logger,
+                 .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
+                 .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
+                 .shared_flags = options->shared_flags,
+                 .compaction = options->compaction},
         .limits = &limits,
         .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
         .client_tls = member->tls.clients.context,
         .peer_tls = member->tls.peers.context,
-        .cors = options->settings.cors,
-        .host_whitelist = options->settings.host_whitelist,
         .console = options->console,
         .data_dir = options->data_dir,
     };
@@ -612,12 +594,13 @@ static int member_run(struct member *member, char *error_text)
 /* A repair that has not ended may have set the checkpoint aside. */
 static bool base_is_replaced(const char *data_dir)
 {
-    char error_text[SENTENCE_BYTES];
+    struct store_error ignored;
     struct standing standing;
 
     return data_files_have_checkpoint(data_dir) ||
            (snapshot_base_is_shrunk(data_dir) &&
-            host_read_standing(data_dir, &standing, error_text) == 0 && standing.doubt != 0);
+            start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
+            standing.doubt != 0);
 }
 
 static int member_load_base(struct member *member, char *error_text)
@@ -660,10 +643,8 @@ static int open_store(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     bool restored;
-    int error = serve_folder_check(options->data_dir, error_text);
+    int error;
 
-    if (error != 0)
-        return error;
     if (member_memory_init(&member->memory, &options->memory_limit,
                            options->settings.request_bytes_max, options->data_dir,
                            options->logger) != 0)
