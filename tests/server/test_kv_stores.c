@@ -32,13 +32,13 @@ struct member {
 struct fixture {
     char directory[64];
     struct member ahead, behind; /* the second one loads the state of the first */
-    uv_loop_t loop;
+    struct tasks tasks;
+    uint64_t now_ms;
     struct watch_hub *hub; /* of the second one */
     struct watch_stream stream;
     int64_t seen[EVENTS_MAX]; /* revisions of the first events */
     size_t seen_count;
     int64_t compact_revision; /* of the watch that was cancelled; 0: none was */
-    bool is_closed;
 };
 
 struct bytes {
@@ -311,6 +311,16 @@ static void fail_stream(struct watch_stream *stream, enum etcd_error error)
     fail_msg("the stream ended with error %d", (int)error);
 }
 
+static uint64_t read_ms(void *context)
+{
+    return ((struct fixture *)context)->now_ms;
+}
+
+static uint64_t read_ns(void *context)
+{
+    return read_ms(context) * 1000000;
+}
+
 static void open_watch(struct fixture *fixture)
 {
     static const struct watch_sink sink = {.send = take_response, .fail = fail_stream};
@@ -318,28 +328,19 @@ static void open_watch(struct fixture *fixture)
                                           .key = {(const uint8_t *)"key/", 4},
                                           .range_end = {(const uint8_t *)"key0", 4}};
 
-    uv_loop_init(&fixture->loop);
-    fixture->hub = watch_hub_new(&fixture->behind.backend.base);
+    tasks_init(&fixture->tasks, &(struct task_clock){fixture, read_ms, read_ns, NULL}, 0);
+    fixture->hub = watch_hub_new(&fixture->behind.backend.base, &fixture->tasks, 1, 60000);
     assert_non_null(fixture->hub);
-    watch_hub_start(fixture->hub, &fixture->loop, 60000);
     watch_stream_open(&fixture->stream, fixture->hub, &sink);
     assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
-}
-
-static void on_hub_closed(void *context)
-{
-    ((struct fixture *)context)->is_closed = true;
 }
 
 static void close_watch(struct fixture *fixture)
 {
     watch_stream_close(&fixture->stream);
-    watch_hub_close(fixture->hub, on_hub_closed, fixture);
-    while (!fixture->is_closed)
-        uv_run(&fixture->loop, UV_RUN_ONCE);
-    uv_run(&fixture->loop, UV_RUN_DEFAULT);
+    tasks_stop(&fixture->tasks);
+    watch_hub_stop(fixture->hub);
     watch_hub_free(fixture->hub);
-    assert_int_equal(uv_loop_close(&fixture->loop), 0);
 }
 
 static void turn(struct fixture *fixture)
@@ -347,7 +348,7 @@ static void turn(struct fixture *fixture)
     watch_hub_turn(fixture->hub);
     (void)kv_backend_tidy(&fixture->behind.backend);
     for (int i = 0; i < 5; i++)
-        uv_run(&fixture->loop, UV_RUN_NOWAIT);
+        tasks_turn(&fixture->tasks);
 }
 
 /* Events from before the load, of the history that came with it, and from after it. */
@@ -397,7 +398,7 @@ static void a_watch_gets_a_large_deletion_once(void **state)
         while (kv_pins(kv_of(&fixture->behind)) == 0)
             turn(fixture);
         for (unsigned i = 0; i < round; i++)
-            uv_run(&fixture->loop, UV_RUN_NOWAIT);
+            tasks_turn(&fixture->tasks);
         copy_state(fixture);
         expected += 2 * KEYS_OF_LARGE;
         while (fixture->seen_count < expected)
@@ -431,7 +432,7 @@ static void a_watch_resumes_at_a_large_deletion_that_is_not_settled(void **state
     watch_hub_turn(fixture->hub);
     assert_int_equal(watch_stream_request(&fixture->stream, &resume), 0);
     for (int i = 0; i < 5; i++)
-        uv_run(&fixture->loop, UV_RUN_NOWAIT);
+        tasks_turn(&fixture->tasks);
     while (fixture->seen_count < KEYS_OF_LARGE + 2 * (KEYS_OF_LARGE + 1))
         turn(fixture);
     for (int i = 0; i < 20; i++)

@@ -393,14 +393,14 @@ static void continue_closing(struct lessor *lessor);
 
 void lessor_turn(struct lessor *lessor)
 {
+    if (!has_work(lessor) && !lessor->is_closing)
+        return;
     task_cancel(&lessor->turn);
     if (lessor->is_closing) {
         continue_closing(lessor);
         return;
     }
     lessor_advance_clock(lessor);
-    if (!has_work(lessor))
-        return;
     lessor->has_work = false;
     lessor_update_state(lessor);
     act_by_state(lessor);

@@ -16,8 +16,8 @@
 #define CLOCK_STEP_MS_MAX 500u
 #define FIRST_CHECK_MS 2000u
 
-/* Called in each turn, and when a lease begins: the loop may have waited since its last turn, and
- * that time does not belong to the lease. */
+/* Called in each turn that has work, as each tick has, and when a lease begins: the time since the last turn
+ * does not belong to the lease. */
 void lessor_advance_clock(struct lessor *lessor)
 {
     uint64_t clock_ms = lessor_clock_ms(lessor);
