@@ -97,10 +97,10 @@ static void test_the_budget_ends_a_turn_and_starves_nobody(void **state)
     (void)state;
     for (uint32_t steps_max = 0; steps_max <= 2; steps_max += 2) {
         open_world(steps_max);
-        for (char name = 'a'; name <= 'c'; name++) {
-            world.workers[name - 'a'].runs_left = 2;
-            world.workers[name - 'a'].cost_ns = steps_max == 0 ? 600000 : 0;
-            tasks_add(&world.tasks, task_of(name));
+        for (size_t i = 0; i < 3; i++) {
+            world.workers[i].runs_left = 2;
+            world.workers[i].cost_ns = steps_max == 0 ? 600000 : 0;
+            tasks_add(&world.tasks, &world.workers[i].task);
         }
         assert_string_equal(turn(), "ab");
         assert_int_equal(tasks_next_ms(&world.tasks), 0);
