@@ -5,7 +5,7 @@ etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
-  'keys/answer.c', 'keys/kv_checks.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
+  'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_service.c',
   'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c', 'lease/lessor_requests.c',
   'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_service.c',

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
 #include "range_reader.h"

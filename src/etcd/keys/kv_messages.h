@@ -9,6 +9,7 @@
 #define DECREE_ETCD_KV_MESSAGES_H
 
 #include "byte_buffer.h"
+#include "etcd_errors.h"
 #include "kv.h"
 #include "protobuf_wire.h"
 
@@ -69,5 +70,10 @@ void message_end(struct byte_buffer *out, size_t begun);
 
 /* A number as a field numbered 1 to 15. */
 void number_write(struct byte_buffer *out, uint32_t field, uint64_t number);
+
+/* What a request must satisfy before anything is done; the checks, their order and their words are etcd's. */
+enum etcd_error check_range(const struct range_request *request);
+enum etcd_error check_put(const struct put_request *request);
+enum etcd_error check_delete_range(const struct delete_range_request *request);
 
 #endif

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "memory_budget.h"
 #include "rights.h"
 

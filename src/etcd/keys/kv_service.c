@@ -13,7 +13,6 @@
 
 #include "answer.h"
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "rights.h"

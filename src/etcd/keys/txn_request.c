@@ -4,7 +4,6 @@
 
 #include <assert.h>
 
-#include "kv_checks.h"
 #include "range_sort.h"
 #include "txn_duplicates.h"
 

@@ -12,7 +12,6 @@
 
 #include "answer.h"
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 #include "method_table.h"
 #include "range_sort.h"

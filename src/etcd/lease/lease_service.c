@@ -226,7 +226,7 @@ static void reply_leases(struct grpc_call *call, const struct listed *list, size
     grpc_reply_end(call);
 }
 
-struct listing {
+struct listing { /* in the state of the call */
     struct deferred_call deferred;
     struct listed *list; /* the permitted leases move to its front */
     size_t count, judged, permitted;
@@ -247,6 +247,7 @@ static enum etcd_error listing_judge_next(struct listing *listing)
 static enum deferred_state listing_step(struct deferred_call *deferred, bool stop)
 {
     struct listing *listing = list_owner(deferred, struct listing, deferred);
+    struct listed *list = listing->list; /* the call may be gone when it is resumed */
     enum etcd_error verdict = ETCD_OK;
 
     while (!stop && verdict == ETCD_OK && listing->judged < listing->count) {
@@ -255,22 +256,17 @@ static enum deferred_state listing_step(struct deferred_call *deferred, bool sto
             return DEFERRED_WORKS;
     }
     if (deferred_call_resume(deferred, stop) && rights_enforce(deferred->call, verdict))
-        reply_leases(deferred->call, listing->list, listing->permitted);
-    free(listing->list);
-    free(listing);
+        reply_leases(deferred->call, list, listing->permitted);
+    free(list);
     return DEFERRED_DONE;
 }
 
 /* Takes the list. */
 static void listing_begin(struct grpc_call *call, struct listed *list, size_t count)
 {
-    struct listing *listing = malloc(sizeof(*listing));
+    struct listing *listing = (struct listing *)(void *)call->state;
 
-    if (listing == NULL) {
-        free(list);
-        etcd_fail(call, ETCD_NO_MEMORY);
-        return;
-    }
+    _Static_assert(sizeof(*listing) <= GRPC_STATE_BYTES, "a call has room for it");
     *listing = (struct listing){
         .deferred = {.call = call, .step = listing_step}, .list = list, .count = count};
     grpc_keep(call);

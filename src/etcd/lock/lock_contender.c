@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 #include "lease_id.h"
 #include "rights.h"

@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kv_checks.h"
-
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name)
 {
     size_t size = name.size + 1;

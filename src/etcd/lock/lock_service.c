@@ -9,7 +9,6 @@
 
 #include "election.pb-c.h"
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "lock.pb-c.h"

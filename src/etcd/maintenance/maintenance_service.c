@@ -11,7 +11,6 @@
 
 #include "etcd_version.h"
 #include "kept_call.h"
-#include "kv_checks.h"
 #include "kv_propose.h"
 #include "lessor.h"
 #include "method_table.h"
