@@ -349,11 +349,13 @@ def test_a_minority_alone_sets_nothing(cluster):
     with pytest.raises(rpc.Failure) as failure:
         registers.set(b"k", b"v", timeout=2)
     # The server says so before the time is up; on a busy machine the client may not wait for it.
-    assert (failure.value.code.name, "quorum" in failure.value.text) in (("UNKNOWN", True), ("DEADLINE_EXCEEDED", False))
+    # A member that already misses its peers proposes nothing, and says so with the code that clients may repeat.
+    outcome = failure.value.code.name, "quorum" in failure.value.text
+    assert outcome in (("UNKNOWN", True), ("DEADLINE_EXCEEDED", False), ("DEADLINE_EXCEEDED", True))
     assert code_of(registers.get, b"k", timeout=1) == "DEADLINE_EXCEEDED"
     cluster.start(*cluster.nodes[1:])
     wait_until(lambda: answers(cluster.nodes[1]), 60, "it is back")
-    assert registers.set(b"k", b"w", timeout=20) in (0, 1)  # the first may have been done or not
+    assert registers.set(b"k", b"w", timeout=20) in ((0,) if outcome == ("DEADLINE_EXCEEDED", True) else (0, 1))
 
 
 # ---- garbage ----

@@ -90,8 +90,8 @@ static void print_advice(const Decree__V1__MembersReport *report,
         return;
     if (member_is(member, "unstarted") && takes_over_folder(report, member))
         printf(
-            "%s can be started now: with its old flags, on an empty folder. If they name no running member, "
-            "add its own options, such as --audit-log, to:\n  %s\n",
+            "%s can be started now: with its old flags, on an empty folder. If those flags list no running member, "
+            "use this command instead, and add the member's own options, such as --audit-log:\n  %s\n",
             name, member->start_command);
     else if (member_is(member, "unstarted"))
         print_unstarted(member);
