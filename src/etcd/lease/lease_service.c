@@ -26,15 +26,10 @@ static struct grant *grant_of(struct grpc_call *call)
     return (struct grant *)(void *)call->state;
 }
 
-static void grant_done(void *argument, int error, decree_slot slot, void *result)
+static void grant_done(struct grpc_call *call, const struct kv_result *outcome)
 {
-    struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
     struct byte_buffer *out;
 
-    (void)slot;
-    if (outcome == NULL)
-        return;
     out = kv_reply_begin(call, outcome->revision);
     number_write(out, 2, (uint64_t)grant_of(call)->id);
     number_write(out, 3, (uint64_t)grant_of(call)->seconds);
@@ -66,15 +61,6 @@ int lease_grant_call(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- LeaseRevoke ---- */
 
-static void revoke_done(void *argument, int error, decree_slot slot, void *result)
-{
-    const struct kv_result *outcome = kv_proposed(argument, error, result);
-
-    (void)slot;
-    if (outcome != NULL)
-        kv_reply(argument, outcome->revision);
-}
-
 int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__LeaseRevokeRequest *request = grpc_decode(
@@ -84,7 +70,7 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
     if (request == NULL)
         return 0;
     command.u.lease_revoke = request->id;
-    return kv_propose(call, &command, revoke_done);
+    return kv_propose(call, &command, NULL);
 }
 
 /* ---- LeaseTimeToLive ---- */
@@ -155,14 +141,11 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
 
 /* The store shows all that was decided when the call came. How much time is left only the leader
  * knows, so the lessor is asked. */
-static void time_to_live_done(void *argument, int error, decree_slot slot, void *result)
+static void time_to_live_done(struct grpc_call *call)
 {
-    struct grpc_call *call = argument;
     struct asked *asked;
 
-    (void)slot;
-    (void)result;
-    if (!kept_call_resume(call, error) || !question_is_permitted(call))
+    if (!question_is_permitted(call))
         return;
     asked = malloc(sizeof(*asked));
     if (asked == NULL) {
@@ -243,7 +226,7 @@ static void reply_leases(struct grpc_call *call, const struct listed *list, size
     grpc_reply_end(call);
 }
 
-struct listing {
+struct listing { /* in the state of the call */
     struct deferred_call deferred;
     struct listed *list; /* the permitted leases move to its front */
     size_t count, judged, permitted;
@@ -264,6 +247,7 @@ static enum etcd_error listing_judge_next(struct listing *listing)
 static enum deferred_state listing_step(struct deferred_call *deferred, bool stop)
 {
     struct listing *listing = list_owner(deferred, struct listing, deferred);
+    struct listed *list = listing->list; /* the call may be gone when it is resumed */
     enum etcd_error verdict = ETCD_OK;
 
     while (!stop && verdict == ETCD_OK && listing->judged < listing->count) {
@@ -272,38 +256,30 @@ static enum deferred_state listing_step(struct deferred_call *deferred, bool sto
             return DEFERRED_WORKS;
     }
     if (deferred_call_resume(deferred, stop) && rights_enforce(deferred->call, verdict))
-        reply_leases(deferred->call, listing->list, listing->permitted);
-    free(listing->list);
-    free(listing);
+        reply_leases(deferred->call, list, listing->permitted);
+    free(list);
     return DEFERRED_DONE;
 }
 
 /* Takes the list. */
 static void listing_begin(struct grpc_call *call, struct listed *list, size_t count)
 {
-    struct listing *listing = malloc(sizeof(*listing));
+    struct listing *listing = (struct listing *)(void *)call->state;
 
-    if (listing == NULL) {
-        free(list);
-        etcd_fail(call, ETCD_NO_MEMORY);
-        return;
-    }
+    _Static_assert(sizeof(*listing) <= GRPC_STATE_BYTES, "a call has room for it");
     *listing = (struct listing){
         .deferred = {.call = call, .step = listing_step}, .list = list, .count = count};
     grpc_keep(call);
     deferred_call_add(&listing->deferred);
 }
 
-static void leases_done(void *argument, int error, decree_slot slot, void *result)
+static void leases_done(struct grpc_call *call)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1}; /* as key and end: all keys */
-    struct grpc_call *call = argument;
     struct listed *list;
     size_t count;
 
-    (void)slot;
-    (void)result;
-    if (!rights_resume(call, error))
+    if (!rights_remain(call))
         return;
     list = list_leases(call, &count);
     if (list == NULL) {
@@ -477,7 +453,6 @@ static void keep_alive_late(struct lease_renewal *renewal)
 
 static void keep_alive_open(struct grpc_call *call)
 {
-    *lease_stream_of(call) = (struct lease_stream){0};
     list_init(&lease_stream_of(call)->under_way);
     list_init(&lease_stream_of(call)->answers);
 }
