@@ -191,10 +191,13 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
     }
 }
 
+/* A checkpoint without a sum may have hidden an error in the sum. Only a comparison shows whether it has. */
 static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
 {
     return node->tally.error == other->tally.error &&
-           (node->tally.other == other->tally.other || node->cluster->has_lacked_sum);
+           (node->tally.other == other->tally.other ||
+            (node->cluster->has_lacked_sum && engine_comparison(node->engine).agreed != 0 &&
+             engine_comparison(other->engine).agreed != 0));
 }
 
 bool sim_tally_settle(struct sim_cluster *cluster)
