@@ -29,9 +29,21 @@ static bool nobody_is_behind(struct sim_cluster *cluster)
     return true;
 }
 
-static void check_key(struct sim_cluster *cluster, unsigned id,
+/* No client need have seen the latest version. */
+static bool keeps_unseen_version(const struct register_clients *clients,
+                                 const struct engine *engine, struct decree_register_key key,
+                                 uint64_t highest)
+{
+    for (uint64_t version = highest + 1; version <= highest + clients->count; version++)
+        if (engine_register_keeps(engine, key, version))
+            return true;
+    return false;
+}
+
+static void check_key(const struct register_clients *clients, unsigned id,
                       const struct register_history *history)
 {
+    struct sim_cluster *cluster = clients->cluster;
     char name[16];
     struct decree_register_key key = {
         (const uint8_t *)name, (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
@@ -39,8 +51,9 @@ static void check_key(struct sim_cluster *cluster, unsigned id,
     uint64_t first = engine_register_first(engine, key);
 
     for (uint64_t version = first; version <= history->highest; version++) {
-        bool may_be_gone = version < history->highest &&
-                           (version < history->may_forget || history->deletes_open > 0);
+        bool may_be_gone = (version < history->may_forget || history->deletes_open > 0) &&
+                           (version < history->highest ||
+                            keeps_unseen_version(clients, engine, key, version));
 
         if (history->versions[version].token != 0 && !may_be_gone &&
             !engine_register_keeps(engine, key, version))
@@ -75,7 +88,7 @@ void register_convergence_await(struct register_clients *clients)
     }
     for (unsigned id = 1; id <= cluster->node_count && !world->stopped; id++)
         for (uint64_t key = 0; key < clients->key_count; key++)
-            check_key(cluster, id, &clients->histories[key]);
+            check_key(clients, id, &clients->histories[key]);
     if (cluster->verdict->failed)
         world_stop(world);
 }
