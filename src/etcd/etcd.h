@@ -41,7 +41,7 @@ struct etcd_options { /* copied; what they point to is borrowed until etcd_free(
     const struct logger *logger;    /* NULL: silent */
     uint32_t request_timeout_ms;    /* 0: 7000, etcd's with its default election timeout */
     uint32_t lease_seconds_min;     /* 0: 2, etcd's with its default election timeout */
-    uint32_t snapshot_timeout_ms;   /* 0: two minutes; see snapshot_pump.h */
+    uint32_t snapshot_timeout_ms;   /* 0: two minutes; see snapshot_service.h */
     uint32_t turn_steps_max;        /* see tasks_init() */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to be like this one, each after a space. NULL: none.
