@@ -141,6 +141,7 @@ if with_program
   subdir('src/machines/kv')
   subdir('src/client')
   subdir('src/etcd')
+  subdir('src/sim/etcd')
   subdir('src/server')
   subdir('web/ui')
   subdir('src/cmd')

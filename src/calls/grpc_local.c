@@ -359,12 +359,13 @@ static void local_report_messages(struct grpc_local *local)
     }
 }
 
+/* A caller that is not blocked has taken all messages. A blocked one makes no room, so the handler would only be refused
+ * again. */
 static void local_report_room(struct grpc_local *local)
 {
     struct grpc_call *call = &local->call;
 
-    if (!call->wants_writable || call->is_over || (local->blocked && local_unsent(local) == 0) ||
-        local_unsent(local) > call->server->options.stream_unsent_bytes_max / 2)
+    if (!call->wants_writable || call->is_over || local->blocked)
         return;
     call->wants_writable = false;
     if (call->method->stream->writable != NULL)

@@ -226,6 +226,8 @@ static int make_parts(struct etcd *etcd)
     progress_ms += (uint32_t)(etcd_random(&options->ports) % (progress_ms / 10 + 1));
     services->watch_hub = watch_hub_new(options->backend, &etcd->tasks,
                                         etcd_random(&options->ports), progress_ms);
+    if (services->watch_hub != NULL && options->watch_fragment_bytes > 0)
+        watch_hub_set_fragment_bytes(services->watch_hub, options->watch_fragment_bytes);
     services->lessor = lessor_new(options->backend, &etcd->tasks, etcd_random(&options->ports),
                                   services->request_timeout_ms);
     return services->watch_hub == NULL || services->lessor == NULL ? DECREE_NOMEM : error;

@@ -45,6 +45,7 @@ struct etcd_options { /* copied; what they point to is borrowed until etcd_free(
     uint32_t turn_steps_max;      /* see tasks_init() */
     size_t request_bytes_max; /* of a change; 0: 1.5 MiB, as etcd. A call may have half a MiB more */
     size_t txn_ops_max;       /* of a level of a txn; 0: 128, as etcd */
+    size_t watch_fragment_bytes; /* 0: 2 MiB, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to be like this one, each after a space. NULL: none.
      * If the text ends with a slash, the name of the new member completes that path. */

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'watch')
+etcd_rooms = include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store', 'watch')
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'learner_gate.c', 'memory_budget.c', 'spool.c',
@@ -23,6 +23,7 @@ etcd_lib = static_library('etcd',
   'registers/register_service.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/rights_table.c', 'rights/simple_token.c', 'rights/token_table.c',
+  'store/kv_backend.c', 'store/kv_quota.c', 'store/kv_stores.c',
   'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_places.c',
   'watch/watch_service.c', 'watch/watch_stats.c', 'watch/watch_stream.c', 'watch/watcher.c',
   descriptor_set_c,

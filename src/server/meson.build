@@ -3,7 +3,7 @@ server_rooms = include_directories('.', 'auth', 'lines', 'web')
 zlib_dep = dependency('zlib')
 server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep]
 server_lib = static_library('server',
-  'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'kv_backend.c', 'kv_quota.c', 'kv_stores.c', 'member_memory.c',
+  'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c', 'member_memory.c',
   'notify.c', 'request_inflate.c', 'serve.c', 'serve_folder.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'sha256.c',
   'snapshot_file.c', 'start_report.c', 'store_checks.c', 'system_ports.c',
   'auth/audit_log.c', 'auth/auth_workers.c', 'auth/jwt_keys.c', 'auth/jwt_signature.c', 'auth/jwt_token.c', 'auth/secret_file.c',

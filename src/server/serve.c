@@ -27,8 +27,8 @@
 #include "etcd_front.h"
 #include "failed_journal.h"
 #include "failpoint_port.h"
+#include "host_store.h"
 #include "kv_auth.h"
-#include "kv_backend.h"
 #include "line_server.h"
 #include "log_service.h"
 #include "machines.h"
@@ -54,11 +54,10 @@
 
 struct member {
     uv_loop_t loop;
-    struct task tidying; /* of the services; queued while compaction has left memory to be freed */
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
-    struct kv_backend backend;
+    struct host_store store;
     struct log_backend log_backend;
     struct machines machines;
     struct store_checks checks;
@@ -135,7 +134,7 @@ static void on_front_closed(void *context)
     member->front_is_closed = true;
     if (!member->stopping)
         return;
-    member->backend.host = NULL; /* completions must not ask a host that is being freed */
+    kv_backend_detach(&member->store.backend);
     log_backend_detach(&member->log_backend);
     if (member->host != NULL)
         host_close(member->host, on_member_node_closed, member);
@@ -220,8 +219,8 @@ static void on_member_roster(void *context)
 {
     struct member *member = context;
 
-    kv_backend_follow_roster(&member->backend);
-    if (member->backend.base.role == BACKEND_GONE)
+    kv_backend_follow_roster(&member->store.backend);
+    if (member->store.backend.base.role == BACKEND_GONE)
         member_close_front(member);
 }
 
@@ -239,38 +238,22 @@ static void on_member_fate(void *context, enum engine_fate fate, const char *tex
 
 /* ---- starting ---- */
 
-/* The state beside the store. */
-static uint64_t member_other_bytes(const struct member *member)
+/* The registers count for the quota. With the ordered log, they are the state beside the store. */
+static uint64_t member_upkeep(struct kv_backend *backend)
 {
+    struct member *member = list_owner(backend, struct member, store.backend);
     struct ordered_log_stats log;
 
+    backend->quota.register_bytes = backend->node.context != NULL ? host_kept_register_bytes(member->host) : 0;
     ordered_log_stats(member->log_backend.items, &log);
-    return log.memory_bytes + member->backend.quota.register_bytes;
-}
-
-static void member_tidy(struct task *task)
-{
-    struct member *member = list_owner(task, struct member, tidying);
-    struct etcd *etcd = etcd_front_services(member->front);
-    struct kv_stores *stores = &member->backend.stores;
-    uint64_t check_in_ms;
-    bool has_more;
-
-    etcd_follow(etcd);
-    kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
-    member->memory.other_bytes = member_other_bytes(member);
-    has_more = kv_backend_tidy(&member->backend);
-    has_more = store_checks_turn(&member->checks) || has_more;
-    check_in_ms = kv_stores_check_in_ms(stores);
-    if (has_more)
-        tasks_add(etcd_tasks(etcd), task);
-    else if (check_in_ms != 0)
-        tasks_add_in(etcd_tasks(etcd), task, check_in_ms);
+    member->memory.other_bytes = log.memory_bytes + backend->quota.register_bytes;
+    store_checks_turn(&member->checks);
+    return host_store_upkeep(&member->store, uv_now(&member->loop) * UINT64_C(1000000));
 }
 
 static void member_notice_auth(struct member *member)
 {
-    if (member->has_seen_auth || !kv_auth_is_enabled(member->backend.stores.kv))
+    if (member->has_seen_auth || !kv_auth_is_enabled(member->store.backend.stores.kv))
         return;
     member->has_seen_auth = true;
     serve_warn_of_plain_auth(member->options);
@@ -280,9 +263,7 @@ static void after_node_turn(void *context)
 {
     struct member *member = context;
 
-    kv_backend_follow_roster(&member->backend);
-    kv_backend_follow_registers(&member->backend);
-    member_tidy(&member->tidying);
+    kv_backend_after_turn(&member->store.backend);
     if (member_has_front(member))
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
@@ -304,8 +285,6 @@ static int init_loop(struct member *member, char *error_text)
     uv_signal_init(&member->loop, &member->hangup);
     member->hangup.data = member;
     uv_signal_start(&member->hangup, on_member_hangup, SIGHUP);
-    task_init(&member->tidying, member_tidy, NULL);
-    member->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     return 0;
 }
 
@@ -337,7 +316,7 @@ static struct kv_backend_rules member_rules(const struct serve_options *options)
 static bool member_has_published(void *context, const struct roster_member *joining)
 {
     struct member *member = context;
-    struct backend *backend = &member->backend.base;
+    struct backend *backend = &member->store.backend.base;
 
     return publisher_find(backend->ops->kv(backend), joining->public_id) != NULL;
 }
@@ -386,7 +365,7 @@ static int member_open_node(struct member *member, char *error_text)
         .listen_port = options->peers.list[0].port,
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
-        .checks = store_checks_init(&member->checks, &member->backend, &member->log_backend,
+        .checks = store_checks_init(&member->checks, &member->store, &member->log_backend,
                                     &options->checks),
         .prepare_quorum = options->prepare_quorum,
         .vote_quorum = options->vote_quorum,
@@ -408,7 +387,8 @@ static int member_open_node(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
-    kv_backend_attach(&member->backend, member->host, member_rules(options));
+    member->store.backend.upkeep = member_upkeep;
+host_store_attach(&member->store, member->host, etcd_front_services(member->front), member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
     return 0;
 }
@@ -423,7 +403,7 @@ static int member_listen(struct member *member, char *error_text)
     if (error != 0)
         return error;
     serve_client_urls(options, member->ports, urls);
-    error = kv_backend_set_client_urls(&member->backend, urls);
+    error = kv_backend_set_client_urls(&member->store.backend, urls);
     return sentence_explain(error_text, error);
 }
 
@@ -454,7 +434,7 @@ static int open_front(struct member *member, char *error_text)
                                   .connection_answer_bytes_max = (size_t)budget->connection_answers,
                                   .request_ms = options->request_ms};
     struct etcd_front_options front = {
-        .backend = &member->backend.base,
+        .backend = &member->store.backend.base,
         .logger = options->logger,
         .limits = &limits,
         .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
@@ -509,7 +489,7 @@ static int open_failpoints(struct member *member, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    member->backend.failpoints = member->failpoints;
+    member->store.failpoints = member->failpoints;
     log_warn(
         options->logger, "failpoints_on",
         "node=%s reason=\"every program on this host can stop this member, without a certificate or a login\"",
@@ -575,7 +555,7 @@ static int open_all(struct member *member, char *error_text)
         return error;
     error = etcd_serve(etcd_front_services(member->front),
                        cluster_spec_name(&member->options->cluster, member->options->self),
-                       member->backend.client_urls, member->backend.client_url_count);
+                       member->store.backend.client_urls, member->store.backend.client_url_count);
     return sentence_explain(error_text, error);
 }
 
@@ -621,12 +601,12 @@ static bool base_is_replaced(const char *data_dir)
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
-    int error = kv_backend_load_base(&member->backend, options->data_dir, error_text);
+    int error = host_store_load_base(&member->store, error_text);
 
     if (error == 0)
         log_info(options->logger, "restored", "node=%s data=%s revision=%" PRId64,
                  cluster_spec_name(&options->cluster, options->self), options->data_dir,
-                 kv_revision(member->backend.stores.kv));
+                 kv_revision(member->store.backend.stores.kv));
     return error;
 }
 
@@ -634,7 +614,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 {
     const struct serve_options *options = member->options;
     struct decree_machine store;
-    int error = kv_backend_init(&member->backend, options->data_dir, &member->memory);
+    int error = host_store_init(&member->store, options->data_dir, &member->memory);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -644,13 +624,13 @@ static int init_machines(struct member *member, bool restored, char *error_text)
         error = member_load_base(member, error_text);
     if (error != 0)
         return error;
-    kv_backend_set_quota(&member->backend, options->quota_bytes);
-    store = kv_backend_machine(&member->backend);
+    kv_backend_set_quota(&member->store.backend, options->quota_bytes);
+    store = kv_backend_machine(&member->store.backend);
     machines_init(&member->machines);
     machines_add(&member->machines, COMMAND_MACHINE_KV, &store);
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,
                              &member->machines);
-    member->log_backend.store = &member->backend.base;
+    member->log_backend.store = &member->store.backend.base;
     return sentence_explain(error_text, error);
 }
 
@@ -702,7 +682,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     if (member->front != NULL)
         etcd_front_free(member->front);
     failpoints_free(member->failpoints);
-    kv_backend_release(&member->backend);
+    kv_backend_release(&member->store.backend);
     log_backend_release(&member->log_backend);
     member_memory_release(&member->memory);
     serve_tls_release(&member->tls);

@@ -13,7 +13,7 @@
 static uint64_t checks_digest(void *context)
 {
     const struct store_checks *checks = context;
-    uint64_t digest = kv_digest(checks->store->stores.kv);
+    uint64_t digest = kv_digest(checks->store->backend.stores.kv);
 
     return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
 }
@@ -22,7 +22,7 @@ static uint64_t checks_digest(void *context)
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;
-    struct scrub_slice slice = kv_scrub(checks->store->stores.kv, checks->scrubs_log ? 0 : work);
+    struct scrub_slice slice = kv_scrub(checks->store->backend.stores.kv, checks->scrubs_log ? 0 : work);
     uint64_t done = slice.done;
 
     if (slice.rot != NULL || (slice.left != 0 && !checks->scrubs_log))
@@ -33,7 +33,7 @@ static struct scrub_slice checks_scrub(void *context, uint64_t work)
     return slice;
 }
 
-struct engine_checks store_checks_init(struct store_checks *checks, struct kv_backend *store,
+struct engine_checks store_checks_init(struct store_checks *checks, struct host_store *store,
                                        struct log_backend *log,
                                        const struct serve_check_options *options)
 {
@@ -74,8 +74,8 @@ static void checks_on_raised(void *argument, int error, decree_slot slot, void *
 /* As in etcd, the alarm names no member if no majority shows which one is wrong. */
 static void checks_raise_alarm(struct store_checks *checks)
 {
-    struct backend *backend = &checks->store->base;
-    const struct kv *kv = checks->store->stores.kv;
+    struct backend *backend = &checks->store->backend.base;
+    const struct kv *kv = checks->store->backend.stores.kv;
     struct command command = {.op = COMMAND_ALARM,
                               .caller = rights_server_caller(kv),
                               .u.alarm = {.type = ALARM_CORRUPT, .activate = true}};
@@ -92,7 +92,7 @@ static void checks_raise_alarm(struct store_checks *checks)
 
 static void checks_follow_compaction(struct store_checks *checks)
 {
-    int64_t compacted = kv_compacted(checks->store->stores.kv);
+    int64_t compacted = kv_compacted(checks->store->backend.stores.kv);
     struct engine *engine;
 
     if (compacted == checks->compacted || (engine = host_engine(checks->store->host)) == NULL)
@@ -101,13 +101,12 @@ static void checks_follow_compaction(struct store_checks *checks)
     engine_scrub_within(engine, checks->options.after_compaction_ms * MS_NS);
 }
 
-bool store_checks_turn(struct store_checks *checks)
+void store_checks_turn(struct store_checks *checks)
 {
-    if (checks->store == NULL || checks->store->host == NULL)
-        return false;
+    if (checks->store->backend.node.context == NULL)
+        return;
     if (host_is_disputed(checks->store->host))
         checks_raise_alarm(checks);
     if (checks->options.after_compaction_ms != 0)
         checks_follow_compaction(checks);
-    return kv_digest_prepare(checks->store->stores.kv);
 }

@@ -4,12 +4,12 @@
 #ifndef DECREE_SERVER_STORE_CHECKS_H
 #define DECREE_SERVER_STORE_CHECKS_H
 
-#include "kv_backend.h"
+#include "host_store.h"
 #include "log_backend.h"
 #include "serve_options.h"
 
 struct store_checks {
-    struct kv_backend *store;
+    struct host_store *store;
     struct log_backend *log;
     struct serve_check_options options;
     bool scrubs_log; /* the pass has left the store behind */
@@ -18,11 +18,11 @@ struct store_checks {
 };
 
 /* Both backends are borrowed. Returns the checks for the host's options. */
-struct engine_checks store_checks_init(struct store_checks *checks, struct kv_backend *store,
+struct engine_checks store_checks_init(struct store_checks *checks, struct host_store *store,
                                        struct log_backend *log,
                                        const struct serve_check_options *options);
 
-/* After a turn of the node. Returns true if there is more to do at once. */
-bool store_checks_turn(struct store_checks *checks);
+/* After a turn of the node. */
+void store_checks_turn(struct store_checks *checks);
 
 #endif

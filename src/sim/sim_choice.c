@@ -30,13 +30,13 @@ static unsigned choice_parse_option(struct sim_choice *choice, char *const *word
 {
     size_t size = strcspn(words[0], "=");
     char name[CHOICE_WORD_BYTES] = "";
+    bool *flag = strcmp(words[0], "--calm") == 0        ? &choice->calm
+                 : strcmp(words[0], "--registers") == 0 ? &choice->registers
+                 : strcmp(words[0], "--etcd") == 0      ? &choice->etcd
+                                                        : NULL;
 
-    if (strcmp(words[0], "--calm") == 0) {
-        choice->calm = true;
-        return 1;
-    }
-    if (strcmp(words[0], "--registers") == 0) {
-        choice->registers = true;
+    if (flag != NULL) {
+        *flag = true;
         return 1;
     }
     if (strncmp(words[0], "--", 2) != 0 || size >= sizeof(name))
@@ -78,7 +78,7 @@ void sim_choice_print(const struct sim_choice *choice, char text[SIM_CHOICE_TEXT
     const struct sim_knob *knobs = sim_knobs(&count);
     char value[CHOICE_WORD_BYTES];
 
-    (void)snprintf(text, SIM_CHOICE_TEXT_BYTES, "%s%s--seed %" PRIu64,
+    (void)snprintf(text, SIM_CHOICE_TEXT_BYTES, "%s%s%s--seed %" PRIu64, choice->etcd ? "--etcd " : "",
                    choice->registers ? "--registers " : "", choice->calm ? "--calm " : "",
                    choice->seed);
     if (choice->scenario != NULL)
@@ -108,10 +108,12 @@ const char *sim_choice_options(const struct sim_choice *choice, struct sim_optio
     const char *refusal;
     uint64_t roles = 0;
 
+    if (choice->etcd && (choice->registers || choice->scenario != NULL))
+        return "--etcd runs neither with --registers nor with a scenario";
     if (choice->calm || scenario != NULL)
-        sim_options_calm(options, choice->seed);
+        (choice->etcd ? sim_options_calm_etcd : sim_options_calm)(options, choice->seed);
     else
-        sim_options_draw(options, choice->seed);
+        (choice->etcd ? sim_options_draw_etcd : sim_options_draw)(options, choice->seed);
     if (!choice->calm && scenario == NULL)
         sim_options_draw_comparison(options);
     if (scenario != NULL) {

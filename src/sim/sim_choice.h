@@ -13,11 +13,11 @@ struct sim_choice {
     uint64_t seed;
     const char *scenario; /* borrowed; NULL: random faults */
     struct sim_overrides overrides;
-    bool calm, registers;
+    bool calm, registers, etcd;
 };
 
-/* Reads untrusted words, which NULL ends: --seed, --scenario, --calm, --registers and knobs. A value
- * is the next word, or follows "=". Returns NULL, or the first option that is wrong. */
+/* Reads untrusted words, which NULL ends: --seed, --scenario, --calm, --registers, --etcd and knobs. A
+ * value is the next word, or follows "=". Returns NULL, or the first option that is wrong. */
 const char *sim_choice_parse(struct sim_choice *choice, char *const *words);
 
 /* Writes those words, with spaces between them. */

@@ -21,6 +21,7 @@
 #define KNOB_NAME_MAX 32u
 #define KNOB_VALUE_MAX 1e18 /* sums of a few values fit into 64 bits */
 #define MS SIM_MILLISECOND
+#define ETCD_VALUE_BYTES_MIN 1024u /* for the largest txn of the clients */
 
 static const struct sim_knob knobs[] = {
 #define SIM_KNOB_ROW(name, unit, text) \
@@ -170,10 +171,10 @@ static uint64_t choose_fault(struct prng *prng, uint64_t low, uint64_t high)
     return on ? value : 0;
 }
 
-static void choose_cluster(struct sim_options *options, struct prng *prng)
+static void choose_cluster(struct sim_options *options, struct prng *prng, uint64_t heartbeat_min)
 {
     static const uint64_t sizes[] = {1, 3, 3, 3, 3, 4, 5, 5, 5, 7};
-    uint64_t unit = random_magnitude(prng, 10 * MS, 60 * MS);
+    uint64_t unit = random_magnitude(prng, heartbeat_min, 60 * MS);
 
     options->nodes = sizes[prng_below(prng, sizeof(sizes) / sizeof(sizes[0]))];
     if (options->nodes > 1 && prng_below(prng, 4) == 0) {
@@ -315,13 +316,13 @@ static void choose_differences(struct sim_options *options)
     options->late_founder = prng_below(&prng, 4) == 0 && options->wipe == 0;
 }
 
-void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
+static void choose_all(struct sim_options *ret_options, uint64_t seed, uint64_t heartbeat_min)
 {
     struct prng prng;
 
     sim_options_calm(ret_options, seed);
     prng_init(&prng, checksum("options", 7, seed));
-    choose_cluster(ret_options, &prng);
+    choose_cluster(ret_options, &prng, heartbeat_min);
     choose_limits(ret_options, &prng);
     choose_memory(ret_options, seed);
     choose_network(ret_options, &prng);
@@ -340,6 +341,68 @@ void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
     choose_differences(ret_options);
 }
 
+void sim_options_draw(struct sim_options *ret_options, uint64_t seed)
+{
+    choose_all(ret_options, seed, 10 * MS);
+}
+
+/* The clients of the services are the only load. */
+static void prefer_etcd(struct sim_options *options)
+{
+    options->etcd = true;
+    options->roster = 1;
+    options->register_clients = options->broadcast = 0;
+    options->operations = 400;
+    options->value_bytes = 2 * ETCD_VALUE_BYTES_MIN;
+    options->seconds = 5 * SIM_SECOND;
+    options->lease_time = 2 * SIM_SECOND;
+}
+
+void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
+{
+    sim_options_calm(ret_options, seed);
+    prefer_etcd(ret_options);
+    ret_options->clients = ret_options->watchers = ret_options->sessions = 2;
+}
+
+/* A seed is about leases, about watches, or about both. Leases count seconds, so some faults last that long, and
+ * heartbeats are rarer than in other runs. The journals are cut early, because few commands fill them. */
+void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
+{
+    static const uint64_t lease_seconds[] = {1, 1, 2, 2, 2, 3, 4, 6};
+    struct prng prng;
+    uint64_t subject;
+
+    choose_all(options, seed, 30 * MS);
+    prefer_etcd(options);
+    prng_init(&prng, checksum("etcd", 4, seed));
+    subject = prng_below(&prng, 5);
+    if (options->nodes > 3 && prng_below(&prng, 3) != 0) {
+        options->nodes = 3;
+        options->prepare_quorum = options->vote_quorum = 0;
+    }
+    options->timeout = options->election * random_between(&prng, 1, 3);
+    options->keys = random_magnitude(&prng, 2, 12);
+    options->reads = random_between(&prng, 100000, 500000);
+    options->clients = subject < 2 ? 1 : random_between(&prng, 2, 4);
+    options->watchers = subject < 2 ? subject : random_between(&prng, 1, 3);
+    options->sessions = subject < 3 ? random_between(&prng, 2, 4) : subject - 3;
+    options->lease_time = SIM_SECOND * lease_seconds[prng_below(&prng, subject < 3 ? 8 : 2)];
+    options->seconds = 3 * SIM_SECOND + options->lease_time;
+    options->compact = prng_below(&prng, 4) != 0 ? random_magnitude(&prng, 100 * MS, 2000 * MS) : 0;
+    options->users = prng_below(&prng, 3) == 0 ? random_magnitude(&prng, 100 * MS, 1000 * MS) : 0;
+    options->clock_jump = choose_fault(&prng, 200 * MS, 2000 * MS);
+    options->stop = choose_fault(&prng, 2 * options->election, 10 * options->election);
+    if (prng_below(&prng, 2) == 0) {
+        options->pause_time = random_magnitude(&prng, 250 * MS, options->lease_time);
+        options->partition_time = random_magnitude(&prng, 250 * MS, options->lease_time);
+    }
+    options->segment_bytes = 16 * 1024;
+    if (options->checkpoint_bytes != 0)
+        options->checkpoint_bytes = random_magnitude(&prng, 4096, 32 * 1024);
+    options->tail_bytes = 0;
+}
+
 static bool is_power_of_two(uint64_t number)
 {
     return number != 0 && (number & (number - 1)) == 0;
@@ -354,6 +417,25 @@ static bool quorums_fit(const struct sim_options *options)
     if (vote == 0)
         vote = options->nodes / 2 + 1;
     return prepare <= options->nodes && vote <= options->nodes && prepare + vote > options->nodes;
+}
+
+static const char *check_etcd(const struct sim_options *options)
+{
+    if (!options->etcd)
+        return (options->watchers | options->sessions | options->lease_time | options->compact |
+                options->users | options->clock_jump | options->stop) == 0
+                   ? NULL
+                   : "watchers, sessions, lease-time, compact, users, clock-jump and stop need --etcd";
+    if (options->roster == 0 || options->register_clients != 0 || options->broadcast != 0)
+        return "with --etcd, roster must be 1, and register-clients and broadcast 0";
+    if (options->watchers > SIM_CLIENTS_MAX || options->sessions > SIM_CLIENTS_MAX)
+        return "watchers and sessions must be at most 16";
+    if (options->keys < 2 || options->keys > 99 || options->value_bytes < ETCD_VALUE_BYTES_MIN)
+        return "with --etcd, keys must be 2 to 99, and value-bytes at least 1k";
+    if (options->lease_time < SIM_SECOND || options->lease_time > 60 * SIM_SECOND ||
+        options->clock_skew > RANDOM_MILLION / 2)
+        return "with --etcd, lease-time must be 1s to 1m, and clock-skew at most 50%";
+    return NULL;
 }
 
 const char *sim_options_check(const struct sim_options *options)
@@ -388,7 +470,7 @@ const char *sim_options_check(const struct sim_options *options)
     if (options->value_bytes > 1 << 20 || options->segment_bytes < 16384 ||
         options->segment_bytes > 1 << 28 || options->segment_bytes < 2 * options->value_bytes)
         return "value-bytes must be at most 1M, segment-bytes 16k to 256M and twice value-bytes";
-    return NULL;
+    return check_etcd(options);
 }
 
 static bool overridden(const struct sim_overrides *overrides, const char *name)

@@ -93,7 +93,14 @@
     X(vote_bytes_max, BYTES, "limit of n1's votes ahead of its state, half of n2's; 0: none")     \
     X(segment_bytes, BYTES, "size of the journal's segments")                                     \
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
-    X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")
+    X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")     \
+    X(watchers, COUNT, "number of clients that watch keys; with --etcd") \
+    X(sessions, COUNT, "number of clients with leases and locks; with --etcd") \
+    X(lease_time, DURATION, "longest time to live of a lease; with --etcd") \
+    X(compact, DURATION, "mean time between compactions; with --etcd") \
+    X(users, DURATION, "mean time between changes of users and roles; with --etcd") \
+    X(clock_jump, DURATION, "mean time between jumps of a wall clock; with --etcd") \
+    X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };
 
@@ -104,6 +111,7 @@ struct sim_options {
     uint64_t seed;
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
+    bool etcd;                           /* the run is one of sim_etcd.h */
     bool founders_have_quorums;          /* else fewer founders than nodes have majorities */
     bool without_catch_up;               /* see struct engine_members_config */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
@@ -137,6 +145,10 @@ void sim_options_calm(struct sim_options *ret_options, uint64_t seed);
 
 /* What this seed is about. */
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed);
+
+/* The same two for a run with etcd's services. */
+void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed);
+void sim_options_draw_etcd(struct sim_options *ret_options, uint64_t seed);
 
 /* Puts the overrides in, and then makes what follows from the knobs consistent with them. */
 void sim_options_override(struct sim_options *options, const struct sim_overrides *overrides);

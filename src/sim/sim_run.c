@@ -311,7 +311,7 @@ static void run_phases(struct sim_run *run)
     run_judge(run);
 }
 
-static void run_result(const struct sim_run *run, struct sim_result *ret_result)
+void sim_run_result(const struct sim_run *run, struct sim_result *ret_result)
 {
     *ret_result = (struct sim_result){
         .verdict = run->verdict,
@@ -359,7 +359,7 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
     assert(run != NULL);
     sim_run_open(run, options, trace);
     sim_run_play(run, scenario);
-    run_result(run, ret_result);
+    sim_run_result(run, ret_result);
     sim_trace_flush(trace);
     sim_run_close(run);
     free(run);

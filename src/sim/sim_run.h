@@ -62,6 +62,7 @@ void sim_run(const struct sim_options *options, const struct sim_scenario *scena
 /* The steps of sim_run(), for the lab and for scripts that need a second cluster. */
 void sim_run_open(struct sim_run *run, const struct sim_options *options, struct sim_trace *trace);
 void sim_run_play(struct sim_run *run, const struct sim_scenario *scenario);
+void sim_run_result(const struct sim_run *run, struct sim_result *ret_result);
 void sim_run_close(struct sim_run *run);
 
 /* For scripts: virtual time goes on. */

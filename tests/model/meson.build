@@ -8,7 +8,7 @@ endforeach
 model_trace_main = static_library('model_trace', 'trace.c', 'disks.c', 'events.c', include_directories: cmd_rooms,
   dependencies: sim_dep)
 model_trace = executable('trace', link_whole: model_trace_main, link_with: simulate_main, link_args: model_wraps,
-  dependencies: [sim_dep, jansson_dep, uv_dep])
+  dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
 
 model_python = import('python').find_installation()
 test('model-search', model_python, args: files('test_search.py'), suite: ['model', 'unsanitized'], timeout: 600)

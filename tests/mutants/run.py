@@ -17,7 +17,8 @@ import time
 
 from mutant_table import mutate, parse
 
-LIBRARIES = ["src/sim/libsim.a", "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
+LIBRARIES = ["src/sim/etcd/libsim_etcd.a", "src/etcd/libetcd.a", "src/machines/kv/libkv.a", "src/calls/libcalls.a",
+             "src/sim/libsim.a", "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
              "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
              "src/proto/libproto.a", "src/base/libbase.a"]
 SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]

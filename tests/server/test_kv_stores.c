@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "image.h"
-#include "kv_backend.h"
+#include "host_store.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
 
@@ -24,7 +24,7 @@
 
 struct member {
     struct member_memory memory;
-    struct kv_backend backend;
+    struct host_store store;
     struct decree_machine machine;
     decree_slot slot;
 };
@@ -54,13 +54,13 @@ static void open_member(struct member *member, const char *directory)
 
     memset(member, 0, sizeof(*member));
     assert_int_equal(member_memory_init(&member->memory, &limit, 0, directory, NULL), 0);
-    assert_int_equal(kv_backend_init(&member->backend, directory, &member->memory), 0);
-    member->machine = kv_backend_machine(&member->backend);
+    assert_int_equal(host_store_init(&member->store, directory, &member->memory), 0);
+    member->machine = kv_backend_machine(&member->store.backend);
 }
 
 static const struct kv *kv_of(struct member *member)
 {
-    return member->backend.base.ops->kv(&member->backend.base);
+    return member->store.backend.base.ops->kv(&member->store.backend.base);
 }
 
 static void apply(struct member *member, const struct command *command)
@@ -164,8 +164,8 @@ static int teardown(void **state)
 {
     struct fixture *fixture = *state;
 
-    kv_backend_release(&fixture->ahead.backend);
-    kv_backend_release(&fixture->behind.backend);
+    kv_backend_release(&fixture->ahead.store.backend);
+    kv_backend_release(&fixture->behind.store.backend);
     member_memory_release(&fixture->ahead.memory);
     member_memory_release(&fixture->behind.memory);
     rmdir(fixture->directory);
@@ -186,20 +186,19 @@ static void put_mib(struct member *member, unsigned mib, uint64_t now_ns)
     for (unsigned i = 0; i < 16 * mib; i++) {
         (void)member->machine.apply(member->machine.context, ++member->slot, data,
                                     (uint32_t)command_size(&command));
-        kv_stores_follow_load(&member->backend.stores, now_ns);
+        (void)host_store_upkeep(&member->store, now_ns);
     }
 }
 
 /* Works as a member does that has no requests. Returns the number of MiB in memory then. */
 static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
 {
-    struct kv_stores *stores = &member->backend.stores;
+    struct kv_stores *stores = &member->store.backend.stores;
     struct kv_stats stats;
 
-    kv_stores_follow_load(stores, now_ns);
     do
-        (void)kv_backend_tidy(&member->backend);
-    while (kv_stores_check_in_ms(stores) == 1);
+        (void)kv_backend_tidy(&member->store.backend);
+    while (host_store_upkeep(&member->store, now_ns) <= 1);
     kv_stats(stores->kv, &stats);
     return stats.memory_bytes >> 20;
 }
@@ -207,16 +206,16 @@ static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
 static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
 {
     struct member *member = &((struct fixture *)*state)->ahead;
-    struct kv_stores *stores = &member->backend.stores;
+    struct kv_stores *stores = &member->store.backend.stores;
 
-    stores->memory->budget.held = 27 << 20;
+    member->memory.budget.held = 27 << 20;
     put_mib(member, 22, 0);
     assert_true(slab_files_is_empty(stores->files));
-    assert_int_equal(kv_stores_check_in_ms(stores) * 1000000, BURST_CHECK_NS);
+    assert_int_equal(host_store_upkeep(&member->store, 0) * 1000000, BURST_CHECK_NS);
     put_mib(member, 15, 0);
     assert_in_range(tidy_until_idle(member, 0), 25, 26);
     assert_in_range(tidy_until_idle(member, BURST_CHECK_NS), 16, 18);
-    assert_int_equal(kv_stores_check_in_ms(stores), 0);
+    assert_int_equal(host_store_upkeep(&member->store, BURST_CHECK_NS), TASKS_NEVER);
 }
 
 /* ---- readers of the store before ---- */
@@ -234,16 +233,16 @@ static void a_hash_and_a_snapshot_go_on_with_the_old_store(void **state)
     copy_state(fixture);
     assert_true(hash_of(&fixture->behind) == hash_of(&fixture->ahead));
     for (unsigned i = 0; i < 100; i++)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     while (kv_hasher_step(hasher)) {}
     assert_true(kv_hasher_sum(hasher) == before);
     kv_hasher_free(hasher);
     while (snapshot_writer_measure(writer)) {}
     assert_true(snapshot_writer_left(writer) > 5000);
-    assert_non_null(fixture->behind.backend.stores.old);
+    assert_non_null(fixture->behind.store.backend.stores.old);
     snapshot_writer_free(writer);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     put(&fixture->behind, 2);
 }
 
@@ -256,8 +255,8 @@ static void a_state_that_is_being_saved_survives_a_load(void **state)
     put(&fixture->ahead, 1);
     copy_state(fixture);
     machine->save_end(machine->context, writer);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
 }
 
 /* ---- what is refused ---- */
@@ -275,9 +274,9 @@ static void the_present_store_stays_if_the_new_one_is_refused(void **state)
     bytes.data[bytes.size / 2] ^= 1;
     assert_int_equal(load(&fixture->behind, &bytes, true), DECREE_CORRUPT);
     assert_true(hash_of(&fixture->behind) == before);
-    assert_int_equal(fixture->behind.backend.base.store_changes, 0);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    assert_int_equal(fixture->behind.store.backend.base.store_changes, 0);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     free(bytes.data);
 }
 
@@ -319,7 +318,7 @@ static void open_watch(struct fixture *fixture)
                                           .range_end = {(const uint8_t *)"key0", 4}};
 
     uv_loop_init(&fixture->loop);
-    fixture->hub = watch_hub_new(&fixture->behind.backend.base);
+    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base);
     assert_non_null(fixture->hub);
     watch_hub_start(fixture->hub, &fixture->loop, 60000);
     watch_stream_open(&fixture->stream, fixture->hub, &sink);
@@ -345,7 +344,7 @@ static void close_watch(struct fixture *fixture)
 static void turn(struct fixture *fixture)
 {
     watch_hub_turn(fixture->hub);
-    (void)kv_backend_tidy(&fixture->behind.backend);
+    (void)kv_backend_tidy(&fixture->behind.store.backend);
     for (int i = 0; i < 5; i++)
         uv_run(&fixture->loop, UV_RUN_NOWAIT);
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 simulate_main = static_library('simulate_main', 'simulate.c', cmd_sim_sources, '../../src/cmd/options/go_values.c',
-  '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c', include_directories: cmd_rooms, dependencies: [sim_dep, jansson_dep, uv_dep])
-simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_dep, jansson_dep, uv_dep])
+  '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c', include_directories: cmd_rooms, dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
+simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
 
 foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'linearizability', 'run', 'world']
   test('sim-' + name, executable('test_sim_' + name, 'test_' + name + '.c', dependencies: [sim_dep, cmocka_dep]),
@@ -9,6 +9,8 @@ foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'lin
 endforeach
 test('sim-user', executable('test_sim_user', 'test_user.c', 'flawed_machine.c', dependencies: [sim_dep, cmocka_dep, thread_dep]),
   suite: 'sim', timeout: 180)
+test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checkers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
+  suite: 'sim', timeout: 60)
 
 # Of many runs only the first are repeated with the sanitizers.
 unsanitized = ['sim', 'unsanitized']
@@ -58,10 +60,13 @@ foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
     suite: unsanitized, timeout: 120)
 endforeach
 test('sim-svg', import('python').find_installation(), suite: unsanitized, timeout: 180, args: [files('test_svg.py'), simulate])
-simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_dep, jansson_dep, uv_dep],
+simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep],
   link_args: '-Wl,--wrap=sim_run')
 test('sim-soak', import('python').find_installation(), suite: unsanitized, timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
+
+test('sim-etcd-seeds-1..40', simulate, args: ['--etcd', '--seeds', '1..40'], suite: 'sim', timeout: 180)
+test('sim-etcd-seeds-41..500', simulate, args: ['--etcd', '--seeds', '41..500'], suite: unsanitized, timeout: 180)
 
 test('register-seeds-1..40', simulate, args: ['--registers', '--seeds', '1..40'], suite: 'sim', timeout: 180)
 foreach range : ['41..270', '271..500']

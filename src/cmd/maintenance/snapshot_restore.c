@@ -22,7 +22,7 @@
 #include "exit_status.h"
 #include "founders_file.h"
 #include "fs_util.h"
-#include "kv_stores.h"
+#include "host_store.h"
 #include "output_finish.h"
 #include "restore_arguments.h"
 #include "serve_settings.h"
@@ -256,7 +256,7 @@ static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
         *slash = '\0';
 }
 
-static int restore_with(struct restoring *restoring, const struct kv_stores *stores,
+static int restore_with(struct restoring *restoring, struct host_store *store,
                         int64_t *ret_revision)
 {
     struct kv_slab_file_port files;
@@ -265,7 +265,7 @@ static int restore_with(struct restoring *restoring, const struct kv_stores *sto
     struct kv *kv;
     int error;
 
-    kv_stores_options(stores, stores->files, &files, &options);
+    host_store_options(store, &files, &options);
     options.out_of_memory = out_of_memory;
     error = snapshot_file_load(restoring->file, &options, &kv, &summary, restoring->sentence);
     if (error != 0)
@@ -287,7 +287,7 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
 {
     const struct memory_limit *limit = &restoring->settings.options.memory_limit;
     struct member_memory memory;
-    struct kv_stores stores = {0};
+    struct host_store store = {0};
     char folder[FS_PATH_MAX];
     int error;
 
@@ -295,10 +295,10 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     member_memory_prepare_process(limit);
     error = member_memory_init(&memory, limit, 0, folder, NULL);
     if (error == 0)
-        error = kv_stores_init(&stores, folder, &memory);
+        error = host_store_init(&store, folder, &memory);
     if (error == 0)
-        error = restore_with(restoring, &stores, ret_revision);
-    kv_stores_release(&stores);
+        error = restore_with(restoring, &store, ret_revision);
+    kv_backend_release(&store.backend);
     member_memory_release(&memory);
     return error;
 }

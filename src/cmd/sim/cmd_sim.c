@@ -18,6 +18,7 @@
 #include "commands.h"
 #include "sentence.h"
 #include "sim_arguments.h"
+#include "sim_etcd.h"
 #include "sim_proto_wire.h"
 #include "soak.h"
 #include "soak_worker.h"
@@ -165,7 +166,7 @@ static void choose_options(const struct sim_arguments *arguments,
     }
     ret_options->wire_ops = &sim_proto_wire;
     sim_choice_print(&choice, replay_options);
-    opens_in_lab = ret_options->wire == 0;
+    opens_in_lab = ret_options->wire == 0 && !choice.etcd;
     if (arguments->json)
         (void)snprintf(fatal_json, sizeof(fatal_json),
                        "{\"ok\":false,\"seed\":%" PRIu64 "%s%.64s%s,\"checker\":\"", seed,
@@ -230,7 +231,10 @@ static bool run_one(const struct sim_arguments *arguments, const struct sim_scen
         trace.svg = &svg;
     running_arguments = arguments;
     running_svg = trace.svg;
-    sim_run(&options, scenario, &trace, &result);
+    if (options.etcd)
+        sim_etcd_run(&options, &trace, &result);
+    else
+        sim_run(&options, scenario, &trace, &result);
     running_svg = NULL;
     running_arguments = NULL;
     if (arguments->svg != NULL)

@@ -21,6 +21,7 @@ enum {
     OPTION_SCENARIO,
     OPTION_CALM,
     OPTION_REGISTERS,
+    OPTION_ETCD,
     OPTION_LIST,
     OPTION_TRACE,
     OPTION_SVG,
@@ -42,6 +43,8 @@ static const struct argp_option fixed_options[] = {
      "Put the load on the leaderless registers: all clients use them, and the log is idle. Their scenario is "
      "killed_in_turn",
      1},
+    {"etcd", OPTION_ETCD, 0, 0,
+     "Run the store and etcd's services on the nodes, with clients of keys, watches, leases, locks and users", 1},
     {"list", OPTION_LIST, 0, 0, "List the scenarios", 1},
     {"trace", OPTION_TRACE, "all", OPTION_ARG_OPTIONAL,
      "Print the events, with a column for each node; all includes heartbeats", 2},
@@ -75,6 +78,7 @@ static const char doc[] =
     "  decree sim --scenario chained --trace | less -S\n"
     "  decree sim --seed 7 --svg run.svg --from 1s --events 60\n"
     "  decree sim --calm --leader-loss 100% --clients 1 --svg run.svg --to 300ms\n"
+    "  decree sim --etcd --seeds 1..1000\n"
     "  decree sim --registers --seeds 1..500\n"
     "  decree sim --registers --scenario killed_in_turn";
 
@@ -190,7 +194,8 @@ static error_t sim_parse_option(int key, char *argument, struct argp_state *stat
         arguments->choice.calm = true;
         return 0;
     case OPTION_REGISTERS:
-        arguments->choice.registers = true;
+    case OPTION_ETCD:
+        *(key == OPTION_ETCD ? &arguments->choice.etcd : &arguments->choice.registers) = true;
         return 0;
     case ARGP_KEY_INIT:
         state->child_inputs[0] = arguments;

@@ -37,7 +37,7 @@ static const struct argp_option soak_options[] = {
     {"for", OPTION_FOR, "TIME", 0, "Soak for this time, such as 8h or 1h30m", 0},
     {"count", OPTION_COUNT, "N", 0, "Soak this number of seeds", 0},
     {"kind", OPTION_KIND, "LIST", 0,
-     "Kinds of runs in a soak, with commas: log, registers, wires, scenarios (default all; with knobs, no "
+     "Kinds of runs in a soak, with commas: log, registers, etcd, wires, scenarios (default all; with knobs, no "
      "scenarios)",
      0},
     {"jobs", OPTION_JOBS, "N", 0, "Processes of a soak (default: one for each core)", 0},
@@ -99,8 +99,8 @@ static void soak_complete_plan(struct sim_arguments *arguments, struct argp_stat
     if (arguments->detail != SIM_TRACE_NOTHING || arguments->svg != NULL ||
         arguments->replay != NULL)
         argp_error(state, "--trace, --svg and --replay show one run, and do not fit a soak");
-    if (plan->kinds != 0 && (arguments->choice.registers || arguments->choice.scenario != NULL))
-        argp_error(state, "--registers and --scenario select the kind; leave out --kind");
+    if (plan->kinds != 0 && (arguments->choice.registers || arguments->choice.etcd || arguments->choice.scenario != NULL))
+        argp_error(state, "--registers, --etcd and --scenario select the kind; leave out --kind");
     soak_choose_range(arguments, state);
     plan->choice = arguments->choice;
     if (plan->kinds == 0)
@@ -118,7 +118,7 @@ static bool soak_chooses_run(const struct sim_arguments *arguments)
 {
     const struct sim_choice *choice = &arguments->choice;
 
-    return arguments->has_seed || choice->registers || choice->scenario != NULL ||
+    return arguments->has_seed || choice->registers || choice->etcd || choice->scenario != NULL ||
            soak_has_knobs(choice);
 }
 
@@ -158,7 +158,7 @@ static error_t soak_parse_option(int key, char *argument, struct argp_state *sta
     case OPTION_KIND:
         plan->kinds = soak_kinds_parse(argument);
         if (plan->kinds == 0)
-            argp_error(state, "'%s' is not a list of log, registers, wires and scenarios",
+            argp_error(state, "'%s' is not a list of log, registers, etcd, wires and scenarios",
                        argument);
         return 0;
     case OPTION_JOBS:

@@ -7,14 +7,15 @@
 
 #include "prng.h"
 
-#define MAIN_KINDS (1u << SOAK_LOG | 1u << SOAK_REGISTERS)
+#define MAIN_KINDS (1u << SOAK_LOG | 1u << SOAK_REGISTERS | 1u << SOAK_ETCD)
 #define CHECKED_SEEDS 1000u
 
 const char *soak_kind_name(unsigned kind)
 {
     static const char *const names[SOAK_KINDS_END] = {[SOAK_LOG] = "log",
                                                       [SOAK_REGISTERS] = "registers",
-                                                      [SOAK_WIRES] = "wires",
+                                                      [SOAK_ETCD] = "etcd",
+[SOAK_WIRES] = "wires",
                                                       [SOAK_SCENARIOS] = "scenarios"};
 
     assert(kind >= SOAK_LOG && kind < SOAK_KINDS_END);
@@ -61,6 +62,8 @@ bool soak_has_knobs(const struct sim_choice *choice)
 
 unsigned soak_kinds_default(const struct sim_choice *choice)
 {
+    if (choice->etcd)
+        return 1u << SOAK_ETCD;
     if (choice->scenario != NULL)
         return 1u << SOAK_SCENARIOS;
     if (choice->registers)
@@ -112,6 +115,9 @@ struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, 
     case SOAK_LOG:
     case SOAK_REGISTERS:
         choice.registers = kind == SOAK_REGISTERS;
+        break;
+    case SOAK_ETCD:
+        choice.etcd = true;
         break;
     case SOAK_WIRES:
         choice.registers = prng_below(&prng, 2) == 0;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* soak_plan.h -- the runs of a soak: each seed of a range runs once in each selected kind.
  *
- * Scenarios and the other wires are several times slower. Beside the log or the registers, they run only
- * for the multiples of SOAK_RARE_STEP. The runs of a seed depend on nothing but the seed and the options,
+ * Scenarios and the other wires are several times slower. Beside the log, the registers or etcd, they run
+ * only for the multiples of SOAK_RARE_STEP. The runs of a seed depend on nothing but the seed and the options,
  * so a range that is continued in parts has the same runs.
  */
 #ifndef DECREE_CMD_SOAK_PLAN_H
@@ -16,7 +16,7 @@
 #define SOAK_SEED_MAX ((uint64_t)INT64_MAX - 1)
 #define SOAK_JOBS_MAX 480u /* with two descriptors each, below the usual limit */
 
-enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_WIRES, SOAK_SCENARIOS };
+enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_ETCD, SOAK_WIRES, SOAK_SCENARIOS };
 
 #define SOAK_KINDS_END (SOAK_SCENARIOS + 1u)
 

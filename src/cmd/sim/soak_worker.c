@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "sim_etcd.h"
 #include "sim_proto_wire.h"
 
 #define ERRORS_BYTES 4096u
@@ -57,7 +58,10 @@ static void worker_run(const struct soak_plan *plan, const struct worker_request
     options.wire_ops = &sim_proto_wire;
     sim_trace_init(&trace, stdout, SIM_TRACE_NOTHING, (unsigned)options.nodes);
     soak_limit_cpu(plan->cpu_limit_ns);
-    sim_run(&options, sim_choice_scenario(&choice), &trace, &result);
+    if (options.etcd)
+        sim_etcd_run(&options, &trace, &result);
+    else
+        sim_run(&options, sim_choice_scenario(&choice), &trace, &result);
     soak_limit_cpu(0);
     if (!result.verdict.failed)
         return;

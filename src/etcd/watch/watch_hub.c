@@ -46,7 +46,7 @@ static uint32_t append_events(struct watch_hub *hub, const struct watcher *watch
         struct kv_bytes event = watch_batch_event(batch, batch->hits[hit].event, watcher->prev_kv);
 
         if (watcher->fragment && count > 0 &&
-            spool->size + out->size + event.size >= FRAGMENT_BYTES)
+            spool->size + out->size + event.size >= hub->fragment_bytes)
             return hit;
         out->failed = out->failed || event.size == 0;
         byte_buffer_append(out, event.data, event.size);
@@ -148,10 +148,9 @@ static void write_head(struct watch_hub *hub)
     response_header_write(&hub->head, &header);
 }
 
-/* Sends some revisions, at least one, to the watchers that they concern. */
-static void serve_batch(struct watch_hub *hub, struct watch_group *group)
+/* Sends some revisions up to the last, at least one, to the watchers that they concern. */
+static void serve_batch(struct watch_hub *hub, struct watch_group *group, int64_t last)
 {
-    int64_t last = kv_settled(hub_kv(hub));
     int64_t large = kv_next_large(hub_kv(hub), group->next, last);
     struct watcher *watcher, *next;
 
@@ -195,7 +194,7 @@ void watch_hub_turn(struct watch_hub *hub)
     if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision)
         hub->synced.next = revision + 1;
     while (hub->synced.next <= revision && !hub_meets_large(hub, &hub->synced))
-        serve_batch(hub, &hub->synced);
+        serve_batch(hub, &hub->synced, revision);
 }
 
 /* ---- history to the watchers behind ---- */
@@ -238,6 +237,8 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
+/* Those behind never pass the synced watchers, which may wait at a large revision. The search through such a revision
+ * may have brought them level already. */
 static void read_history(struct watch_hub *hub)
 {
     if (hub->large.group == &hub->behind)
@@ -246,8 +247,9 @@ static void read_history(struct watch_hub *hub)
         hub_begin_sweep(hub);
     if (!list_alone(&hub->behind.members))
         skip_compacted(hub);
-    if (!list_alone(&hub->behind.members) && !hub_meets_large(hub, &hub->behind))
-        serve_batch(hub, &hub->behind);
+    if (!list_alone(&hub->behind.members) && hub->behind.next < hub->synced.next &&
+        !hub_meets_large(hub, &hub->behind))
+        serve_batch(hub, &hub->behind, hub_revision(hub));
     if (hub->behind.next == hub->synced.next)
         hub_promote(hub, &hub->behind);
 }
@@ -265,7 +267,8 @@ static void continue_history(struct task *task)
 
 /* ---- progress ---- */
 
-static void send_progress(struct watch_hub *hub, struct watcher *watcher)
+/* Returns false if the stream has no room. */
+static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
                                       .id = watcher->id};
@@ -276,6 +279,24 @@ static void send_progress(struct watch_hub *hub, struct watcher *watcher)
     watcher->had_events = false;
     if (error != 0 && error != DECREE_FULL)
         hub_fail_stream(watcher->stream, error);
+    return error != DECREE_FULL;
+}
+
+/* The first watcher that finds no room comes first the next time, so each gets its turn. */
+static void notify_stream(struct watch_stream *stream)
+{
+    struct list_link *unserved = NULL;
+
+    for (struct list_link *at = stream->watchers.next; at != &stream->watchers; at = at->next) {
+        struct watcher *watcher = list_owner(at, struct watcher, stream_link);
+
+        if (watcher->progress_notify && !send_progress(stream->hub, watcher) && unserved == NULL)
+            unserved = at;
+    }
+    if (unserved == NULL)
+        return;
+    list_remove(&stream->watchers);
+    list_append(unserved, &stream->watchers);
 }
 
 static void notify_progress(struct task *task)
@@ -284,16 +305,8 @@ static void notify_progress(struct task *task)
 
     tasks_add_in(hub->tasks, task, hub->progress_ms);
     watch_hub_turn(hub);
-    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
-        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
-
-        for (struct list_link *of = stream->watchers.next; of != &stream->watchers; of = of->next) {
-            struct watcher *watcher = list_owner(of, struct watcher, stream_link);
-
-            if (watcher->progress_notify)
-                send_progress(hub, watcher);
-        }
-    }
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next)
+        notify_stream(list_owner(at, struct watch_stream, hub_link));
 }
 
 /* ---- the hub ---- */
@@ -309,6 +322,7 @@ struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, ui
     hub->backend = backend;
     hub->tasks = tasks;
     hub->progress_ms = progress_ms;
+    hub->fragment_bytes = FRAGMENT_BYTES;
     task_init(&hub->history, continue_history, NULL);
     task_init(&hub->progress, notify_progress, NULL);
     tasks_add_in(tasks, &hub->progress, progress_ms);
@@ -317,6 +331,11 @@ struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, ui
     list_init(&hub->streams);
     hub_places_init(hub, seed);
     return hub;
+}
+
+void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes)
+{
+    hub->fragment_bytes = bytes;
 }
 
 void watch_hub_stop(struct watch_hub *hub)

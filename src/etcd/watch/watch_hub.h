@@ -62,6 +62,9 @@ struct watch_stream { /* the owner's memory */
 struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                                 uint32_t progress_ms);
 
+/* A response is split at about this size, if its watch allows fragments. The default is etcd's. */
+void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes);
+
 /* Sends new changes to the synced watches. To be called after a turn in which commands were
  * applied, and before the store is tidied, while the store still has what a compaction of that turn
  * covers. */

@@ -46,6 +46,7 @@ struct watch_hub {
     struct list_link streams; /* by hub_link */
     uint64_t store_changes;   /* of the backend, that the hub has seen */
     uint64_t rights_version;  /* at which the streams were last judged */
+    size_t fragment_bytes;
     struct watch_batch batch;
     struct byte_buffer out;  /* the response that is being written */
     struct byte_buffer head; /* the header of all responses of the batch, as bytes */

@@ -15,8 +15,6 @@
 #include "index_leaf.h"
 #include "watch_hub_inside.h"
 
-#define FRAGMENT_BYTES (1024u * 1024) /* about half of what a response may have */
-
 static const struct kv *large_kv(const struct watch_hub *hub)
 {
     return hub->backend->ops->kv(hub->backend);
@@ -168,7 +166,7 @@ static bool add_event(void *context, const struct kv_change *change)
 
     if (!has_key(watcher, change->pair.key) || !watcher_wants(watcher, change))
         return true;
-    if (watcher->fragment && hub->large.spool.size + hub->large.out.size >= FRAGMENT_BYTES) {
+    if (watcher->fragment && hub->large.event_count > 0 && hub->large.spool.size + hub->large.out.size >= hub->fragment_bytes / 2) {
         watch_response_fragment(&hub->large.out);
         if (!send_response(hub, watcher))
             return false;

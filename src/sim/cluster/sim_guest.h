@@ -18,6 +18,10 @@ struct sim_guest {
     /* A node starts, before its engine opens; it stops, after its engine has closed. */
     void (*start)(void *context, struct sim_node *node);
     void (*stop)(void *context, struct sim_node *node);
+    /* These two may be NULL. The node crashes, and its engine is still open; its engine has had a turn. The
+     * second returns the time of the node's clock at which the guest needs the next one. */
+    void (*halt)(void *context, struct sim_node *node);
+    uint64_t (*turn)(void *context, struct sim_node *node);
     /* Returns the machine for the engine, which must pass all calls on to sim_state_machine(). */
     struct decree_machine (*machine)(void *context, struct sim_node *node);
     /* A client begins an operation. Returns at most value_bytes, which stay until its outcome. */

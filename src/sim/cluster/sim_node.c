@@ -138,6 +138,8 @@ void sim_node_crash(struct sim_node *node, bool power_lost)
                    power_lost ? "POWER LOST" : "CRASH");
     cluster->crashes++;
     node->state = SIM_NODE_DOWN;
+    if (cluster->options->guest != NULL && cluster->options->guest->halt != NULL)
+        cluster->options->guest->halt(cluster->options->guest->context, node);
     sim_journal_kill(&node->journal);
     engine_close(node->engine);
     node->engine = NULL;

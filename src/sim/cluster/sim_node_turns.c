@@ -116,7 +116,8 @@ static void node_check_rest(struct sim_node *node, bool rests)
 static void node_turn(void *context, uint64_t life, void *memory)
 {
     struct sim_node *node = context;
-    uint64_t now_ns = node->cluster->world->now_ns, wake_ns;
+    const struct sim_guest *guest = node->cluster->options->guest;
+    uint64_t now_ns = node->cluster->world->now_ns, wake_ns, guest_ns = UINT64_MAX;
 
     (void)memory;
     if (life != node->life)
@@ -130,7 +131,10 @@ static void node_turn(void *context, uint64_t life, void *memory)
     node->turn_at_ns = UINT64_MAX;
     sim_node_set_now(node);
     engine_turn(node->engine);
+    if (guest != NULL && guest->turn != NULL)
+        guest_ns = guest->turn(guest->context, node);
     wake_ns = engine_wake_at(node->engine);
+    wake_ns = guest_ns < wake_ns ? guest_ns : wake_ns;
     node_check_rest(node, wake_ns > node_clock(node));
     if (wake_ns == UINT64_MAX)
         return;

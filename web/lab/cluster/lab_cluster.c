@@ -205,8 +205,8 @@ static bool seeded_options(struct lab *lab, const struct lab_setup *setup,
 {
     const char *wrong = sim_choice_parse(choice, setup->options);
 
-    if (wrong != NULL) {
-        lab_report_refused(lab, "sim-option", wrong);
+    if (wrong != NULL || choice->etcd) {
+        lab_report_refused(lab, "sim-option", wrong != NULL ? wrong : "--etcd");
         return false;
     }
     wrong = sim_choice_options(choice, options);

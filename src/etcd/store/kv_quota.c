@@ -5,7 +5,7 @@
 #include <assert.h>
 
 #include "kv_propose.h"
-#include "member_memory.h"
+#include "memory_budget.h"
 #include "rights.h"
 
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes)

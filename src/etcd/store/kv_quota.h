@@ -7,8 +7,8 @@
  * are the bytes of the changes that can still be read, so room is made by a compaction, of keys
  * that were deleted or overwritten, and nothing more; the alarm then rings until it is disarmed.
  */
-#ifndef DECREE_SERVER_KV_QUOTA_H
-#define DECREE_SERVER_KV_QUOTA_H
+#ifndef DECREE_ETCD_KV_QUOTA_H
+#define DECREE_ETCD_KV_QUOTA_H
 
 #include "backend.h"
 

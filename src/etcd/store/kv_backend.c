@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_backend.c -- passes proposals and reads to the engine directly: server and node share the
- * loop's thread.
+/* kv_backend.c -- passes proposals and reads to the engine directly: services and node share one
+ * thread.
  *
  * The node's turn, at the end of each iteration of the loop, sends what the services have asked for
  * before it. What they ask for later in the same iteration is sent by the next turn, which then
@@ -10,14 +10,11 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "host_metrics.h"
 #include "image.h"
-#include "snapshot_file.h"
-
-#define MS_NS UINT64_C(1000000)
+#include "kv_digest.h"
+#include "memory_budget.h"
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {
@@ -26,24 +23,19 @@ static struct kv_backend *kv_backend_of(struct backend *backend)
 
 static struct engine *backend_engine(struct backend *backend)
 {
-    struct host *host = kv_backend_of(backend)->host;
+    const struct kv_node_port *node = &kv_backend_of(backend)->node;
 
-    return host == NULL ? NULL : host_engine(host);
-}
-
-static uint64_t register_bytes(struct backend *backend)
-{
-    const struct host *host = kv_backend_of(backend)->host;
-
-    return host == NULL ? 0 : host_kept_register_bytes(host);
+    return node->context == NULL ? NULL : node->engine(node->context);
 }
 
 /* After FULL the caller asks again when the loop makes its next turn; none is made for that
  * alone. */
 static int note_full(struct backend *backend, int error)
 {
-    if (error == DECREE_FULL)
-        host_not_taken(kv_backend_of(backend)->host);
+    const struct kv_node_port *node = &kv_backend_of(backend)->node;
+
+    if (error == DECREE_FULL && node->not_taken != NULL)
+        node->not_taken(node->context);
     return error;
 }
 
@@ -97,73 +89,54 @@ static const struct kv_result *query(struct backend *base, const struct decree_v
 
 static uint64_t get_term(struct backend *backend)
 {
-    const struct host *host = kv_backend_of(backend)->host;
+    const struct kv_node_port *node = &kv_backend_of(backend)->node;
 
-    return host == NULL ? 0 : host_latest_status(host)->leader_ballot.round;
+    return node->context == NULL ? 0 : node->status->leader_ballot.round;
 }
 
-static uint64_t public_id(const struct kv_backend *backend, decree_node_id id)
+static const struct roster *get_roster(struct backend *backend)
 {
-    const struct roster_member *member = roster_find(host_roster(backend->host), id);
+    const struct kv_node_port *node = &kv_backend_of(backend)->node;
+
+    return node->context == NULL ? NULL : node->roster(node->context);
+}
+
+static uint64_t public_id(struct backend *backend, decree_node_id id)
+{
+    const struct roster_member *member = roster_find(get_roster(backend), id);
 
     return member == NULL ? 0 : member->public_id;
-}
-
-/* Returns NULL if all members are connected: then they are electing. */
-static const char *find_leaderless_reason(struct kv_backend *backend)
-{
-    char members[KV_BACKEND_REASON_BYTES - 64];
-
-    host_unconnected_members(backend->host, members, sizeof(members));
-    if (members[0] == '\0')
-        return NULL;
-    snprintf(backend->leaderless_reason, sizeof(backend->leaderless_reason),
-             "no connection to %s; a majority of the members must run", members);
-    return backend->leaderless_reason;
 }
 
 static void get_status(struct backend *base, struct backend_status *ret_status)
 {
     struct kv_backend *backend = kv_backend_of(base);
-    const struct decree_status *status;
+    const struct kv_node_port *node = &backend->node;
     struct kv_stats stats;
 
     *ret_status = (struct backend_status){0};
     kv_stats(backend->stores.kv, &stats);
-    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + register_bytes(base);
-    ret_status->storage_in_use_bytes = stats.record_bytes + register_bytes(base);
+    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + backend->quota.register_bytes;
+    ret_status->storage_in_use_bytes = stats.record_bytes + backend->quota.register_bytes;
     ret_status->storage_quota_bytes = backend->quota.bytes;
-    if (backend->host == NULL)
+    if (node->context == NULL)
         return;
-    host_disk_bytes(backend->host, &ret_status->journal_bytes, &ret_status->checkpoint_bytes);
-    status = host_latest_status(backend->host);
-    ret_status->leader_id = public_id(backend, status->leader);
+    ret_status->leader_id = public_id(base, node->status->leader);
     ret_status->expects_leader = ret_status->leader_id != 0 ||
-                                 uv_hrtime() < backend->electing_until_ns;
-    ret_status->term = status->leader_ballot.round;
-    ret_status->decided = status->decided;
-    ret_status->applied = status->decided; /* a turn applies all that it decides */
-    ret_status->trouble = host_trouble(backend->host);
-    if (host_catching_up(backend->host, backend->catching_up, sizeof(backend->catching_up)))
-        ret_status->catching_up = backend->catching_up;
-    if (ret_status->trouble == NULL)
-        ret_status->trouble = ret_status->catching_up;
-    if (status->leader == 0)
-        ret_status->leaderless_reason = find_leaderless_reason(backend);
-}
-
-static const struct roster *get_roster(struct backend *base)
-{
-    const struct kv_backend *backend = kv_backend_of(base);
-
-    return backend->host == NULL ? NULL : host_roster(backend->host);
+                                 tasks_now_ms(etcd_tasks(backend->etcd)) < backend->electing_until_ms;
+    ret_status->term = node->status->leader_ballot.round;
+    ret_status->decided = node->status->decided;
+    ret_status->applied = node->status->decided; /* a turn applies all that it decides */
+    if (node->describe != NULL)
+        node->describe(node->context, ret_status);
 }
 
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
 {
-    const struct host *host = kv_backend_of(backend)->host;
+    const struct kv_node_port *node = &kv_backend_of(backend)->node;
 
-    return host == NULL ? (struct engine_progress){.heard = false} : host_progress(host, member);
+    return node->context == NULL ? (struct engine_progress){.heard = false}
+                                 : node->progress(node->context, member);
 }
 
 static int change_members(struct backend *backend, struct roster_change *change,
@@ -200,15 +173,6 @@ static void hand_over(struct backend *base, uint64_t member_id)
         engine_hand_over(engine, member->id);
 }
 
-static bool get_metrics(struct backend *backend, struct host_metrics *ret_metrics)
-{
-    const struct host *host = kv_backend_of(backend)->host;
-
-    if (host != NULL)
-        host_metrics(host, ret_metrics);
-    return host != NULL;
-}
-
 static const struct backend_ops ops = {.propose = propose,
                                        .read = read_store,
                                        .kv = get_kv,
@@ -224,16 +188,6 @@ static const struct backend_ops ops = {.propose = propose,
                                        .room = room,
                                        .hand_over = hand_over};
 
-/* No turn tidies the store while the journal is replayed. No watch is open then, which would need the
- * changes that a compaction removes. */
-static void tidy_in_replay(struct kv_backend *backend)
-{
-    const struct member_memory *memory = backend->base.memory;
-
-    if (spill_heap_memory_bytes(memory->stores) > memory->budget.slabs)
-        while (!kv_is_tidy(backend->stores.kv) && kv_tidy(backend->stores.kv)) {}
-}
-
 /* If other members know the command, the comparison of the stores shows its effect. */
 static void note_skipped(struct kv_backend *backend, decree_slot slot)
 {
@@ -245,68 +199,28 @@ static void note_skipped(struct kv_backend *backend, decree_slot slot)
     backend->has_skipped = true;
 }
 
-/* The newest records are in memory, not in a mapped file. */
-static bool flip_value(void *context, const struct kv_change *change)
-{
-    (void)context;
-    if (change->pair.value.size > 0)
-        *(uint8_t *)(uintptr_t)change->pair.value.data ^= 1;
-    return false;
-}
-
-/* A command of one byte names only its machine. */
-static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uint32_t size)
-{
-    enum failpoint_harm harm = failpoints_take_harm(backend->failpoints);
-    int64_t next = kv_revision(backend->stores.kv) + 1;
-
-    kv_apply(backend->stores.kv, data, harm == FAILPOINT_SKIP ? 1 : size, &backend->result);
-    if (harm == FAILPOINT_FLIP && kv_revision(backend->stores.kv) < next)
-        failpoints_plan_harm(backend->failpoints, harm);
-    else if (harm == FAILPOINT_FLIP)
-        kv_changes(backend->stores.kv, next, next, flip_value, NULL);
-}
-
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
 
     assert(slot > 0);
-    if (backend->host == NULL)
-        tidy_in_replay(backend);
     backend->stores.applied_bytes += size;
-    if (backend->failpoints == NULL)
+    if (backend->apply == NULL)
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
-        apply_with_harm(backend, data, size);
+        backend->apply(backend, data, size);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }
 
-int kv_backend_init(struct kv_backend *backend, const char *data_dir, struct member_memory *memory)
+int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stores,
+                    struct member_memory *memory)
 {
-    *backend = (struct kv_backend){
-        .base = {.ops = &ops, .metrics = get_metrics, .role = BACKEND_VOTER, .memory = memory}};
+    *backend = (struct kv_backend){.base = {.ops = &ops, .role = BACKEND_VOTER, .memory = memory}};
     kv_backend_set_quota(backend, 0);
-    return kv_stores_init(&backend->stores, data_dir, memory);
-}
-
-int kv_backend_load_base(struct kv_backend *backend, const char *data_dir, char *error_text)
-{
-    struct kv_options options;
-    struct kv_slab_file_port files;
-    int error;
-
-    kv_stores_options(&backend->stores, backend->stores.files, &files, &options);
-    kv_free(backend->stores.kv);
-    backend->stores.kv = NULL;
-    error = snapshot_base_load(data_dir, &options, &backend->stores.kv, error_text);
-    if (error != 0)
-        return error;
-    kv_begin_cluster(backend->stores.kv, 0);
-    return 0;
+    return kv_stores_init(&backend->stores, stores, memory->logger);
 }
 
 void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes)
@@ -316,39 +230,72 @@ void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes)
 
 /* ---- the node ---- */
 
-void kv_backend_attach(struct kv_backend *backend, struct host *host, struct kv_backend_rules rules)
+bool kv_backend_tidy(struct kv_backend *backend)
 {
-    assert(backend->host == NULL);
-    backend->host = host;
+    bool has_more = kv_stores_free_some(&backend->stores);
+
+    return kv_tidy(backend->stores.kv) || has_more;
+}
+
+/* Watches come first, while the store still has all that a compaction of this turn covers. The quota is judged when
+ * all that can be freed is. */
+static void tidy_between_turns(struct task *task)
+{
+    struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);
+    uint64_t wait_ms = TASKS_NEVER;
+    bool has_more;
+
+    etcd_follow(backend->etcd);
+    has_more = kv_backend_tidy(backend);
+    if (backend->upkeep != NULL)
+        wait_ms = backend->upkeep(backend);
+    if (!has_more && backend->node.context != NULL)
+        kv_quota_check(&backend->quota);
+    if (kv_digest_prepare(backend->stores.kv) || has_more || wait_ms == 0)
+        tasks_add(etcd_tasks(backend->etcd), task);
+    else if (wait_ms != TASKS_NEVER)
+        tasks_add_in(etcd_tasks(backend->etcd), task, wait_ms);
+}
+
+void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,
+                       struct etcd *etcd, struct kv_backend_rules rules)
+{
+    assert(backend->node.context == NULL && node->context != NULL);
+    backend->node = *node;
+    backend->etcd = etcd;
     backend->rules = rules;
-    backend->era = host_roster(host)->era;
-    backend->base.cluster_id = host_roster(host)->public_id;
-    backend->base.member_id = public_id(backend, host_self(host));
+    backend->era = get_roster(&backend->base)->era;
+    backend->base.cluster_id = get_roster(&backend->base)->public_id;
+    backend->base.member_id = public_id(&backend->base, node->self);
+    task_init(&backend->tidying, tidy_between_turns, NULL);
+    backend->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     kv_backend_follow_roster(backend);
 }
 
 void kv_backend_follow_roster(struct kv_backend *backend)
 {
-    const struct roster *roster;
+    const struct roster *roster = get_roster(&backend->base);
     const struct roster_member *self;
     enum backend_role role;
 
-    if (backend->host == NULL)
+    if (roster == NULL)
         return;
-    roster = host_roster(backend->host);
-    self = roster_find(roster, host_self(backend->host));
+    self = roster_find(roster, backend->node.self);
     role = self == NULL ? BACKEND_GONE : backend_role_of(&backend->base, self);
     if (backend->base.role == BACKEND_IN_DOUBT && role != BACKEND_IN_DOUBT)
         backend->base.repairs++;
     backend->base.role = role;
     if (backend->era != roster->era)
-        backend->electing_until_ns = uv_hrtime() + backend->rules.election_ms * MS_NS;
+        backend->electing_until_ms = tasks_now_ms(etcd_tasks(backend->etcd)) + backend->rules.election_ms;
     backend->era = roster->era;
 }
 
-void kv_backend_follow_registers(struct kv_backend *backend)
+void kv_backend_after_turn(struct kv_backend *backend)
 {
-    backend->quota.register_bytes = register_bytes(&backend->base);
+    if (backend->etcd == NULL) /* the first turn is a part of the start */
+        return;
+    kv_backend_follow_roster(backend);
+    tidy_between_turns(&backend->tidying);
 }
 
 /* ---- saving and loading; see struct decree_machine ---- */
@@ -427,20 +374,6 @@ struct decree_machine kv_backend_machine(struct kv_backend *backend)
                                    .load_next = load_next,
                                    .load_end = load_end,
                                    .save_size = save_size};
-}
-
-bool kv_backend_tidy(struct kv_backend *backend)
-{
-    bool more = kv_stores_free_some(&backend->stores), is_untidy = kv_tidy(backend->stores.kv);
-    struct kv_stats stats;
-
-    kv_stats(backend->stores.kv, &stats);
-    member_memory_follow(backend->base.memory, &stats);
-    if (is_untidy)
-        return true;
-    if (backend->host != NULL)
-        kv_quota_check(&backend->quota);
-    return more;
 }
 
 int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)

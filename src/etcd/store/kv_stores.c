@@ -4,18 +4,10 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sysexits.h>
 
 #include <decree/error.h>
 
 #include "image.h"
-#include "random_seed.h"
-
-#define SLABS_IN_MEMORY 16u /* of 1 MiB at most */
-#define WRITING_CHECK_MS 1u
-#define RETRY_FILES_NS UINT64_C(5000000000)
-#define MS_NS UINT64_C(1000000)
 
 struct kv_old_store {
     struct kv_old_store *next;
@@ -29,70 +21,22 @@ struct kv_loading {
     struct kv_old_store *old; /* allocated before the store may need it */
 };
 
-static void out_of_memory(void *context, size_t size)
+static void close_files(const struct kv_stores *stores, struct slab_files *files)
 {
-    const struct member_memory *memory = context;
-
-    log_error(
-        memory->logger, "out_of_memory",
-        "bytes=%zu limit=%" PRIu64 " source=%s reason=\"neither memory nor the disk has room for "
-        "the store; the member must stop\" hint=\"raise the limit, or free space on the disk\"",
-        size, memory->limit.bytes, memory->limit.source);
-    _Exit(EX_OSERR);
+    if (files != NULL)
+        stores->port.close(files);
 }
 
-static void *resize_in_store(void *context, void *block, size_t size)
-{
-    const struct member_memory *memory = context;
-
-    return spill_heap_resize(memory->stores, block, size);
-}
-
-static int open_slab_files(const struct kv_stores *stores, struct slab_files **ret_files)
-{
-    const struct memory_budget *budget = &stores->memory->budget;
-
-    return slab_files_open(ret_files, stores->data_dir,
-                           (struct slab_files_limits){budget->cached, budget->recalled},
-                           stores->logger);
-}
-
-void kv_stores_options(const struct kv_stores *stores, struct slab_files *files,
-                       struct kv_slab_file_port *ret_files, struct kv_options *ret_options)
-{
-    *ret_files = (struct kv_slab_file_port){
-        .context = files,
-        .slabs_in_memory = SLABS_IN_MEMORY,
-        .write = slab_files_write,
-        .finish = slab_files_finish,
-        .unmap = slab_files_unmap,
-        .prefetch = slab_files_prefetch,
-        .bytes_max = stores->memory->budget.slabs,
-        .bytes_held = slab_files_held,
-        .prepare = slab_files_prepare,
-        .discard = slab_files_discard,
-    };
-    *ret_options = (struct kv_options){
-        .context = stores->memory,
-        .resize = resize_in_store,
-        .out_of_memory = out_of_memory,
-        .slab_files = ret_files,
-        .seed = random_seed(),
-    };
-}
-
-int kv_stores_init(struct kv_stores *stores, const char *data_dir, struct member_memory *memory)
+int kv_stores_init(struct kv_stores *stores, const struct kv_store_port *port,
+                   const struct logger *logger)
 {
     struct kv_slab_file_port files;
     struct kv_options options;
 
-    *stores = (struct kv_stores){
-        .data_dir = strdup(data_dir), .logger = memory->logger, .memory = memory};
-    if (stores->data_dir == NULL || open_slab_files(stores, &stores->files) != 0) {
-        kv_stores_release(stores);
+    *stores = (struct kv_stores){.port = *port, .logger = logger};
+    if (port->open(port->context, &files, &options) != 0)
         return DECREE_NOMEM;
-    }
-    kv_stores_options(stores, stores->files, &files, &options);
+    stores->files = files.context;
     stores->kv = kv_new(&options);
     if (stores->kv != NULL)
         return 0;
@@ -107,33 +51,12 @@ void kv_stores_release(struct kv_stores *stores)
 
         stores->old = old->next;
         kv_free(old->kv);
-        slab_files_close(old->files);
+        close_files(stores, old->files);
         free(old);
     }
     kv_free(stores->kv);
-    slab_files_close(stores->files);
-    free(stores->data_dir);
+    close_files(stores, stores->files);
     *stores = (struct kv_stores){0};
-}
-
-/* ---- bursts ---- */
-
-void kv_stores_follow_load(struct kv_stores *stores, uint64_t now_ns)
-{
-    bool is_burst = burst_goes_on(&stores->burst, stores->applied_bytes, now_ns);
-
-    slab_files_hold(stores->files, is_burst ? stores->memory->budget.held : 0);
-    if (stores->memory->is_full && now_ns - stores->retried_ns > RETRY_FILES_NS) {
-        stores->retried_ns = now_ns;
-        kv_retry_files(stores->kv);
-    }
-}
-
-uint64_t kv_stores_check_in_ms(struct kv_stores *stores)
-{
-    if (slab_files_is_writing(stores->files) && kv_moves_slabs(stores->kv))
-        return WRITING_CHECK_MS;
-    return stores->burst.goes_on ? BURST_CHECK_NS / MS_NS : 0;
 }
 
 /* ---- old stores ---- */
@@ -158,9 +81,9 @@ bool kv_stores_free_some(struct kv_stores *stores)
                 old->kv = NULL;
             return old->kv == NULL || !kv_free_waits(old->kv);
         }
-        if (old->kv == NULL && slab_files_is_empty(old->files)) {
+        if (old->kv == NULL && (old->files == NULL || stores->port.is_empty(old->files))) {
             *at = old->next;
-            slab_files_close(old->files);
+            close_files(stores, old->files);
             free(old);
         } else {
             at = &old->next;
@@ -171,10 +94,10 @@ bool kv_stores_free_some(struct kv_stores *stores)
 
 /* ---- loading ---- */
 
-static void loading_free(struct kv_loading *loading)
+static void loading_free(const struct kv_stores *stores, struct kv_loading *loading)
 {
     image_loader_free(loading->loader);
-    slab_files_close(loading->files);
+    close_files(stores, loading->files);
     free(loading->old);
     free(loading);
 }
@@ -188,13 +111,13 @@ struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
     if (loading == NULL)
         return NULL;
     loading->old = malloc(sizeof(*loading->old));
-    if (loading->old != NULL && open_slab_files(stores, &loading->files) == 0) {
-        kv_stores_options(stores, loading->files, &files, &options);
+    if (loading->old != NULL && stores->port.open(stores->port.context, &files, &options) == 0) {
+        loading->files = files.context;
         loading->loader = image_loader_new(&options);
     }
     if (loading->loader != NULL)
         return loading;
-    loading_free(loading);
+    loading_free(stores, loading);
     return NULL;
 }
 
@@ -251,6 +174,6 @@ int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading, boo
     }
     loading->old = NULL;
     loading->files = NULL;
-    loading_free(loading);
+    loading_free(stores, loading);
     return error;
 }

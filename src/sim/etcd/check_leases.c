@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: MIT */
+/* check_leases.c -- the checker "leases", and "rights" for their calls; see etcd_checks.h.
+ *
+ * NOT EARLY. An answer with a number of seconds is a promise. It counts from the moment at which the client sent its
+ * request, in the world's time, and is shortened only by the rate of the fastest clock. No expiry may precede it.
+ * Neither may a checkpoint allow that, because another leader could begin at any moment.
+ *
+ * NOT LATE. While the cluster is steady, a lease ends when the slowest clock has counted its time since its last
+ * renewal, or since the leader began. A lease of some seconds gets a checkpoint after half of that.
+ */
+#include "etcd_checks.h"
+
+#include <inttypes.h>
+
+#define MILLION UINT64_C(1000000)
+#define MS SIM_MILLISECOND
+#define ROUNDING_NS (3 * MS)  /* members count whole milliseconds */
+#define GRACE_MS 250          /* that a new leader adds to each lease */
+#define PROOF_NS (100 * MS)   /* so long a deposed leader may renew a lease that another has revoked */
+#define CHECKPOINTED_SECONDS 4 /* a shorter lease may end without a checkpoint */
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* The world's time in which the fastest clock counts so many milliseconds; and the slowest. */
+static uint64_t at_least_ns(const struct etcd_checks *checks, int64_t ms)
+{
+    return (uint64_t)ms * MS * 1000 / ((MILLION + checks->skew) / 1000 + 1);
+}
+
+static uint64_t at_most_ns(const struct etcd_checks *checks, int64_t ms)
+{
+    return (uint64_t)ms * MS * 1000 / ((MILLION - checks->skew) / 1000);
+}
+
+/* ---- not early ---- */
+
+static void check_promise(struct etcd_checks *checks, const struct model_lease *lease)
+{
+    const struct model_step *steps = checks->model.steps;
+
+    if (lease->is_expired && steps[lease->end_step].at_ns + ROUNDING_NS < lease->promised_ns)
+        etcd_checks_fail(checks, "leases",
+                         "lease %" PRId64 " expires in slot %" PRIu64 " at %" PRIu64
+                         " ms; expected that it lasts until %" PRIu64 " ms, as a client was promised",
+                         lease->id, steps[lease->end_step].slot, steps[lease->end_step].at_ns / MS,
+                         lease->promised_ns / MS);
+    if (lease->end_step == 0 && lease->remaining > 0 &&
+        checks->world->now_ns + at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) + ROUNDING_NS <
+            lease->promised_ns)
+        etcd_checks_fail(checks, "leases",
+                         "slot %" PRIu64 " leaves lease %" PRId64 " %" PRId64
+                         " s; expected that the next leader keeps it until %" PRIu64
+                         " ms, as a client was promised",
+                         steps[lease->checkpoint_step].slot, lease->id, lease->remaining,
+                         lease->promised_ns / MS);
+}
+
+/* Returns the number of leases that have had this id since a step, and the last of them. */
+static size_t find_since(const struct model *model, int64_t id, size_t step,
+                         struct model_lease **ret_lease)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < model->lease_count; i++) {
+        struct model_lease *lease = &model->leases[i];
+
+        if (lease->id == id && (lease->end_step == 0 || lease->end_step > step)) {
+            *ret_lease = lease;
+            count++;
+        }
+    }
+    return count;
+}
+
+static void promise(struct etcd_checks *checks, const struct check_call *call,
+                    struct model_lease *lease, int64_t seconds)
+{
+    lease->promised_ns = later(lease->promised_ns, call->sent_ns + at_least_ns(checks, 1000 * seconds));
+    check_promise(checks, lease);
+}
+
+void check_lease_granted(struct etcd_checks *checks, const struct check_call *call, int64_t id)
+{
+    struct model_lease *lease;
+
+    if (find_since(&checks->model, id, call->floor, &lease) == 1)
+        promise(checks, call, lease, lease->granted);
+}
+
+static void check_missing(struct etcd_checks *checks, const struct check_call *call, int64_t id)
+{
+    for (size_t step = call->floor; step <= checks->model.step; step++)
+        if (model_lease_at(&checks->model, id, step) == NULL)
+            return;
+    etcd_checks_fail(checks, "leases",
+                     "node %u finds no lease %" PRId64 "; expected the one that existed during the whole call",
+                     call->node, id);
+}
+
+static void check_may_renew(struct etcd_checks *checks, const struct check_call *call, int64_t id,
+                            size_t step)
+{
+    for (; step <= checks->model.step; step++)
+        if (model_judge_lease(&checks->model, step, call->caller, AUTH_WRITE, id) == KV_OK)
+            return;
+    etcd_checks_fail(checks, "rights", "node %u renews lease %" PRId64 " for %s; expected a refusal",
+                     call->node, id, model_user_name(call->caller.user));
+}
+
+void check_lease_renewed(struct etcd_checks *checks, const struct check_call *call, int64_t id,
+                         int64_t seconds)
+{
+    struct model_lease *lease;
+    size_t step = call->floor, count;
+
+    check_lease_touched(checks, id);
+    if (seconds == 0) {
+        check_missing(checks, call, id);
+        return;
+    }
+    while (step > 0 && checks->model.steps[step].at_ns + PROOF_NS > call->sent_ns)
+        step--;
+    check_may_renew(checks, call, id, step);
+    count = find_since(&checks->model, id, step, &lease);
+    if (count == 0 || (count == 1 && seconds != lease->granted))
+        etcd_checks_fail(checks, "leases",
+                         "node %u renews lease %" PRId64 " for %" PRId64 " s; expected %" PRId64 " s",
+                         call->node, id, seconds, count == 0 ? 0 : lease->granted);
+    else if (count == 1)
+        promise(checks, call, lease, seconds);
+}
+
+/* ---- not late ---- */
+
+void check_lease_touched(struct etcd_checks *checks, int64_t id)
+{
+    struct model_lease *lease = model_lease_at(&checks->model, id, checks->model.step);
+
+    if (lease != NULL)
+        lease->touched_ns = checks->world->now_ns;
+}
+
+/* The leader counts the lease's time from this moment at the latest. The cluster is steady. */
+static uint64_t counted_since_ns(const struct etcd_checks *checks, const struct model_lease *lease)
+{
+    const struct model *model = &checks->model;
+
+    return later(later(checks->steady_ns, lease->touched_ns),
+                 model->steps[later(lease->renewed_step, model->begun_step)].at_ns);
+}
+
+/* The lease is said to have so many whole seconds at this moment. */
+static void check_not_too_long(struct etcd_checks *checks, const struct model_lease *lease,
+                               uint64_t at_ns, int64_t left)
+{
+    if (left < lease->granted &&
+        (checks->steady_ns > at_ns ||
+         at_ns <= counted_since_ns(checks, lease) + checks->slack_ns +
+                      at_most_ns(checks, 1000 * (lease->granted - left) + GRACE_MS)))
+        return;
+    etcd_checks_fail(checks, "leases",
+                     "lease %" PRId64 " of %" PRId64 " s is said to have more than %" PRId64
+                     " s left; expected less",
+                     lease->id, lease->granted, left);
+}
+
+static void check_overdue(struct etcd_checks *checks, const struct model_lease *lease)
+{
+    uint64_t since_ns = counted_since_ns(checks, lease), now_ns = checks->world->now_ns;
+    uint64_t noted_ns = later(since_ns, checks->model.steps[lease->checkpoint_step].at_ns);
+    int64_t seconds = lease->remaining > 0 ? lease->remaining : lease->granted;
+
+    if (now_ns > since_ns + at_most_ns(checks, 1000 * lease->granted + GRACE_MS) + checks->slack_ns ||
+        now_ns > noted_ns + at_most_ns(checks, 1000 * seconds + GRACE_MS) + checks->slack_ns)
+        etcd_checks_fail(checks, "leases",
+                         "lease %" PRId64 " had %" PRId64 " s at %" PRIu64 " ms; expected that it has ended",
+                         lease->id, seconds, noted_ns / MS);
+    if (seconds >= CHECKPOINTED_SECONDS &&
+        now_ns > noted_ns + at_most_ns(checks, 500 * seconds + 1000 + GRACE_MS) + checks->slack_ns)
+        etcd_checks_fail(checks, "leases",
+                         "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
+                         " ms; expected a checkpoint after half of them",
+                         lease->id, seconds, noted_ns / MS);
+}
+
+size_t check_leases_end(struct etcd_checks *checks)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < checks->model.lease_count; i++) {
+        if (checks->model.leases[i].end_step != 0)
+            continue;
+        count++;
+        if (checks->steady_ns != UINT64_MAX)
+            check_overdue(checks, &checks->model.leases[i]);
+    }
+    return count;
+}
+
+void check_leases_step(struct etcd_checks *checks)
+{
+    const struct model *model = &checks->model;
+
+    for (size_t i = 0; i < model->lease_count; i++) {
+        const struct model_lease *lease = &model->leases[i];
+
+        if (lease->end_step == model->step || lease->checkpoint_step == model->step)
+            check_promise(checks, lease);
+        if (lease->checkpoint_step == model->step)
+            check_not_too_long(checks, lease, checks->world->now_ns, lease->remaining - 1);
+    }
+}
+
+/* ---- questions ---- */
+
+static const char *keys_of(struct model *model, int64_t id, size_t step)
+{
+    for (size_t key = 0; key < model->key_count; key++) {
+        const struct model_pair *pair = model_pair_at(model, key, model->steps[step].revision);
+
+        if (pair != NULL && pair->lease == id) {
+            text_add(&model->text, " ");
+            text_add(&model->text, pair->key);
+        }
+    }
+    return text_take(&model->text);
+}
+
+void check_lease_told(struct etcd_checks *checks, const struct check_call *call, int64_t id,
+                      int64_t left, int64_t granted, const char *keys)
+{
+    struct model *model = &checks->model;
+    const char *checker = "leases";
+
+    if (left < 0) {
+        check_missing(checks, call, id);
+        return;
+    }
+    for (size_t step = call->floor; step <= model->step; step++) {
+        struct model_lease *lease = model_lease_at(model, id, step);
+
+        if (lease == NULL || lease->granted != granted ||
+            (keys != NULL && strcmp(keys, keys_of(model, id, step)) != 0))
+            continue;
+        checker = "rights";
+        if (model_judge_lease(model, step, call->caller, AUTH_READ, keys != NULL ? id : 0) != KV_OK)
+            continue;
+        if (find_since(model, id, call->floor, &lease) > 1)
+            return;
+        check_not_too_long(checks, lease, call->sent_ns, left);
+        if (left > 0)
+            promise(checks, call, lease, left);
+        return;
+    }
+    etcd_checks_fail(checks, checker,
+                     "node %u shows %s lease %" PRId64 " of %" PRId64
+                     " s with the keys \"%s\"; expected a state during the call that the user may see",
+                     call->node, model_user_name(call->caller.user), id, granted,
+                     keys != NULL ? keys : "");
+}
+
+static bool is_listed(const int64_t *ids, size_t count, int64_t id)
+{
+    while (count > 0 && ids[count - 1] != id)
+        count--;
+    return count > 0;
+}
+
+/* A list may take several turns, so it need not be of one step. */
+void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
+                         const int64_t *ids, size_t count)
+{
+    struct model_lease *lease;
+
+    for (size_t i = 0; i < count; i++)
+        if (is_listed(ids, i, ids[i]) || find_since(&checks->model, ids[i], call->floor, &lease) == 0)
+            etcd_checks_fail(checks, "leases",
+                             "node %u lists lease %" PRId64 "; expected each that exists, once",
+                             call->node, ids[i]);
+    for (size_t i = 0; i < checks->model.lease_count; i++) {
+        lease = &checks->model.leases[i];
+        if (lease->end_step == 0 && !is_listed(ids, count, lease->id))
+            check_missing(checks, call, lease->id);
+    }
+}

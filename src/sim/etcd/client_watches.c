@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: MIT */
+/* client_watches.c -- watchers; see etcd_client.h.
+ *
+ * A watcher has several watches on one stream. It creates and cancels them, asks for progress, stops reading for a
+ * while, and moves to other members. There it creates each watch again, from the revision that it lacks.
+ */
+#include "etcd_client.h"
+
+#include <inttypes.h>
+
+#define WATCHES_MAX 5u
+#define STREAM_ID (-1) /* in the progress of a whole stream */
+
+enum watch_state { WATCH_FREE = 0, WATCH_WANTED, WATCH_ASKED, WATCH_OPEN, WATCH_CANCELLED };
+
+struct client_watch {
+    struct check_watch check;
+    enum watch_state state;
+    int64_t id;      /* while it is asked for: the client's choice, or 0 */
+    uint64_t number; /* of its request; the answers come in that order */
+};
+
+struct watching {
+    struct etcd_client client;
+    struct client_watch watches[WATCHES_MAX];
+    uint64_t requests;
+    uint64_t reads_left; /* messages that it takes before it stops reading */
+    bool is_blocked;     /* it has refused one */
+    int64_t rested;      /* the revision at which its watches were last found complete */
+};
+
+static bool is_open(const struct client_watch *watch)
+{
+    return watch->state >= WATCH_OPEN;
+}
+
+static struct client_watch *find_open(struct watching *watching, int64_t id)
+{
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (is_open(&watching->watches[i]) && watching->watches[i].id == id)
+            return &watching->watches[i];
+    return NULL;
+}
+
+/* ---- requests ---- */
+
+static void watch_draw(struct etcd_client *client, struct client_watch *watch)
+{
+    struct check_watch *check = &watch->check;
+    uint64_t start = prng_below(&client->prng, 8);
+
+    *watch = (struct client_watch){.state = WATCH_WANTED};
+    client_draw_range(client, &check->key, &check->end);
+    if (check->end[0] != '\0' && client_one_in(client, 4))
+        check->key = "a";
+    check->no_put = client_one_in(client, 8);
+    check->no_delete = client_one_in(client, 8);
+    check->prev_kv = client_one_in(client, 2);
+    check->progress_notify = client_one_in(client, 2);
+    check->fragment = client_one_in(client, 3);
+    if (start == 0)
+        check->next = model_now(client_model(client))->revision + (int64_t)random_magnitude(&client->prng, 1, 20);
+    else if (start < 6)
+        check->next = client_draw_revision(client);
+}
+
+static void watch_create(struct watching *watching, struct client_watch *watch)
+{
+    struct etcd_client *client = &watching->client;
+    struct byte_buffer *out = &client->clients->out;
+    struct check_watch *check = &watch->check;
+
+    watch->state = WATCH_ASKED;
+    watch->number = ++watching->requests;
+    watch->id = client_one_in(client, 4) ? (int64_t)random_between(&client->prng, 1, WATCHES_MAX) : 0;
+    check->call = client_describe(client, client->node, NULL, true);
+    pb_range(out, 1, check->key, check->end);
+    pb_number(out, 3, check->next);
+    pb_number(out, 4, check->progress_notify);
+    if (check->no_put)
+        byte_buffer_append(out, (const uint8_t[]){5 * 8, 0}, 2);
+    pb_number(out, 5, check->no_delete);
+    pb_number(out, 6, check->prev_kv);
+    pb_number(out, 7, watch->id);
+    pb_number(out, 8, check->fragment);
+    pb_wrap(out, 1, 0);
+    client_trace(client, client->node, "watch %s..%s from %" PRId64, check->key, check->end, check->next);
+    client_send(client);
+}
+
+static void watch_cancel(struct etcd_client *client, struct client_watch *watch)
+{
+    watch->state = WATCH_CANCELLED;
+    pb_number(&client->clients->out, 1, watch->id);
+    pb_wrap(&client->clients->out, 2, 0);
+    client_trace(client, client->node, "cancel w%" PRId64, watch->id);
+    client_send(client);
+}
+
+static void ask_for_progress(struct etcd_client *client)
+{
+    pb_wrap(&client->clients->out, 3, 0);
+    client_trace(client, client->node, "progress?");
+    client_send(client);
+}
+
+static void watcher_read(struct watching *watching, uint64_t count)
+{
+    struct etcd_client *client = &watching->client;
+
+    watching->reads_left = count;
+    if (!watching->is_blocked || count == 0)
+        return;
+    watching->is_blocked = false;
+    grpc_local_writable(client->stream);
+    etcd_member_wake(&client->clients->members->all[client->node]);
+}
+
+static void watcher_change(struct watching *watching)
+{
+    struct etcd_client *client = &watching->client;
+    struct client_watch *watch = &watching->watches[prng_below(&client->prng, WATCHES_MAX)];
+    uint64_t choice = prng_below(&client->prng, 16);
+
+    if (watching->reads_left == 0 && choice < 5)
+        watcher_read(watching, choice < 3 ? UINT64_MAX : random_magnitude(&client->prng, 1, 8));
+    else if (choice == 5)
+        watcher_read(watching, prng_below(&client->prng, 3));
+    if (client_one_in(client, 4))
+        ask_for_progress(client);
+    if (watch->state == WATCH_FREE)
+        watch_draw(client, watch);
+    else if (watch->state == WATCH_OPEN && client_one_in(client, 6))
+        watch_cancel(client, watch);
+}
+
+/* In the quiet phases a watch of a future revision is cancelled, because it holds back the progress of its stream. */
+static void watcher_finish(struct watching *watching)
+{
+    struct etcd_client *client = &watching->client;
+
+    watcher_read(watching, UINT64_MAX);
+    if (client->clients->phase != ETCD_PHASE_PROGRESS)
+        return;
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (watching->watches[i].state == WATCH_OPEN &&
+            watching->watches[i].check.next > model_now(client_model(client))->revision + 1)
+            watch_cancel(client, &watching->watches[i]);
+    ask_for_progress(client);
+}
+
+static uint64_t watcher_act(struct etcd_client *client)
+{
+    struct watching *watching = (struct watching *)client;
+    const struct sim_options *options = client->clients->options;
+    bool works = client->clients->phase == ETCD_PHASE_WORK;
+
+    if (works && client_one_in(client, 24)) {
+        client_close(client);
+        client_move(client);
+    }
+    if (client_member(client) == NULL)
+        return 2 * options->heartbeat;
+    if (client->stream == NULL) {
+        client_open(client, "/etcdserverpb.Watch/Watch", NULL);
+        watching->reads_left = UINT64_MAX;
+    }
+    if (works)
+        watcher_change(watching);
+    else
+        watcher_finish(watching);
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (watching->watches[i].state == WATCH_WANTED)
+            watch_create(watching, &watching->watches[i]);
+    return works ? client_pause(client, 2 * options->heartbeat) : options->election;
+}
+
+/* ---- responses ---- */
+
+static void watcher_fail(const struct etcd_client *client, const Etcdserverpb__WatchResponse *response,
+                         const char *expected)
+{
+    etcd_checks_fail(client->clients->checks, "watches",
+                     "node %u sends a response for watch %" PRId64 "%s%s %s; expected %s",
+                     client->stream_call.node, response->watch_id, response->created ? ", created" : "",
+                     response->canceled ? ", cancelled" : "", response->cancel_reason, expected);
+}
+
+static void on_created(struct watching *watching, const Etcdserverpb__WatchResponse *response)
+{
+    struct etcd_client *client = &watching->client;
+    struct client_watch *watch = NULL;
+
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (watching->watches[i].state == WATCH_ASKED &&
+            (watch == NULL || watching->watches[i].number < watch->number))
+            watch = &watching->watches[i];
+    if (watch == NULL) {
+        watcher_fail(client, response, "a request for it");
+    } else if (response->canceled && client_is_refused(client, response->cancel_reason)) {
+        watch->state = client->needs_login && client_one_in(client, 2) ? WATCH_WANTED : WATCH_FREE;
+    } else if (watch->id != 0 && find_open(watching, watch->id) != NULL && response->canceled) {
+        watch->state = WATCH_WANTED;
+    } else if (response->canceled || find_open(watching, response->watch_id) != NULL ||
+               (watch->id != 0 && watch->id != response->watch_id)) {
+        watcher_fail(client, response, "a watch with a free id, which the client may choose");
+    } else {
+        watch->state = WATCH_OPEN;
+        watch->id = response->watch_id;
+        watching->rested = 0;
+        check_watch_created(client->clients->checks, &watch->check, response->header->revision);
+    }
+}
+
+static void on_events(struct etcd_client *client, struct client_watch *watch,
+                      const Etcdserverpb__WatchResponse *response)
+{
+    struct model_heap *heap = &client->clients->scratch;
+    struct check_event *events = model_new(heap, response->n_events * sizeof(*events));
+
+    for (size_t i = 0; i < response->n_events; i++) {
+        const Mvccpb__Event *event = response->events[i];
+
+        events[i] = (struct check_event){pb_pair(heap, event->kv), pb_pair(heap, event->prev_kv)};
+        if (event->kv == NULL || (event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE) != (event->kv->version == 0)) {
+            watcher_fail(client, response, "events whose type fits their pair");
+            return;
+        }
+    }
+    check_watch_events(client->clients->checks, &watch->check, response->header->revision, events,
+                       response->n_events, response->fragment);
+}
+
+static void on_response(struct watching *watching, const Etcdserverpb__WatchResponse *response)
+{
+    struct etcd_client *client = &watching->client;
+    struct etcd_checks *checks = client->clients->checks;
+    struct client_watch *watch = find_open(watching, response->watch_id);
+
+    if (response->created) {
+        on_created(watching, response);
+    } else if (response->watch_id == STREAM_ID) {
+        for (unsigned i = 0; i < WATCHES_MAX; i++)
+            if (is_open(&watching->watches[i]))
+                check_watch_progress(checks, &watching->watches[i].check, response->header->revision);
+    } else if (watch == NULL) {
+        watcher_fail(client, response, "a watch with this id");
+    } else if (response->compact_revision != 0 && response->canceled) {
+        check_watch_compacted(checks, &watch->check, response->compact_revision);
+        watch->state = WATCH_FREE;
+    } else if (response->n_events > 0) {
+        on_events(client, watch, response);
+    } else if (response->canceled ? watch->state != WATCH_CANCELLED : !watch->check.progress_notify) {
+        watcher_fail(client, response, "that the client has asked for it");
+    } else if (response->canceled) {
+        watch->state = WATCH_FREE;
+    } else {
+        check_watch_progress(checks, &watch->check, response->header->revision);
+    }
+}
+
+static bool watcher_receive(struct etcd_client *client, const uint8_t *message, size_t size)
+{
+    struct watching *watching = (struct watching *)client;
+    const Etcdserverpb__WatchResponse *response;
+
+    watching->is_blocked = watching->reads_left == 0;
+    if (watching->is_blocked)
+        return false;
+    watching->reads_left--;
+    response = client_read(client, &etcdserverpb__watch_response__descriptor, message, size);
+    if (response != NULL && response->header == NULL)
+        watcher_fail(client, response, "a header");
+    if (response == NULL || response->header == NULL)
+        return true;
+    client_trace(client, client->stream_call.node, "w%" PRId64 "%s%s %zu events @%" PRId64,
+                 response->watch_id, response->created ? " created" : "",
+                 response->canceled ? " cancelled" : "", response->n_events, response->header->revision);
+    on_response(watching, response);
+    return true;
+}
+
+static void watcher_closed(struct etcd_client *client)
+{
+    struct watching *watching = (struct watching *)client;
+
+    watching->is_blocked = false;
+    for (unsigned i = 0; i < WATCHES_MAX; i++) {
+        enum watch_state *state = &watching->watches[i].state;
+
+        *state = *state == WATCH_FREE || *state == WATCH_CANCELLED ? WATCH_FREE : WATCH_WANTED;
+    }
+}
+
+static void watcher_rests(struct etcd_client *client, int64_t revision)
+{
+    struct watching *watching = (struct watching *)client;
+
+    if (watching->is_blocked || watching->rested == revision)
+        return;
+    watching->rested = revision;
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (is_open(&watching->watches[i]))
+            check_watch_complete(client->clients->checks, &watching->watches[i].check, revision);
+}
+
+/* A watch reaches the last revision by itself if it has asked for notifications, and else when the client asks. */
+static bool watcher_waits(const struct etcd_client *client)
+{
+    const struct watching *watching = (const struct watching *)client;
+
+    for (unsigned i = 0; i < WATCHES_MAX; i++) {
+        const struct client_watch *watch = &watching->watches[i];
+
+        if (watch->state != WATCH_FREE &&
+            (watch->state != WATCH_OPEN ||
+             (watch->check.next <= model_now(client_model(client))->revision &&
+              (watch->check.progress_notify || client->clients->phase == ETCD_PHASE_PROGRESS))))
+            return true;
+    }
+    return watching->is_blocked;
+}
+
+const struct etcd_role etcd_watcher = {.size = sizeof(struct watching),
+                                       .act = watcher_act,
+                                       .receive = watcher_receive,
+                                       .closed = watcher_closed,
+                                       .rests = watcher_rests,
+                                       .waits = watcher_waits};

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_checks.c -- what the checkers of etcd_checks.h share. */
+#include "etcd_checks.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct verdict *verdict)
+{
+    *checks = (struct etcd_checks){.world = world, .verdict = verdict, .steady_ns = UINT64_MAX};
+    model_init(&checks->model);
+}
+
+void etcd_checks_release(struct etcd_checks *checks)
+{
+    model_release(&checks->model);
+    free(checks->writes);
+    free(checks->held);
+    free(checks->sums);
+}
+
+void etcd_checks_fail(struct etcd_checks *checks, const char *checker, const char *format, ...)
+{
+    char text[VERDICT_TEXT_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    verdict_fail(checks->verdict, checker, checks->world->now_ns, "%s", text);
+    world_stop(checks->world);
+}
+
+void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, const uint8_t *data, size_t size)
+{
+    assert(slot > model_now(&checks->model)->slot);
+    if (!model_apply(&checks->model, slot, checks->world->now_ns, data, size)) {
+        etcd_checks_fail(checks, "txns", "slot %" PRIu64 " does not decode; expected a command",
+                         slot);
+        return;
+    }
+    check_txns_step(checks);
+    check_leases_step(checks);
+    check_locks_step(checks);
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_client.h -- a simulated client of etcd's services: its member, its login, one call and one stream.
+ *
+ *     client_keys.c      writers: puts, deletes, ranges, txns; the administrator: users, compactions, the lead
+ *     client_leases.c    sessions, which grant leases and take locks; keepers, which renew their leases
+ *     client_watches.c   watchers
+ *
+ * A client acts, and then waits for the answer or rests. It repeats no write. Clients look at the model to choose
+ * requests that hit something, such as the very revision of a compaction.
+ */
+#ifndef DECREE_SIM_ETCD_CLIENT_H
+#define DECREE_SIM_ETCD_CLIENT_H
+
+#include "etcd_members.h"
+#include "etcd_wire.h"
+#include "random_range.h"
+
+#define ETCD_CLIENTS_MAX (4 * SIM_CLIENTS_MAX + 1)
+#define ETCD_TOKEN_BYTES 128u
+
+enum etcd_phase {
+    ETCD_PHASE_WORK = 1,
+    ETCD_PHASE_QUIET,   /* nothing new begins; watchers stay and read */
+    ETCD_PHASE_PROGRESS /* likewise, and watchers ask for progress */
+};
+
+struct etcd_client;
+
+struct etcd_clients {
+    struct etcd_members *members;
+    struct etcd_checks *checks;
+    const struct sim_options *options;
+    enum etcd_phase phase;
+    unsigned nodes; /* the set that clients try */
+    struct etcd_client *all[ETCD_CLIENTS_MAX];
+    unsigned count;
+    struct byte_buffer out, text; /* the next request; a result */
+    struct model_heap scratch;    /* of the response that is being read */
+    uint64_t values;              /* made so far */
+    int64_t leases;               /* the last id */
+    uint64_t calls, answers;
+};
+
+struct etcd_role {
+    size_t size; /* of its struct, which begins with the client */
+    /* Begins a call, or returns the time until it acts again. */
+    uint64_t (*act)(struct etcd_client *client);
+    /* Its call was answered without an error. May be NULL, as may all that follow. */
+    void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
+    /* A message of its stream. Returns false if the client does not read now. */
+    bool (*receive)(struct etcd_client *client, const uint8_t *message, size_t size);
+    void (*closed)(struct etcd_client *client);
+    /* The member of its stream has nothing to do. */
+    void (*rests)(struct etcd_client *client, int64_t revision);
+    /* In the quiet phases: it still waits for something on its stream. */
+    bool (*waits)(const struct etcd_client *client);
+};
+
+struct etcd_client {
+    struct etcd_clients *clients;
+    const struct etcd_role *role;
+    unsigned id, node;
+    struct prng prng;
+    struct model_caller caller;
+    char token[ETCD_TOKEN_BYTES];
+    bool needs_login, lies; /* lies: its login has a wrong password */
+    uint64_t turn;          /* events of an earlier turn are void */
+    uint64_t answers;       /* refusals for want of a right count too */
+    struct grpc_local *local, *stream; /* NULL: none */
+    struct check_call call, stream_call;
+    struct byte_buffer pieces; /* of a large message of the stream */
+    void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
+    bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
+};
+
+extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper, etcd_watcher;
+
+void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
+void etcd_clients_release(struct etcd_clients *clients); /* after the members have stopped */
+
+/* A keeper is added right after its session. */
+void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
+
+/* Clients leave all other nodes. */
+void etcd_clients_use(struct etcd_clients *clients, unsigned nodes);
+
+/* ---- for the roles ---- */
+
+static inline struct model *client_model(const struct etcd_client *client)
+{
+    return &client->clients->checks->model;
+}
+
+static inline uint64_t client_now(const struct etcd_client *client)
+{
+    return client->clients->checks->world->now_ns;
+}
+
+static inline bool client_one_in(struct etcd_client *client, uint64_t count)
+{
+    return prng_below(&client->prng, count) == 0;
+}
+
+/* A pause of about this mean. Many pauses end at the same moments, so that calls of different clients meet. */
+uint64_t client_pause(struct etcd_client *client, uint64_t mean_ns);
+
+/* The client acts after this time, and not when it would have. */
+void client_rest(struct etcd_client *client, uint64_t pause_ns);
+
+/* Chooses a member anew, often the leader. */
+void client_move(struct etcd_client *client);
+
+/* Returns the client's member if it takes a request now. Otherwise the client chooses another for the next time. */
+struct etcd_member *client_member(struct etcd_client *client);
+
+/* Parts of requests. */
+struct model_op *client_new_op(struct etcd_client *client, enum command_op kind);
+const char *client_key(struct etcd_client *client, uint64_t number);
+void client_draw_range(struct etcd_client *client, const char **ret_key, const char **ret_end);
+struct kv_bytes client_draw_value(struct etcd_client *client);
+int64_t client_draw_revision(struct etcd_client *client);
+int64_t client_draw_lease(struct etcd_client *client);
+
+/* Describes a request that is sent now. */
+struct check_call client_describe(const struct etcd_client *client, unsigned node,
+                                  const struct model_op *op, bool is_serializable);
+
+/* These send clients->out to the client's member, which takes requests. client_perform() first adds the op's request.
+ * A stream that waits for a range of keys is a call: it has this one request, and the client waits for its end. */
+void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
+void client_call(struct etcd_client *client, const char *path, const char *what);
+void client_open(struct etcd_client *client, const char *path, const struct model_op *waits_for);
+
+/* Sends clients->out on the stream, whose member takes requests. */
+void client_send(struct etcd_client *client);
+void client_close(struct etcd_client *client);
+
+/* Returns the response, or fails the run and returns NULL. */
+void *client_read(struct etcd_client *client, const ProtobufCMessageDescriptor *descriptor,
+                  const uint8_t *message, size_t size);
+
+/* Returns true if the text refuses the client's user or its token. It logs in again if that may help. */
+bool client_is_refused(struct etcd_client *client, const char *text);
+
+__attribute__((format(printf, 3, 4))) void client_trace(const struct etcd_client *client,
+                                                        unsigned node, const char *format, ...);
+
+#endif

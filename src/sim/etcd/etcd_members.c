@@ -1,0 +1,538 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_members.c -- see etcd_members.h. */
+#include "etcd_members.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "etcd_fakes.h"
+#include "random_range.h"
+#include "sim_node_inside.h"
+
+#define MS SIM_MILLISECOND
+#define WALL_START_MS UINT64_C(1700000000000)
+#define JUMP_MS_MAX 1000000u
+#define JOB_MS_MAX 60u
+#define STEPS_PER_CHECK 64u /* of the whole store; rarely, because reading it may do work that was left */
+#define SIZE_BYTES 8u
+
+static uint64_t member_now(const struct etcd_member *member)
+{
+    return member->members->cluster->world->now_ns;
+}
+
+bool etcd_member_serves(const struct etcd_member *member)
+{
+    return member->node != NULL && member->node->state == SIM_NODE_UP &&
+           member->backend.node.context != NULL && !member->is_stopping &&
+           member->node->member.fate == ENGINE_FATE_NONE && member->backend.base.role != BACKEND_GONE;
+}
+
+void etcd_member_wake(struct etcd_member *member)
+{
+    sim_node_turn_soon(member->node);
+}
+
+/* ---- the ports of the services ---- */
+
+static uint64_t port_now_ns(void *context)
+{
+    const struct etcd_member *member = context;
+
+    return sim_node_time(member->node, member_now(member));
+}
+
+static uint64_t port_now_ms(void *context)
+{
+    return port_now_ns(context) / MS;
+}
+
+static uint64_t port_wall_ms(void *context)
+{
+    const struct etcd_member *member = context;
+
+    return WALL_START_MS + member_now(member) / MS + (uint64_t)member->wall_offset_ms;
+}
+
+static bool port_random(void *context, void *bytes, size_t size)
+{
+    struct etcd_member *member = context;
+
+    for (size_t i = 0; i < size; i++)
+        ((uint8_t *)bytes)[i] = (uint8_t)prng_next(&member->prng);
+    return true;
+}
+
+static void port_add_job(void *context, enum auth_job_kind kind, struct auth_job *job)
+{
+    struct etcd_member *member = context;
+
+    (void)kind;
+    if (list_alone(&member->jobs))
+        member->job_ms = port_now_ms(member) + random_magnitude(&member->prng, 0, JOB_MS_MAX);
+    list_init(&job->link);
+    list_append(&member->jobs, &job->link);
+}
+
+static void member_end_job(struct etcd_member *member, bool stops)
+{
+    struct auth_job *job = list_owner(member->jobs.next, struct auth_job, link);
+    bool runs = !stops && job->is_wanted(job);
+
+    list_remove(&job->link);
+    if (runs)
+        job->run(job->data);
+    job->done(job, runs ? AUTH_JOB_DONE : stops ? AUTH_JOB_STOPPED : AUTH_JOB_SKIPPED);
+}
+
+static void port_audit(void *context, const struct audit_entry *entry)
+{
+    (void)context;
+    assert(entry->event != NULL);
+}
+
+static void *port_resize(void *context, void *block, size_t size)
+{
+    (void)context;
+    if (size > 0)
+        return realloc(block, size);
+    free(block);
+    return NULL;
+}
+
+/* ---- the ports of the backend ---- */
+
+static int port_open_store(void *context, struct kv_slab_file_port *ret_files,
+                           struct kv_options *ret_options)
+{
+    struct etcd_member *member = context;
+
+    *ret_files = (struct kv_slab_file_port){.context = NULL};
+    *ret_options = (struct kv_options){.seed = prng_next(&member->prng)};
+    if (prng_below(&member->prng, 4) != 0)
+        ret_options->keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
+    return 0;
+}
+
+/* Within a turn, the node itself asks for the next one. */
+static struct engine *port_engine(void *context)
+{
+    struct etcd_member *member = context;
+
+    if (member->node->member.fate != ENGINE_FATE_NONE)
+        return NULL;
+    sim_node_set_now(member->node);
+    return member->node->engine;
+}
+
+static const struct roster *port_roster(void *context)
+{
+    return engine_roster(((struct etcd_member *)context)->node->engine);
+}
+
+static struct engine_progress port_progress(void *context, decree_node_id id)
+{
+    return engine_progress(((struct etcd_member *)context)->node->engine, id);
+}
+
+static int propose_in_envelope(struct backend *backend, struct decree_value *command,
+                               decree_done *done, void *argument)
+{
+    struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
+    const struct sim_machine_command envelope = {
+        .operation = ++member->members->commands, .kind = OPERATION_PUT, .guest = command->data};
+    struct decree_value *value = sim_machine_encode(&envelope, command->size);
+    int error = member->own_ops->propose(backend, value, done, argument);
+
+    decree_value_unref(value);
+    return error;
+}
+
+/* ---- the state machine: the simulator's own, and the store ---- */
+
+struct both_states { /* being saved or loaded */
+    struct byte_buffer own;
+    size_t at;
+    void *store;
+};
+
+static struct decree_machine store_of(struct etcd_member *member)
+{
+    return kv_backend_machine(&member->backend);
+}
+
+static void *member_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    struct etcd_member *member = context;
+    struct etcd_checks *checks = member->members->checks;
+    void *result;
+
+    (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
+    assert(size > SIM_MACHINE_COMMAND_BYTES);
+    data += SIM_MACHINE_COMMAND_BYTES;
+    size -= SIM_MACHINE_COMMAND_BYTES;
+    if (slot > model_now(&checks->model)->slot) {
+        etcd_checks_step(checks, slot, data, size);
+        sim_trace_put(member->members->cluster->trace, member_now(member), 0, "%" PRIu64 ": %s", slot,
+                      model_now(&checks->model)->request);
+    }
+    result = store_of(member).apply(&member->backend, slot, data, size);
+    if (checks->verdict->failed)
+        return result;
+    check_applied(checks, member->node->id, ++member->step, result);
+    if (member->step % STEPS_PER_CHECK == 0)
+        check_store(checks, member->node->id, member->step, member->backend.stores.kv);
+    return result;
+}
+
+static struct both_states *states_new(void *store)
+{
+    struct both_states *states = calloc(1, sizeof(*states));
+
+    assert(states != NULL && store != NULL);
+    states->store = store;
+    return states;
+}
+
+static void states_free(struct both_states *states)
+{
+    byte_buffer_release(&states->own);
+    free(states);
+}
+
+static void *member_save_begin(void *context)
+{
+    struct etcd_member *member = context;
+    struct decree_machine own = sim_state_machine(member->node);
+    struct both_states *states = states_new(store_of(member).save_begin(&member->backend));
+    void *save = own.save_begin(own.context);
+    uint64_t size = 0;
+    size_t part;
+
+    byte_buffer_append(&states->own, &size, SIZE_BYTES);
+    for (int more = 1; more == 1; byte_buffer_grew(&states->own, part))
+        more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14), 1u << 14, &part);
+    own.save_end(own.context, save);
+    size = states->own.size;
+    memcpy(states->own.data, &size, SIZE_BYTES);
+    return states;
+}
+
+/* The image comes in small portions, so that commands are applied while it is written. */
+static int member_save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+{
+    struct etcd_member *member = context;
+    struct both_states *states = save;
+    size_t left = states->own.size - states->at, most = random_magnitude(&member->prng, 256, 1u << 16);
+
+    if (left == 0)
+        return store_of(member).save_next(&member->backend, states->store, data,
+                                          size < most ? size : most, ret_size);
+    *ret_size = size < left ? size : left;
+    memcpy(data, states->own.data + states->at, *ret_size);
+    states->at += *ret_size;
+    return 1;
+}
+
+static void member_save_end(void *context, void *save)
+{
+    struct etcd_member *member = context;
+
+    store_of(member).save_end(&member->backend, ((struct both_states *)save)->store);
+    states_free(save);
+}
+
+static uint64_t member_save_size(void *context)
+{
+    struct etcd_member *member = context;
+
+    return store_of(member).save_size(&member->backend);
+}
+
+static void *member_load_begin(void *context)
+{
+    struct etcd_member *member = context;
+
+    return states_new(store_of(member).load_begin(&member->backend));
+}
+
+static int member_load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    struct etcd_member *member = context;
+    struct both_states *states = load;
+
+    while (size > 0) {
+        uint64_t own_size = SIZE_BYTES;
+        size_t part;
+
+        if (states->own.size >= SIZE_BYTES)
+            memcpy(&own_size, states->own.data, SIZE_BYTES);
+        part = own_size - states->own.size < size ? own_size - states->own.size : size;
+        if (part == 0)
+            return store_of(member).load_next(&member->backend, states->store, data, size);
+        byte_buffer_append(&states->own, data, part);
+        data += part;
+        size -= part;
+    }
+    return 0;
+}
+
+static int member_load_end(void *context, void *load, bool accept)
+{
+    struct etcd_member *member = context;
+    struct etcd_checks *checks = member->members->checks;
+    struct decree_machine own = sim_state_machine(member->node);
+    struct both_states *states = load;
+    int error = store_of(member).load_end(&member->backend, states->store, accept);
+
+    if (error == 0 && accept) {
+        load = own.load_begin(own.context);
+        if (states->own.size > SIZE_BYTES)
+            (void)own.load_next(own.context, load, states->own.data + SIZE_BYTES, states->own.size - SIZE_BYTES);
+        error = own.load_end(own.context, load, true);
+        member->step = model_step_at(&checks->model, member->node->history.count);
+        check_store(checks, member->node->id, member->step, member->backend.stores.kv);
+    }
+    states_free(states);
+    return error;
+}
+
+static struct decree_machine guest_machine(void *context, struct sim_node *node)
+{
+    return (struct decree_machine){.context = &((struct etcd_members *)context)->all[node->id],
+                                   .apply = member_apply,
+                                   .save_begin = member_save_begin,
+                                   .save_next = member_save_next,
+                                   .save_end = member_save_end,
+                                   .save_size = member_save_size,
+                                   .load_begin = member_load_begin,
+                                   .load_next = member_load_next,
+                                   .load_end = member_load_end};
+}
+
+/* ---- a member's life ---- */
+
+static uint64_t small_or(struct etcd_member *member, uint64_t low, uint64_t high, uint64_t other)
+{
+    return prng_below(&member->prng, 3) != 0 ? random_magnitude(&member->prng, low, high) : other;
+}
+
+static struct etcd_options member_options(struct etcd_member *member)
+{
+    const struct etcd_members *members = member->members;
+    uint32_t election_ms = (uint32_t)(members->options->election / MS);
+    uint32_t token_seconds = prng_below(&member->prng, 4) == 0 ? 2 : 300;
+    struct etcd_options options = {
+        .backend = &member->backend.base,
+        .ports = {.clock = {.context = member, .now_ms = port_now_ms, .now_ns = port_now_ns},
+                  .context = member,
+                  .wall_ms = port_wall_ms,
+                  .random = port_random,
+                  .add_job = port_add_job,
+                  .audit = port_audit,
+                  .crypto = &etcd_fake_crypto},
+        .request_timeout_ms = 5000 + 2 * election_ms,
+        .election_ms = election_ms,
+        .lease_seconds_min = 1,
+        .auth.token_seconds = token_seconds};
+
+    options.watch_progress_ms = (uint32_t)random_magnitude(&member->prng, 100, 1000);
+    options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
+    options.stream_unsent_bytes_max = small_or(member, 1, 1024, 0);
+    options.watch_fragment_bytes = small_or(member, 64, 512, 0);
+    if (members->has_jwts)
+        options.ports.jwt = etcd_fake_jwt(token_seconds);
+    if (members->checks->server_compacts)
+        options.compaction = (struct auto_compaction_options){.mode = AUTO_COMPACTION_PERIODIC,
+                                                              .period_ms = 1500};
+    return options;
+}
+
+static void guest_start(void *context, struct sim_node *node)
+{
+    struct etcd_members *members = context;
+    struct etcd_member *member = &members->all[node->id];
+    const struct kv_store_port stores = {.context = member, .open = port_open_store};
+    struct etcd_options options;
+    int error;
+
+    *member = (struct etcd_member){.members = members,
+                                   .node = node,
+                                   .wall_offset_ms = member->wall_offset_ms,
+                                   .name = {'n', (char)('0' + node->id)},
+                                   .memory.spool_heap.resize = port_resize};
+    prng_init(&member->prng, world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
+    list_init(&member->jobs);
+    member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
+    member->memory.budget.whole_answer = small_or(member, 64, 4096, UINT32_MAX);
+    member->memory.budget.whole_event = small_or(member, 4, 4096, UINT32_MAX);
+    error = kv_backend_init(&member->backend, &stores, &member->memory);
+    assert(error == 0);
+    member->own_ops = member->backend.base.ops;
+    member->ops = *member->own_ops;
+    member->ops.propose = propose_in_envelope;
+    member->backend.base.ops = &member->ops;
+    options = member_options(member);
+    error = etcd_new(&member->etcd, &options);
+    assert(error == 0);
+}
+
+static void member_attach(struct etcd_member *member)
+{
+    const struct kv_node_port node = {.context = member,
+                                      .self = member->node->member.id,
+                                      .status = &member->status,
+                                      .engine = port_engine,
+                                      .roster = port_roster,
+                                      .progress = port_progress};
+    const struct kv_backend_rules rules = {.election_ms = (uint32_t)(member->members->options->election / MS)};
+    int error;
+
+    kv_backend_attach(&member->backend, &node, member->etcd, rules);
+    error = etcd_serve(member->etcd, member->name, "http://sim", 1);
+    assert(error == 0);
+}
+
+static void member_restart(void *context, uint64_t life, void *memory)
+{
+    struct sim_node *node = context;
+
+    (void)memory;
+    if (life == node->life)
+        sim_node_restart(node);
+}
+
+static void member_exit(void *context, uint64_t life, void *memory)
+{
+    struct etcd_member *member = context;
+    struct sim_node *node = member->node;
+
+    (void)memory;
+    if (life != node->life)
+        return;
+    sim_node_crash(node, false);
+    world_at(node->cluster->world,
+             member_now(member) + random_between(&member->prng, 0, member->members->options->crash_time),
+             member_restart, node, node->life, NULL);
+}
+
+/* The order is that of the server's loop: the node, the backend, the workers, and the services' tasks. */
+static uint64_t guest_turn(void *context, struct sim_node *node)
+{
+    struct etcd_members *members = context;
+    struct etcd_member *member = &members->all[node->id];
+    uint64_t now_ms = port_now_ms(member), next_ms;
+
+    engine_status(node->engine, &member->status);
+    if (member->backend.node.context == NULL)
+        member_attach(member);
+    kv_backend_after_turn(&member->backend);
+    if (!list_alone(&member->jobs) && member->job_ms <= now_ms)
+        member_end_job(member, false);
+    etcd_turn(member->etcd);
+    if (etcd_has_stopped(member->etcd))
+        world_at(node->cluster->world, member_now(member), member_exit, member, node->life, NULL);
+    next_ms = etcd_next_ms(member->etcd);
+    if (next_ms > now_ms && members->on_rest != NULL)
+        members->on_rest(members->rest_context, node->id, kv_revision(member->backend.stores.kv));
+    if (!list_alone(&member->jobs) && member->job_ms < next_ms)
+        next_ms = member->job_ms;
+    return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
+}
+
+static void guest_halt(void *context, struct sim_node *node)
+{
+    struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
+
+    etcd_stop(member->etcd, ETCD_STOP_AT_ONCE);
+    kv_backend_detach(&member->backend);
+}
+
+static void guest_stop(void *context, struct sim_node *node)
+{
+    struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
+
+    guest_halt(context, node);
+    while (!list_alone(&member->jobs))
+        member_end_job(member, true);
+    etcd_free(member->etcd);
+    member->etcd = NULL;
+    kv_backend_release(&member->backend);
+}
+
+void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
+                       const struct sim_options *options, struct etcd_checks *checks)
+{
+    *members = (struct etcd_members){.guest = {.context = members,
+                                               .start = guest_start,
+                                               .halt = guest_halt,
+                                               .stop = guest_stop,
+                                               .machine = guest_machine,
+                                               .turn = guest_turn},
+                                     .cluster = cluster,
+                                     .options = options,
+                                     .checks = checks};
+    prng_init(&members->prng, options->seed);
+    members->has_jwts = prng_below(&members->prng, 3) == 0;
+    checks->server_compacts = options->compact != 0 && prng_below(&members->prng, 8) == 0;
+}
+
+/* ---- faults that only these members have ---- */
+
+enum member_fault { MEMBER_JUMP = 1, MEMBER_STOP };
+
+static void members_on_fault(void *context, uint64_t fault, void *memory);
+
+static void members_plan(struct etcd_members *members, enum member_fault fault)
+{
+    uint64_t every_ns = fault == MEMBER_JUMP ? members->options->clock_jump : members->options->stop;
+    struct world *world = members->cluster->world;
+
+    if (every_ns != 0)
+        world_at(world, world->now_ns + random_between(&members->prng, 0, 2 * every_ns),
+                 members_on_fault, members, fault, NULL);
+}
+
+static void members_on_fault(void *context, uint64_t fault, void *memory)
+{
+    struct etcd_members *members = context;
+    struct sim_cluster *cluster = members->cluster;
+    unsigned id = prng_below(&members->prng, 2) == 0 ? sim_cluster_top_leader(cluster) : 0;
+    struct etcd_member *member = &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
+    int64_t jump_ms = (int64_t)random_magnitude(&members->prng, 100, JUMP_MS_MAX);
+
+    (void)memory;
+    if (members->are_healed)
+        return;
+    members_plan(members, (enum member_fault)fault);
+    if (!etcd_member_serves(member))
+        return;
+    if (fault == MEMBER_JUMP) {
+        member->wall_offset_ms = prng_below(&members->prng, 2) == 0 ? jump_ms : -jump_ms;
+        sim_trace_put(cluster->trace, member_now(member), member->node->id, "CLOCK %+" PRId64 " ms",
+                      member->wall_offset_ms);
+        return;
+    }
+    sim_trace_put(cluster->trace, member_now(member), member->node->id, "STOPS");
+    member->is_stopping = true;
+    etcd_stop(member->etcd, ETCD_STOP_GENTLY);
+    etcd_member_wake(member);
+}
+
+void etcd_members_disturb(struct etcd_members *members)
+{
+    members_plan(members, MEMBER_JUMP);
+    members_plan(members, MEMBER_STOP);
+}
+
+void etcd_members_heal(struct etcd_members *members)
+{
+    members->are_healed = true;
+    for (unsigned id = 1; id <= members->cluster->node_count; id++) {
+        struct etcd_member *member = &members->all[id];
+
+        member->wall_offset_ms = 0;
+        if (member->is_stopping)
+            sim_node_crash(member->node, false);
+    }
+}

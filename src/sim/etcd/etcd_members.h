@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_members.h -- the shipped store and etcd's services as the guest of the simulated nodes.
+ *
+ *     clients -> etcd.h -> kv_backend.h -> engine -> sim_state.h and the log's checkers
+ *                  \-> etcd_fakes.h                \-> the store, the model and etcd_checks.h
+ *
+ * A checkpoint holds the size of the simulator's own state in 8 bytes, that state, and the image of the store.
+ * Each start draws small limits, so that slices, spools and full streams occur with a few keys.
+ */
+#ifndef DECREE_SIM_ETCD_MEMBERS_H
+#define DECREE_SIM_ETCD_MEMBERS_H
+
+#include "etcd.h"
+#include "etcd_checks.h"
+#include "kv_backend.h"
+#include "memory_budget.h"
+#include "sim_cluster.h"
+
+struct etcd_member {
+    struct etcd_members *members;
+    struct sim_node *node;
+    struct prng prng;
+    int64_t wall_offset_ms; /* of its wall clock; it outlasts a restart */
+    /* Of one life: */
+    struct etcd *etcd; /* NULL: the node is down */
+    struct kv_backend backend;
+    struct backend_ops ops; /* the backend's, but commands get the simulator's envelope */
+    const struct backend_ops *own_ops;
+    struct member_memory memory;
+    struct decree_status status;
+    struct list_link jobs;
+    uint64_t job_ms; /* when the first of them ends */
+    size_t step;     /* of the model, that its store has made */
+    char name[4];
+    bool is_stopping;
+};
+
+struct etcd_members {
+    struct sim_guest guest;
+    struct sim_cluster *cluster;
+    const struct sim_options *options;
+    struct etcd_checks *checks;
+    struct prng prng;
+    struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
+    uint64_t commands;                         /* proposed so far */
+    bool has_jwts, are_healed;
+    /* A member has finished its work for all revisions up to this one. */
+    void (*on_rest)(void *context, unsigned node, int64_t revision);
+    void *rest_context;
+};
+
+/* Before the cluster is made, with members->guest in its options. All three are borrowed. */
+void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
+                       const struct sim_options *options, struct etcd_checks *checks);
+
+/* Wall clocks begin to jump, and members to stop gently; both end. */
+void etcd_members_disturb(struct etcd_members *members);
+void etcd_members_heal(struct etcd_members *members);
+
+bool etcd_member_serves(const struct etcd_member *member);
+
+/* A client has given it something to do. */
+void etcd_member_wake(struct etcd_member *member);
+
+#endif

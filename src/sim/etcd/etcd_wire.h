@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_wire.h -- the messages of simulated clients. They write requests by hand, and read responses with protobuf-c,
+ * so they share no encoder with the services. */
+#ifndef DECREE_SIM_ETCD_WIRE_H
+#define DECREE_SIM_ETCD_WIRE_H
+
+#include "model_op.h"
+#include "rpc.pb-c.h"
+
+#define PB_PASSWORD "secret" /* of all users */
+
+/* Fields of a message. Zero and empty ones are left out. */
+void pb_number(struct byte_buffer *out, unsigned field, int64_t number);
+void pb_string(struct byte_buffer *out, unsigned field, const char *string);
+void pb_range(struct byte_buffer *out, unsigned field, const char *key, const char *end);
+
+/* Makes the bytes from an offset on the contents of a field. */
+void pb_wrap(struct byte_buffer *out, unsigned field, size_t from);
+
+/* Writes the request for an op. Returns the path of its method. */
+const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool is_serializable);
+
+/* Returns the message, which lives in the heap; NULL if it is malformed. */
+void *pb_read(struct model_heap *heap, const ProtobufCMessageDescriptor *descriptor,
+              const uint8_t *message, size_t size);
+
+/* pair may be NULL; the key is NULL then. */
+struct model_pair pb_pair(struct model_heap *heap, const Mvccpb__KeyValue *pair);
+
+/* Adds the response to an op as model_store.h would write it. */
+void pb_add_result(struct byte_buffer *text, struct model_heap *heap, const struct model_op *op,
+                   const uint8_t *message, size_t size);
+
+#endif

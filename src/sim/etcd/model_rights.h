@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* model_rights.h -- the users, roles and permissions of the model, as one plain value. */
+#ifndef DECREE_SIM_MODEL_RIGHTS_H
+#define DECREE_SIM_MODEL_RIGHTS_H
+
+#include "model_op.h"
+
+#define MODEL_PERMISSIONS_MAX 12u /* of a role; clients grant no more different ranges */
+
+struct model_permission {
+    const char *key, *end;
+    enum auth_access access;
+};
+
+struct model_rights {
+    bool is_enabled;
+    uint64_t revision; /* from 1 */
+    struct {
+        bool exists;
+        unsigned roles; /* a bit for each */
+        uint64_t since; /* the revision that has set its password */
+    } users[MODEL_NAMES];
+    struct model_role {
+        bool exists;
+        size_t count;
+        struct model_permission permissions[MODEL_PERMISSIONS_MAX];
+    } roles[MODEL_NAMES];
+};
+
+/* Performs an auth command, whoever has sent it. Nothing changes after an error. */
+enum kv_error model_rights_change(struct model_rights *rights, const struct model_op *op);
+
+/* These return KV_OK, or etcd's reason for a refusal. */
+enum kv_error model_rights_on_user(const struct model_rights *rights, struct model_caller caller);
+enum kv_error model_rights_on_root(const struct model_rights *rights, struct model_caller caller);
+enum kv_error model_rights_on_keys(const struct model_rights *rights, struct model_caller caller,
+                                   enum auth_access access, const char *key, const char *end);
+
+#endif

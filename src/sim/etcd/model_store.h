@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: MIT */
+/* model_store.h -- etcd's store as simply as it can be written: a list of all changes, which nothing ever shortens.
+ *
+ * The model applies each command when the first member does. That is a step; step 0 is the empty store. The state
+ * after each step stays readable, so a checker can ask whether any state during a call explains its answer.
+ * The model shares only the decoder of commands and the names of errors with machines/kv/.
+ */
+#ifndef DECREE_SIM_MODEL_STORE_H
+#define DECREE_SIM_MODEL_STORE_H
+
+#include "model_rights.h"
+
+struct model_step {
+    uint64_t slot, at_ns;
+    int64_t revision, compacted; /* after it, like the rights */
+    const struct model_rights *rights;
+    const struct model_op *op;
+    struct model_caller caller;
+    const char *request, *result; /* texts */
+    enum kv_error error;
+    bool is_answered; /* for check_txns.c */
+};
+
+struct model_change {
+    struct model_pair pair;
+    size_t step;
+    size_t before; /* the index of the key's last change before it; 0: none */
+};
+
+struct model_lease { /* from a grant to its end; its id may be granted again */
+    int64_t id, granted;
+    int64_t remaining; /* by its last checkpoint; 0: none since its last renewal */
+    uint64_t stamp;
+    size_t first_step, end_step;          /* end_step 0: it exists */
+    size_t renewed_step, checkpoint_step; /* the last ones in the log */
+    bool is_expired;
+    uint64_t promised_ns, touched_ns; /* for check_leases.c */
+};
+
+struct model {
+    struct model_heap heap;
+    struct byte_buffer text;
+    struct model_step *steps;
+    size_t step; /* the last one */
+    struct model_change *changes; /* oldest first, from index 1 */
+    size_t change_count;
+    size_t *keys; /* the index of the last change of each key, in the order of keys */
+    size_t key_count;
+    struct model_lease *leases;
+    size_t lease_count;
+    uint64_t stamp, begun_stamp; /* as command.h defines them */
+    size_t begun_step;           /* at which the last leader began */
+};
+
+void model_init(struct model *model);
+void model_release(struct model *model);
+
+/* Makes the next step. Returns false if the bytes are no command. */
+bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint8_t *data,
+                 size_t size);
+
+/* The last step whose slot is not above this one. */
+size_t model_step_at(const struct model *model, uint64_t slot);
+
+static inline const struct model_step *model_now(const struct model *model)
+{
+    return &model->steps[model->step];
+}
+
+/* Returns the result of an op that does not write, after a step. It is valid until the model makes another text. */
+const char *model_read(struct model *model, size_t step, const struct model_op *op);
+
+/* Return KV_OK if the caller has the rights after this step: for the op; for all keys of the lease. */
+enum kv_error model_judge(const struct model *model, size_t step, struct model_caller caller,
+                          const struct model_op *op);
+enum kv_error model_judge_lease(const struct model *model, size_t step, struct model_caller caller,
+                                enum auth_access access, int64_t id);
+
+/* Returns the pair of the key with this index in model.keys, as of a revision; NULL: there is none. */
+const struct model_pair *model_pair_at(const struct model *model, size_t key, int64_t revision);
+
+/* The same by name. */
+const struct model_pair *model_find(const struct model *model, const char *key, int64_t revision);
+
+/* Returns the lease that has this id after a step, or NULL. */
+struct model_lease *model_lease_at(const struct model *model, int64_t id, size_t step);
+
+/* The index of the first change of this revision or a later one. */
+size_t model_first_change(const struct model *model, int64_t revision);
+
+#endif

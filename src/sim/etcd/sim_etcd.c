@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_etcd.c -- the phases of a run; see sim_etcd.h. */
+#include "sim_etcd.h"
+
+#include <stdio.h>
+
+#include "etcd_client.h"
+
+#define LIMIT_ELECTIONS 80u /* in which each phase must end, beside the time of leases */
+#define LIMIT_NS (20 * SIM_SECOND)
+#define STEADY_NS SIM_SECOND
+#define SLACK_NS (300 * SIM_MILLISECOND) /* a few ticks of the lessor */
+#define SLACK_HEARTBEATS 6u
+
+struct etcd_run {
+    struct sim_run run;
+    struct etcd_checks checks;
+    struct etcd_members members;
+    struct etcd_clients clients;
+    unsigned leader;
+    uint64_t adopted;                   /* changes of leader so far */
+    uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
+    char expected[80];                  /* what a phase waits for */
+};
+
+static uint64_t run_limit_ns(const struct etcd_run *etcd)
+{
+    const struct sim_options *options = &etcd->run.options;
+
+    return LIMIT_NS + LIMIT_ELECTIONS * options->election + 2 * options->lease_time + 8 * options->timeout;
+}
+
+/* The cluster is steady for as long as the clients' nodes have the same leader, in one ballot. */
+static void run_follow_leader(struct etcd_run *etcd)
+{
+    const struct sim_cluster *cluster = &etcd->run.cluster;
+    unsigned leader = sim_cluster_leader(cluster, etcd->clients.nodes);
+
+    if (leader == 0)
+        etcd->checks.steady_ns = UINT64_MAX;
+    else if (leader != etcd->leader || etcd->adopted != cluster->ballots.adopted)
+        etcd->checks.steady_ns = etcd->run.world.now_ns;
+    etcd->leader = leader;
+    etcd->adopted = cluster->ballots.adopted;
+}
+
+static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *etcd))
+{
+    struct world *world = &etcd->run.world;
+    uint64_t until_ns = world->now_ns + run_limit_ns(etcd);
+
+    etcd->leader = 0;
+    while (!world->stopped) {
+        run_follow_leader(etcd);
+        (void)check_leases_end(&etcd->checks);
+        if (is_done(etcd))
+            break;
+        if (world->now_ns >= until_ns)
+            liveness_fail(&etcd->run.workload, run_limit_ns(etcd), etcd->expected);
+        sim_run_for(&etcd->run, etcd->run.options.heartbeat);
+    }
+    etcd->checks.steady_ns = UINT64_MAX;
+}
+
+static bool run_waits_for(struct etcd_run *etcd, const char *what, unsigned client)
+{
+    (void)snprintf(etcd->expected, sizeof(etcd->expected), client != 0 ? "%s %u" : "%s", what, client);
+    return false;
+}
+
+static bool run_is_serving(struct etcd_run *etcd)
+{
+    if (etcd->checks.steady_ns == UINT64_MAX || etcd->run.world.now_ns - etcd->checks.steady_ns < STEADY_NS)
+        return run_waits_for(etcd, "one leader stays", 0);
+    for (unsigned i = 0; i < etcd->clients.count; i++) {
+        const struct etcd_client *client = etcd->clients.all[i];
+
+        if (client->role == &etcd_writer && client->answers < etcd->answers[i] + 2)
+            return run_waits_for(etcd, "the cluster serves client", client->id);
+    }
+    return true;
+}
+
+static bool run_is_quiet(struct etcd_run *etcd)
+{
+    if (check_leases_end(&etcd->checks) > 0)
+        return run_waits_for(etcd, "all leases end", 0);
+    for (unsigned i = 0; i < etcd->clients.count; i++) {
+        const struct etcd_client *client = etcd->clients.all[i];
+
+        if (client->local != NULL || (client->stream != NULL && client->stream_call.op != NULL) ||
+            (client->role->waits != NULL && client->role->waits(client)))
+            return run_waits_for(etcd, "nothing is left open for client", client->id);
+    }
+    return true;
+}
+
+/* One node stays out in some runs, if majorities are the quorums. */
+static unsigned run_draw_survivors(struct etcd_run *etcd, struct prng *prng)
+{
+    const struct sim_options *options = &etcd->run.options;
+    unsigned out = (unsigned)random_between(prng, 1, 2 * options->nodes);
+
+    if (options->nodes < 3 || options->prepare_quorum != 0 || options->vote_quorum != 0)
+        out = 0;
+    return sim_cluster_everyone(&etcd->run.cluster) & ~(1u << out);
+}
+
+static void run_steadily(struct etcd_run *etcd)
+{
+    struct sim_run *run = &etcd->run;
+    unsigned survivors = run_draw_survivors(etcd, &etcd->members.prng);
+
+    etcd_clients_use(&etcd->clients, survivors);
+    faults_end(&run->faults, survivors);
+    for (unsigned i = 0; i < etcd->clients.count; i++)
+        etcd->answers[i] = etcd->clients.all[i]->answers;
+    run_until(etcd, run_is_serving);
+    if (prng_below(&etcd->members.prng, 2) == 0)
+        liveness_hand_over(&run->workload, survivors,
+                           sim_cluster_draw_used(&run->cluster, survivors, &etcd->members.prng),
+                           run_limit_ns(etcd));
+}
+
+static void run_quietly(struct etcd_run *etcd)
+{
+    etcd->clients.phase = ETCD_PHASE_QUIET;
+    run_until(etcd, run_is_quiet);
+    etcd->clients.phase = ETCD_PHASE_PROGRESS;
+    run_until(etcd, run_is_quiet);
+}
+
+static void run_compare_stores(struct etcd_run *etcd)
+{
+    struct sim_cluster *cluster = &etcd->run.cluster;
+    unsigned everyone = sim_cluster_everyone(cluster);
+
+    faults_end(&etcd->run.faults, everyone);
+    liveness_drain(&etcd->run.workload, everyone, cluster->agreement.highest, run_limit_ns(etcd));
+    for (unsigned id = 1; id <= cluster->node_count && !etcd->run.world.stopped; id++) {
+        const struct etcd_member *member = &etcd->members.all[id];
+
+        check_store(&etcd->checks, id, member->step, member->backend.stores.kv);
+    }
+}
+
+static void run_phases(struct etcd_run *etcd)
+{
+    struct sim_run *run = &etcd->run;
+
+    faults_start(&run->faults);
+    etcd_members_disturb(&etcd->members);
+    sim_run_for(run, run->options.seconds);
+    if (run->world.stopped)
+        return;
+    etcd_members_heal(&etcd->members);
+    sim_run_restore_roster(run);
+    if (!run->world.stopped)
+        run_steadily(etcd);
+    run_quietly(etcd);
+    if (!run->world.stopped)
+        run_compare_stores(etcd);
+    for (unsigned id = 1; id <= run->cluster.node_count && !run->world.stopped; id++)
+        sim_node_crash(sim_cluster_node(&run->cluster, id), true);
+    if (!run->world.stopped)
+        run_compare_stores(etcd);
+}
+
+static void run_add_clients(struct etcd_clients *clients, const struct sim_options *options)
+{
+    etcd_clients_add(clients, &etcd_administrator);
+    for (uint64_t i = 0; i < options->clients; i++)
+        etcd_clients_add(clients, &etcd_writer);
+    for (uint64_t i = 0; i < options->watchers; i++)
+        etcd_clients_add(clients, &etcd_watcher);
+    for (uint64_t i = 0; i < options->sessions; i++) {
+        etcd_clients_add(clients, &etcd_session);
+        etcd_clients_add(clients, &etcd_keeper);
+    }
+}
+
+void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,
+                  struct sim_result *ret_result)
+{
+    struct etcd_run *etcd = calloc(1, sizeof(*etcd));
+    struct sim_options of_nodes = *options;
+
+    assert(etcd != NULL && options->etcd && options->roster != 0);
+    etcd_checks_init(&etcd->checks, &etcd->run.world, &etcd->run.verdict);
+    etcd->checks.skew = options->clock_skew;
+    etcd->checks.slack_ns = SLACK_NS + SLACK_HEARTBEATS * options->heartbeat;
+    etcd_members_init(&etcd->members, &etcd->run.cluster, options, &etcd->checks);
+    of_nodes.guest = &etcd->members.guest;
+    of_nodes.clients = 0;
+    sim_run_open(&etcd->run, &of_nodes, trace);
+    etcd_clients_init(&etcd->clients, &etcd->members);
+    run_add_clients(&etcd->clients, options);
+    run_phases(etcd);
+    sim_run_result(&etcd->run, ret_result);
+    ret_result->operations = etcd->clients.calls;
+    ret_result->acknowledged = etcd->clients.answers;
+    sim_trace_flush(trace);
+    sim_run_close(&etcd->run);
+    etcd_clients_release(&etcd->clients);
+    etcd_checks_release(&etcd->checks);
+    free(etcd);
+}
