@@ -160,19 +160,9 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call)
     return call->wire->peer(call);
 }
 
-const char *grpc_call_path(const struct grpc_call *call)
-{
-    return call->method->path;
-}
-
 const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call)
 {
     return call->server->options.services;
-}
-
-size_t grpc_method_index(const struct grpc_call *call)
-{
-    return (size_t)(call->method - call->server->methods.methods);
 }
 
 uint64_t grpc_age_ms(const struct grpc_call *call)

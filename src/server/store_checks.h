@@ -6,21 +6,20 @@
 
 #include "host_store.h"
 #include "log_backend.h"
-#include "serve_options.h"
+#include "setting_table.h"
 
 struct store_checks {
     struct host_store *store;
     struct log_backend *log;
-    struct serve_check_options options;
+    const struct settings *settings;
     bool scrubs_log; /* the pass has left the store behind */
     int64_t compacted;
     bool is_raising;
 };
 
-/* Both backends are borrowed. Returns the checks for the host's options. */
+/* Backends and settings are borrowed. Returns the checks for the host's options. */
 struct engine_checks store_checks_init(struct store_checks *checks, struct host_store *store,
-                                       struct log_backend *log,
-                                       const struct serve_check_options *options);
+                                       struct log_backend *log, const struct settings *settings);
 
 /* After a turn of the node. */
 void store_checks_turn(struct store_checks *checks);

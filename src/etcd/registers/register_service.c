@@ -9,16 +9,15 @@
  */
 #include <assert.h>
 #include <stdio.h>
-
 #include <uv.h>
 
 #include "kept_call.h"
+#include "method_table.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
 #include "register_load.h"
-#include "register_service.h"
 #include "rights.h"
-#include "service_routes.h"
+#include "services.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -124,9 +123,10 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
                                         key.len > UINT32_MAX ? UINT32_MAX : (uint32_t)key.len};
 }
 
-/* Sends the request to the registers, with a copy of value, which may be NULL. */
-int register_ask(struct grpc_call *call, struct decree_register_request *request,
-                 const ProtobufCBinaryData *value, decree_register_done *done)
+/* Checks the key and the caller's rights, and sends the request to the registers. Returns as a handler does.
+ * Sends the request to the registers, with a copy of value, which may be NULL. */
+static int register_ask(struct grpc_call *call, struct decree_register_request *request,
+                        const ProtobufCBinaryData *value, decree_register_done *done)
 {
     int error;
 
@@ -198,7 +198,7 @@ static void set_done(void *argument, const struct decree_register_answer *answer
     grpc_reply(call, &response.base);
 }
 
-static int set(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_SET};
     const Decree__V1__RegisterSetRequest *wire = grpc_decode(
@@ -231,7 +231,7 @@ static void get_done(void *argument, const struct decree_register_answer *answer
     grpc_reply(call, &response.base);
 }
 
-static int get(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_get_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_GET};
     const Decree__V1__RegisterGetRequest *wire = grpc_decode(
@@ -242,7 +242,8 @@ static int get(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     if (wire->named_case == DECREE__V1__REGISTER_GET_REQUEST__NAMED_VERSION)
         request.version = core_version(wire->version);
-    *read_call_of(call) = (struct read_call){get, message, size, rights_version(call_kv(call))};
+    *read_call_of(call) = (struct read_call){register_get_call, message, size,
+                                             rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, get_done);
 }
 
@@ -271,7 +272,7 @@ static void compare_and_set_done(void *argument, const struct decree_register_an
     grpc_reply(call, &response.base);
 }
 
-static int compare_and_set(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_compare_and_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_CAS};
     const Decree__V1__RegisterCompareAndSetRequest *wire = grpc_decode(
@@ -307,7 +308,7 @@ static void history_done(void *argument, const struct decree_register_answer *an
     grpc_reply(call, &response.base);
 }
 
-static int history(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_history_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_HISTORY};
     const Decree__V1__RegisterHistoryRequest *wire = grpc_decode(
@@ -318,7 +319,8 @@ static int history(struct grpc_call *call, const uint8_t *message, size_t size)
     request.key = key_of(wire->key);
     request.version = core_version(wire->from);
     request.limit = wire->limit;
-    *read_call_of(call) = (struct read_call){history, message, size, rights_version(call_kv(call))};
+    *read_call_of(call) = (struct read_call){register_history_call, message, size,
+                                             rights_version(call_kv(call))};
     return register_ask(call, &request, NULL, history_done);
 }
 
@@ -333,7 +335,7 @@ static void compact_done(void *argument, const struct decree_register_answer *an
         grpc_reply(call, &response.base);
 }
 
-static int register_compact(struct grpc_call *call, const uint8_t *message, size_t size)
+int register_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_FORGET};
     const Decree__V1__RegisterCompactRequest *wire = grpc_decode(
@@ -346,12 +348,32 @@ static int register_compact(struct grpc_call *call, const uint8_t *message, size
     return register_ask(call, &request, NULL, compact_done);
 }
 
-const struct grpc_route register_routes[] = {
-    {"/decree.v1.Register/Set", set},
-    {"/decree.v1.Register/Get", get},
-    {"/decree.v1.Register/CompareAndSet", compare_and_set},
-    {"/decree.v1.Register/History", history},
-    {"/decree.v1.Register/Compact", register_compact},
-    {"/decree.v1.Register/Delete", register_delete},
-    {NULL, NULL},
-};
+/* ---- Delete: an absent key is no error, as in etcd's DeleteRange ---- */
+
+static void delete_done(void *argument, const struct decree_register_answer *answer)
+{
+    Decree__V1__RegisterDeleteResponse response = DECREE__V1__REGISTER_DELETE_RESPONSE__INIT;
+    struct grpc_call *call = argument;
+    bool was_absent = answer->error == DECREE_NOT_FOUND;
+
+    if (!register_resume(call, was_absent ? 0 : answer->error, true))
+        return;
+    if (!was_absent) {
+        assert(answer->version_count == 1);
+        response.deleted = true;
+        response.version = answer->versions[0].version - 1; /* the core counts from 1 */
+    }
+    grpc_reply(call, &response.base);
+}
+
+int register_delete_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct decree_register_request request = {.operation = DECREE_REGISTER_DELETE};
+    const Decree__V1__RegisterDeleteRequest *wire = grpc_decode(
+        call, &decree__v1__register_delete_request__descriptor, message, size);
+
+    if (wire == NULL)
+        return 0;
+    request.key = (struct decree_register_key){wire->key.data, (uint32_t)wire->key.len};
+    return register_ask(call, &request, NULL, delete_done);
+}

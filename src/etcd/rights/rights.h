@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* rights.h -- judges whether the caller of a call has the rights that the call needs.
  *
- *     rights_admit()     the method's row in rights_table.c: a user, or root
+ *     rights_admit()     the method's row in method_table.h: a user, or root
  *     the handler        keys and leases, which only the request names
  *     kv_apply()         commands once more, with the same verdict on all members
  *
@@ -14,18 +14,20 @@
 
 #include "caller.h"
 #include "rights_barrier.h"
-#include "rights_table.h"
 
 struct rights { /* all zero before the barrier is started */
     bool public_member_list;
     bool is_built; /* this member was not rebuilding its store at the last check */
-    struct rights_table table;
     struct rights_barrier barrier;
 };
 
 /* Returns false if the call was answered, or waits and is offered again. A stream with one request
  * calls it again for that message, which may come much later, and returns FULL on false. */
 bool rights_admit(struct grpc_call *call);
+
+/* Returns true, after it has answered the call, if this member is a learner. Handlers call it too,
+ * if a learner serves their method for some requests only. */
+bool learner_gate_refuses(struct grpc_call *call);
 
 /* ---- verdicts, by the store as it is now; they judge the user, and not its token ---- */
 
