@@ -266,7 +266,7 @@ static void move_leader(struct etcd_client *client)
         return;
     client->node = leader;
     pb_number(&client->clients->out, 1, (int64_t)members->all[to].backend.base.member_id);
-    client_call(client, "/etcdserverpb.Maintenance/MoveLeader", "move-leader");
+    client_invoke(client, "/etcdserverpb.Maintenance/MoveLeader", "move-leader");
 }
 
 static bool is_due(struct etcd_client *client, uint64_t *due_ns, uint64_t every_ns)

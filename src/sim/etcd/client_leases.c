@@ -69,9 +69,9 @@ static void session_ask(struct session *session)
     pb_number(&client->clients->out, 1, session->asked);
     pb_number(&client->clients->out, 2, session->asked != 0 && session->with_keys);
     if (session->asked != 0)
-        client_call(client, "/etcdserverpb.Lease/LeaseTimeToLive", "time to live?");
+        client_invoke(client, "/etcdserverpb.Lease/LeaseTimeToLive", "time to live?");
     else
-        client_call(client, "/etcdserverpb.Lease/LeaseLeases", "leases?");
+        client_invoke(client, "/etcdserverpb.Lease/LeaseLeases", "leases?");
 }
 
 static void session_lock(struct session *session)

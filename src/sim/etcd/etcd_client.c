@@ -289,7 +289,7 @@ void client_perform(struct etcd_client *client, const struct model_op *op, bool 
     client_begin(client, path);
 }
 
-void client_call(struct etcd_client *client, const char *path, const char *what)
+void client_invoke(struct etcd_client *client, const char *path, const char *what)
 {
     client->call = client_describe(client, client->node, NULL, false);
     client->is_modelled = false;
@@ -322,7 +322,7 @@ static void client_log_in(struct etcd_client *client)
     client->lies = client_one_in(client, 16);
     pb_string(&client->clients->out, 1, model_user_name(client->caller.user));
     pb_string(&client->clients->out, 2, client->lies ? "wrong" : PB_PASSWORD);
-    client_call(client, "/etcdserverpb.Auth/Authenticate", "login");
+    client_invoke(client, "/etcdserverpb.Auth/Authenticate", "login");
     client->answered = client_on_login;
 }
 

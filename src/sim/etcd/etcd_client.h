@@ -128,7 +128,7 @@ struct check_call client_describe(const struct etcd_client *client, unsigned nod
 /* These send clients->out to the client's member, which takes requests. client_perform() first adds the op's request.
  * A stream that waits for a range of keys is a call: it has this one request, and the client waits for its end. */
 void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
-void client_call(struct etcd_client *client, const char *path, const char *what);
+void client_invoke(struct etcd_client *client, const char *path, const char *what);
 void client_open(struct etcd_client *client, const char *path, const struct model_op *waits_for);
 
 /* Sends clients->out on the stream, whose member takes requests. */
