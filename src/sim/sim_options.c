@@ -352,7 +352,7 @@ static void prefer_etcd(struct sim_options *options)
     options->etcd = true;
     options->roster = 1;
     options->register_clients = options->broadcast = 0;
-    options->operations = 400;
+    options->operations = 700;
     options->value_bytes = 2 * ETCD_VALUE_BYTES_MIN;
     options->seconds = 5 * SIM_SECOND;
     options->lease_time = 2 * SIM_SECOND;
@@ -369,7 +369,7 @@ void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
  * heartbeats are rarer than in other runs. The journals are cut early, because few commands fill them. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
 {
-    static const uint64_t lease_seconds[] = {1, 1, 2, 2, 2, 3, 4, 6};
+    static const uint64_t lease_seconds[] = {1, 1, 1, 2, 2, 3, 4, 5};
     struct prng prng;
     uint64_t subject;
 
@@ -382,7 +382,10 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
         options->prepare_quorum = options->vote_quorum = 0;
     }
     options->timeout = options->election * random_between(&prng, 1, 3);
-    options->keys = random_magnitude(&prng, 2, 12);
+    options->depose = choose_fault(&prng, 500 * MS, 2000 * MS);
+    if (options->depose != 0 && subject < 3)
+        options->election = random_between(&prng, 500 * MS, 1000 * MS);
+    options->keys = random_between(&prng, 2, 10);
     options->reads = random_between(&prng, 100000, 500000);
     options->clients = subject < 2 ? 1 : random_between(&prng, 2, 4);
     options->watchers = subject < 2 ? subject : random_between(&prng, 1, 3);
@@ -423,9 +426,9 @@ static const char *check_etcd(const struct sim_options *options)
 {
     if (!options->etcd)
         return (options->watchers | options->sessions | options->lease_time | options->compact |
-                options->users | options->clock_jump | options->stop) == 0
+                options->users | options->clock_jump | options->depose | options->stop) == 0
                    ? NULL
-                   : "watchers, sessions, lease-time, compact, users, clock-jump and stop need --etcd";
+                   : "watchers, sessions, lease-time, compact, users, clock-jump, depose and stop need --etcd";
     if (options->roster == 0 || options->register_clients != 0 || options->broadcast != 0)
         return "with --etcd, roster must be 1, and register-clients and broadcast 0";
     if (options->watchers > SIM_CLIENTS_MAX || options->sessions > SIM_CLIENTS_MAX)

@@ -25,6 +25,9 @@ test('mutants-divergence', import('python').find_installation(), suite: 'mutants
 test('mutants-settings', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('settings.txt'), '1..500'],
   depends: [simulate, simulate_main])
+test('mutants-etcd', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('etcd.txt'), '1..500'],
+  depends: [simulate, simulate_main])
 test('mutants-leases', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('leases.txt'),
     'tests/etcd/test_lessor_pair'],

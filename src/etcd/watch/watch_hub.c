@@ -660,7 +660,8 @@ static void continue_history(struct task *task)
     watch_hub_turn(hub);
     hub_large_turn(hub);
     read_history(hub);
-    if (!list_alone(&hub->behind.members) || !list_alone(&hub->waiting) || hub_has_large(hub))
+    if (!list_alone(&hub->behind.members) || !list_alone(&hub->waiting) || hub_has_large(hub) ||
+        hub->synced.next <= kv_settled(hub_kv(hub)))
         tasks_add(hub->tasks, task);
 }
 

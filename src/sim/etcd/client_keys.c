@@ -130,11 +130,23 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
                                        .value = client_draw_value(client)};
 }
 
+/* A deletion in slices with a put behind it is a large revision for the watches, however few keys it has. */
+static void draw_sweep(struct etcd_client *client, struct model_op *op)
+{
+    const char *last = client_key(client, client->clients->options->keys - 1);
+
+    op->kind = COMMAND_TXN;
+    op->success_count = 2;
+    op->ops = model_new(&client_model(client)->heap, 2 * sizeof(*op->ops));
+    op->ops[0] = (struct model_op){.kind = COMMAND_DELETE_RANGE, .key = client_key(client, 0), .end = last};
+    op->ops[1] = (struct model_op){.kind = COMMAND_PUT, .key = last, .end = "", .value = client_draw_value(client)};
+}
+
 static uint64_t writer_act(struct etcd_client *client)
 {
     const struct sim_options *options = client->clients->options;
     bool reads = prng_chance(&client->prng, (uint32_t)options->reads);
-    uint64_t choice = prng_below(&client->prng, 12);
+    uint64_t choice = prng_below(&client->prng, 14);
     struct model_op *op;
 
     if (client_member(client) == NULL)
@@ -149,8 +161,10 @@ static uint64_t writer_act(struct etcd_client *client)
     } else if (choice < 6) {
         client_draw_range(client, &op->key, &op->end);
         op->prev_kv = client_one_in(client, 2);
-    } else if (choice == 6) {
+    } else if (choice < 8) {
         draw_fill(client, op);
+    } else if (choice < 10) {
+        draw_sweep(client, op);
     } else {
         draw_put(client, prng_below(&client->prng, options->keys), op);
     }

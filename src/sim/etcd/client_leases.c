@@ -30,6 +30,8 @@ struct keeper {
         struct check_call call;
     } renewals[RENEWALS_MAX];
     uint64_t percent; /* of the lease's time after which it renews next */
+    unsigned chance_node; /* not 0: it renews this lease there when it acts next; lease 0: a recent one */
+    int64_t chance_lease;
 };
 
 /* ---- sessions ---- */
@@ -131,7 +133,7 @@ static uint64_t session_act(struct etcd_client *client)
         op = client_new_op(client, COMMAND_LEASE_REVOKE);
         op->lease = client_one_in(client, 2) ? session->lease : client_draw_lease(client);
         client_perform(client, op, false);
-    } else if (choice < 24) {
+    } else if (choice < 26) {
         session_drop_lease(session);
     }
     return client_pause(client, 4 * client->clients->options->heartbeat);
@@ -273,6 +275,41 @@ static bool keeper_waits_since(const struct keeper *keeper, uint64_t since_ns)
     return false;
 }
 
+static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t lease)
+{
+    struct keeper *keeper = (struct keeper *)client;
+    const struct sim_options *options = client->clients->options;
+
+    if (lease != 0 && !client_one_in(client, options->sessions))
+        return;
+    keeper->chance_node = node;
+    keeper->chance_lease = lease;
+    client_rest(client, client_one_in(client, 2) && lease == 0
+                            ? random_between(&client->prng, 0, options->election)
+                            : random_magnitude(&client->prng, 10 * SIM_MICROSECOND, 2 * options->heartbeat));
+}
+
+/* The renewal is the lease's last one as a rule, so that its promise is put to the test. */
+static void keeper_take_chance(struct keeper *keeper)
+{
+    struct etcd_client *client = &keeper->client;
+    struct session *session = session_of(client);
+    int64_t id = keeper->chance_lease != 0 ? keeper->chance_lease : client_draw_lease(client);
+    unsigned node = keeper->chance_node;
+
+    keeper->chance_node = 0;
+    if (keeper->chance_lease != 0 && client_one_in(client, 3))
+        node = 1 + node % client->clients->members->cluster->node_count;
+    if (!etcd_member_serves(&client->clients->members->all[node]) || (client->clients->nodes >> node & 1) == 0)
+        return;
+    if (client->stream_call.node != node)
+        client_close(client);
+    client->node = node;
+    keeper_renew(keeper, id);
+    if (session->lease == id)
+        keeper->percent = 200;
+}
+
 static uint64_t keeper_act(struct etcd_client *client)
 {
     static const uint64_t percents[] = {0, 0, 1, 2, 10, 33, 33, 33, 50, 60, 80, 95, 100, 103, 110, 150};
@@ -284,6 +321,10 @@ static uint64_t keeper_act(struct etcd_client *client)
 
     if (client->clients->phase != ETCD_PHASE_WORK)
         return options->election;
+    if (keeper->chance_node != 0) {
+        keeper_take_chance(keeper);
+        return look_ns;
+    }
     if (client->clients->checks->steady_ns == UINT64_MAX &&
         client_one_in(client, now_ns > options->timeout && keeper_waits_since(keeper, now_ns - options->timeout) ? 3 : 24)) {
         client_close(client);
@@ -291,9 +332,9 @@ static uint64_t keeper_act(struct etcd_client *client)
     }
     if (client_member(client) == NULL)
         return look_ns;
-    if (client_one_in(client, 16))
+    if (client_one_in(client, client->is_stirred ? 2 : 16))
         keeper_renew(keeper, client_draw_lease(client));
-    if (session->lease == 0 || now_ns < due_ns)
+    if (session->lease == 0 || (now_ns < due_ns && !client->is_stirred))
         return session->lease != 0 && due_ns - now_ns < look_ns ? due_ns - now_ns : look_ns;
     keeper_renew(keeper, session->lease);
     session->renewed_ns = now_ns;
@@ -339,4 +380,5 @@ const struct etcd_role etcd_keeper = {.size = sizeof(struct keeper),
                                       .act = keeper_act,
                                       .receive = keeper_receive,
                                       .closed = keeper_closed,
-                                      .waits = keeper_waits};
+                                      .tempt = keeper_tempt,
+.waits = keeper_waits};

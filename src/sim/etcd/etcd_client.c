@@ -455,6 +455,7 @@ static void client_act(void *context, uint64_t turn, void *memory)
         pause_ns = client->role->act(client);
     else if (client_member(client) != NULL)
         client_log_in(client);
+    client->is_stirred = false;
     if (turn == client->turn)
         client_rest(client, pause_ns);
 }
@@ -473,6 +474,30 @@ static void clients_on_rest(void *context, unsigned node, int64_t revision)
     }
 }
 
+static void clients_on_chance(void *context, unsigned node, int64_t lease)
+{
+    struct etcd_clients *clients = context;
+
+    for (unsigned i = 0; i < clients->count && clients->phase == ETCD_PHASE_WORK; i++)
+        if (clients->all[i]->role->tempt != NULL && clients->all[i]->local == NULL)
+            clients->all[i]->role->tempt(clients->all[i], node, lease);
+}
+
+/* Right after a change of leader, the old one may not know of it, and the new one has not caught up. */
+static void clients_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace)
+{
+    struct etcd_clients *clients = context;
+
+    (void)node;
+    for (unsigned i = 0; trace->type == DECREE_TRACE_ADOPTED && i < clients->count; i++) {
+        struct etcd_client *client = clients->all[i];
+
+        client->is_stirred = client_one_in(client, 2);
+        if (client->is_stirred && client->local == NULL && (client->stream == NULL || client->stream_call.op == NULL))
+            client_rest(client, random_between(&client->prng, 0, clients->options->heartbeat));
+    }
+}
+
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members)
 {
     *clients = (struct etcd_clients){.members = members,
@@ -481,7 +506,9 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
                                      .phase = ETCD_PHASE_WORK,
                                      .nodes = sim_cluster_everyone(members->cluster)};
     members->on_rest = clients_on_rest;
-    members->rest_context = clients;
+    members->on_chance = clients_on_chance;
+    members->context = clients;
+    members->cluster->observer = (struct sim_observer){.context = clients, .on_trace = clients_on_trace};
 }
 
 void etcd_clients_release(struct etcd_clients *clients)

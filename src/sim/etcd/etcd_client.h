@@ -52,6 +52,8 @@ struct etcd_role {
     void (*closed)(struct etcd_client *client);
     /* The member of its stream has nothing to do. */
     void (*rests)(struct etcd_client *client, int64_t revision);
+    /* As etcd_members.on_chance. It must not call a member. */
+    void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
     /* In the quiet phases: it still waits for something on its stream. */
     bool (*waits)(const struct etcd_client *client);
 };
@@ -64,6 +66,7 @@ struct etcd_client {
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies; /* lies: its login has a wrong password */
+    bool is_stirred; /* it acts because the leader has changed */
     uint64_t turn;          /* events of an earlier turn are void */
     uint64_t answers;       /* refusals for want of a right count too */
     struct grpc_local *local, *stream; /* NULL: none */

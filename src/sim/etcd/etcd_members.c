@@ -100,6 +100,65 @@ static void *port_resize(void *context, void *block, size_t size)
     return NULL;
 }
 
+/* ---- a leader that is deposed and does not know it ---- */
+
+static void members_mend(void *context, uint64_t id, void *memory)
+{
+    struct etcd_members *members = context;
+
+    (void)memory;
+    for (unsigned other = 1; other <= members->cluster->node_count && !members->are_healed; other++)
+        network_mend_both(&members->cluster->network, (unsigned)id, other, NETWORK_CUT_SCRIPT);
+}
+
+static void members_elect(void *context, uint64_t id, void *memory)
+{
+    struct etcd_members *members = context;
+
+    (void)memory;
+    if (!members->are_healed && etcd_member_serves(&members->all[id]))
+        sim_node_campaign(members->all[id].node);
+}
+
+/* An election timeout would give the old leader as much time to notice. */
+static void member_depose(struct etcd_member *member)
+{
+    struct etcd_members *members = member->members;
+    struct sim_cluster *cluster = members->cluster;
+    unsigned id = member->node->id;
+
+    if (cluster->node_count == 1)
+        return;
+    sim_trace_put(cluster->trace, member_now(member), id, "DEPOSED");
+    for (unsigned other = 1; other <= cluster->node_count; other++)
+        network_cut_both(&cluster->network, id, other, NETWORK_CUT_SCRIPT);
+    world_at(cluster->world, member_now(member), members_elect, members,
+             1 + (id + prng_below(&members->prng, cluster->node_count - 1)) % cluster->node_count, NULL);
+    world_at(cluster->world,
+             member_now(member) + random_magnitude(&members->prng, 100 * MS, members->options->lease_time),
+             members_mend, members, id, NULL);
+    members->on_chance(members->context, id, 0);
+}
+
+static void member_on_proposal(struct etcd_member *member, const struct decree_value *value)
+{
+    struct etcd_members *members = member->members;
+    struct command command;
+    struct reader reader;
+
+    if ((value->data[1] != COMMAND_LEASE_EXPIRE && value->data[1] != COMMAND_LEASE_CHECKPOINT) ||
+        !command_decode(value->data, value->size, &command))
+        return;
+    if (members->options->depose != 0 && !members->are_healed && prng_below(&members->prng, 6) == 0)
+        member_depose(member);
+    if (command.op == COMMAND_LEASE_CHECKPOINT) {
+        reader_init(&reader, command.u.checkpoint.items.data, command.u.checkpoint.items.size);
+        members->on_chance(members->context, member->node->id, command_read_lease(&reader).id);
+    } else {
+        members->on_chance(members->context, member->node->id, command.u.lease_expire.id);
+    }
+}
+
 /* ---- the ports of the backend ---- */
 
 static int port_open_store(void *context, struct kv_slab_file_port *ret_files,
@@ -145,6 +204,8 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
     int error = member->own_ops->propose(backend, value, done, argument);
 
     decree_value_unref(value);
+    if (error == 0)
+        member_on_proposal(member, command);
     return error;
 }
 
@@ -433,8 +494,8 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     if (etcd_has_stopped(member->etcd))
         world_at(node->cluster->world, member_now(member), member_exit, member, node->life, NULL);
     next_ms = etcd_next_ms(member->etcd);
-    if (next_ms > now_ms && members->on_rest != NULL)
-        members->on_rest(members->rest_context, node->id, kv_revision(member->backend.stores.kv));
+    if (next_ms > now_ms)
+        members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
@@ -479,13 +540,14 @@ void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster
 
 /* ---- faults that only these members have ---- */
 
-enum member_fault { MEMBER_JUMP = 1, MEMBER_STOP };
+enum member_fault { MEMBER_JUMP, MEMBER_STOP, MEMBER_DEPOSE };
 
 static void members_on_fault(void *context, uint64_t fault, void *memory);
 
 static void members_plan(struct etcd_members *members, enum member_fault fault)
 {
-    uint64_t every_ns = fault == MEMBER_JUMP ? members->options->clock_jump : members->options->stop;
+    const struct sim_options *options = members->options;
+    uint64_t every_ns = (const uint64_t[]){options->clock_jump, options->stop, options->depose}[fault];
     struct world *world = members->cluster->world;
 
     if (every_ns != 0)
@@ -497,7 +559,7 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
 {
     struct etcd_members *members = context;
     struct sim_cluster *cluster = members->cluster;
-    unsigned id = prng_below(&members->prng, 2) == 0 ? sim_cluster_top_leader(cluster) : 0;
+    unsigned id = fault == MEMBER_DEPOSE || prng_below(&members->prng, 2) == 0 ? sim_cluster_top_leader(cluster) : 0;
     struct etcd_member *member = &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
     int64_t jump_ms = (int64_t)random_magnitude(&members->prng, 100, JUMP_MS_MAX);
 
@@ -507,6 +569,10 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
     members_plan(members, (enum member_fault)fault);
     if (!etcd_member_serves(member))
         return;
+    if (fault == MEMBER_DEPOSE) {
+        member_depose(member);
+        return;
+    }
     if (fault == MEMBER_JUMP) {
         member->wall_offset_ms = prng_below(&members->prng, 2) == 0 ? jump_ms : -jump_ms;
         sim_trace_put(cluster->trace, member_now(member), member->node->id, "CLOCK %+" PRId64 " ms",
@@ -523,6 +589,7 @@ void etcd_members_disturb(struct etcd_members *members)
 {
     members_plan(members, MEMBER_JUMP);
     members_plan(members, MEMBER_STOP);
+    members_plan(members, MEMBER_DEPOSE);
 }
 
 void etcd_members_heal(struct etcd_members *members)

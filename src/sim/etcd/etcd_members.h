@@ -46,14 +46,17 @@ struct etcd_members {
     bool has_jwts, are_healed;
     /* A member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
-    void *rest_context;
+    /* Now is a bad moment for a renewal at this node: it proposes the end or a checkpoint of the lease; or, with
+     * lease 0, it has lost the lead and does not know it. */
+    void (*on_chance)(void *context, unsigned node, int64_t lease);
+    void *context;
 };
 
 /* Before the cluster is made, with members->guest in its options. All three are borrowed. */
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks);
 
-/* Wall clocks begin to jump, and members to stop gently; both end. */
+/* Wall clocks begin to jump, members to stop gently, and leaders to be deposed; all of that ends. */
 void etcd_members_disturb(struct etcd_members *members);
 void etcd_members_heal(struct etcd_members *members);
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "etcd_client.h"
+#include "kv_propose.h"
 
 #define LIMIT_ELECTIONS 80u /* in which each phase must end, beside the time of leases */
 #define LIMIT_NS (20 * SIM_SECOND)
@@ -18,6 +19,7 @@ struct etcd_run {
     struct etcd_members members;
     struct etcd_clients clients;
     unsigned leader;
+    bool is_probing, decides;
     uint64_t adopted;                   /* changes of leader so far */
     uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
     char expected[80];                  /* what a phase waits for */
@@ -30,12 +32,38 @@ static uint64_t run_limit_ns(const struct etcd_run *etcd)
     return LIMIT_NS + LIMIT_ELECTIONS * options->election + 2 * options->lease_time + 8 * options->timeout;
 }
 
+static void run_on_probe(void *argument, int error, decree_slot slot, void *result)
+{
+    struct etcd_run *etcd = argument;
+
+    (void)slot;
+    (void)result;
+    etcd->is_probing = false;
+    etcd->decides = error == 0;
+}
+
+/* A disk that has stalled may still be in its last slow sync. So a command without an effect has to pass first. */
+static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
+{
+    const struct command question = {.op = COMMAND_LEASE_QUESTION,
+                                     .u.lease_ids = {.ids = &(int64_t){-1}, .id_count = 1}};
+
+    if (etcd->is_probing || !etcd_member_serves(leader))
+        return;
+    etcd->is_probing = kv_offer(&leader->backend.base, &question, run_on_probe, etcd) == 0;
+    etcd_member_wake(leader);
+}
+
 /* The cluster is steady for as long as the clients' nodes have the same leader, in one ballot. */
 static void run_follow_leader(struct etcd_run *etcd)
 {
     const struct sim_cluster *cluster = &etcd->run.cluster;
     unsigned leader = sim_cluster_leader(cluster, etcd->clients.nodes);
 
+    if (leader != 0 && !etcd->decides) {
+        run_probe(etcd, &etcd->members.all[leader]);
+        leader = 0;
+    }
     if (leader == 0)
         etcd->checks.steady_ns = UINT64_MAX;
     else if (leader != etcd->leader || etcd->adopted != cluster->ballots.adopted)
@@ -116,15 +144,30 @@ static void run_steadily(struct etcd_run *etcd)
     for (unsigned i = 0; i < etcd->clients.count; i++)
         etcd->answers[i] = etcd->clients.all[i]->answers;
     run_until(etcd, run_is_serving);
-    if (prng_below(&etcd->members.prng, 2) == 0)
-        liveness_hand_over(&run->workload, survivors,
-                           sim_cluster_draw_used(&run->cluster, survivors, &etcd->members.prng),
-                           run_limit_ns(etcd));
 }
 
+static bool run_has_old_lease(struct etcd_run *etcd)
+{
+    for (size_t i = 0; i < etcd->checks.model.lease_count; i++) {
+        const struct model_lease *lease = &etcd->checks.model.leases[i];
+
+        if (lease->end_step == 0 && lease->remaining > 0 && lease->remaining < lease->granted - 1)
+            return true;
+    }
+    return run_is_quiet(etcd);
+}
+
+/* The lead changes when the next leader would show it if it gave a lease its full time again. */
 static void run_quietly(struct etcd_run *etcd)
 {
+    unsigned nodes = etcd->clients.nodes;
+
     etcd->clients.phase = ETCD_PHASE_QUIET;
+    run_until(etcd, run_has_old_lease);
+    if (!etcd->run.world.stopped && check_leases_end(&etcd->checks) > 0)
+        liveness_hand_over(&etcd->run.workload, nodes,
+                           sim_cluster_draw_used(&etcd->run.cluster, nodes, &etcd->members.prng),
+                           run_limit_ns(etcd));
     run_until(etcd, run_is_quiet);
     etcd->clients.phase = ETCD_PHASE_PROGRESS;
     run_until(etcd, run_is_quiet);

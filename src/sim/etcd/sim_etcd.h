@@ -2,7 +2,7 @@
 /* sim_etcd.h -- a run of `decree sim --etcd`: the shipped store and services on the simulated nodes.
  *
  *     faults      all faults happen, while the clients work
- *     steady      a quorum is healthy: each client is served, and the lead changes once more
+ *     steady      a quorum is healthy, and serves each client
  *     quiet       nothing new begins: all leases end, all waits for locks end, all watches get everything
  *     judgement   all stores are equal to the model, also after a failure of all power
  *
