@@ -69,7 +69,7 @@ static void decide(struct command command)
 
     command.caller.kind = CALLER_SERVER;
     command_encode(&command, bytes, command_size(&command));
-    etcd_checks_step(&checks, checks.model.step + 1, bytes, command_size(&command));
+    etcd_checks_step(&checks, checks.model.step + 1, 1, bytes, command_size(&command));
     kv_apply(kv, bytes, command_size(&command), &result);
 }
 
@@ -265,6 +265,23 @@ static void no_lease_ends_before_its_promise(void **state)
     assert_fails("leases", check_lease_renewed(&checks, &renewal, 2, 2));
 }
 
+static void leaders_leave_each_other_a_grace(void **state)
+{
+    struct check_call call;
+
+    (void)state;
+    grant(1, 1);
+    grant(2, 1);
+    decide((struct command){.op = COMMAND_LEASE_RENEW});
+    world.now_ns = 1100 * SIM_MILLISECOND;
+    assert_fails("leases", expire(1));
+    call = call_of(NULL, MODEL_ROOT);
+    check_lease_renewed(&checks, &call, 2, 1);
+    call.node = 2;
+    assert_fails("leases", check_lease_renewed(&checks, &call, 2, 1));
+    assert_fails("leases", decide((struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {3, 99}}));
+}
+
 static void a_lease_ends_in_a_steady_cluster(void **state)
 {
     struct check_call call = grant(1, 2);
@@ -374,6 +391,7 @@ int main(void)
         TEST(events_are_ordered_whole_and_without_gaps),
         TEST(marks_and_cancellations_are_true),
         TEST(no_lease_ends_before_its_promise),
+        TEST(leaders_leave_each_other_a_grace),
         TEST(a_lease_ends_in_a_steady_cluster),
         TEST(only_the_oldest_key_holds_a_lock),
         TEST(stores_are_equal_to_the_model_and_to_each_other),

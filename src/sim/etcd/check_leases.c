@@ -5,6 +5,9 @@
  * request, in the world's time, and is shortened only by the rate of the fastest clock. No expiry may precede it.
  * Neither may a checkpoint allow that, because another leader could begin at any moment.
  *
+ * A renewal that a later one hides would escape that. So the two halves of the rule between leaders are checked too. A
+ * new leader gives each lease its time and a grace. Another member renews without the log only within that grace.
+ *
  * NOT LATE. While the cluster is steady, a lease ends when the slowest clock has counted its time since its last
  * renewal, or since the leader began. A lease of some seconds gets a checkpoint after half of that.
  */
@@ -110,6 +113,18 @@ static void check_may_renew(struct etcd_checks *checks, const struct check_call 
                      call->node, id, model_user_name(call->caller.user));
 }
 
+static void check_leader_knows(struct etcd_checks *checks, const struct check_call *call,
+                               const struct model_lease *lease)
+{
+    const struct model_step *begun = &checks->model.steps[checks->model.begun_step];
+
+    if (lease->renewed_step <= call->floor && begun->node != call->node &&
+        begun->at_ns + at_most_ns(checks, GRACE_MS) < call->sent_ns)
+        etcd_checks_fail(checks, "leases",
+                         "node %u renews lease %" PRId64 " without the log; expected that the leader of slot %" PRIu64 " learns of it",
+                         call->node, lease->id, begun->slot);
+}
+
 void check_lease_renewed(struct etcd_checks *checks, const struct check_call *call, int64_t id,
                          int64_t seconds)
 {
@@ -129,8 +144,10 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
         etcd_checks_fail(checks, "leases",
                          "node %u renews lease %" PRId64 " for %" PRId64 " s; expected %" PRId64 " s",
                          call->node, id, seconds, count == 0 ? 0 : lease->granted);
-    else if (count == 1)
-        promise(checks, call, lease, seconds);
+    if (count != 1)
+        return;
+    promise(checks, call, lease, seconds);
+    check_leader_knows(checks, call, lease);
 }
 
 /* ---- not late ---- */
@@ -200,13 +217,33 @@ size_t check_leases_end(struct etcd_checks *checks)
     return count;
 }
 
+/* A renewal that has reached the new leader ends the grace. */
+static void check_inherited(struct etcd_checks *checks, struct model_lease *lease)
+{
+    const struct model *model = &checks->model;
+    uint64_t now_ns = checks->world->now_ns;
+
+    if (model->begun_step == model->step && lease->end_step == 0)
+        lease->inherited_ns = now_ns + at_least_ns(checks, 1000 * (lease->remaining > 0 ? lease->remaining : lease->granted) + GRACE_MS);
+    if (lease->end_step == model->step && lease->is_expired &&
+        now_ns + ROUNDING_NS + (lease->touched_ns != 0 ? at_most_ns(checks, GRACE_MS) : 0) < lease->inherited_ns)
+        etcd_checks_fail(checks, "leases",
+                         "lease %" PRId64 " expires; expected that a new leader keeps it until %" PRIu64 " ms",
+                         lease->id, lease->inherited_ns / MS);
+}
+
 void check_leases_step(struct etcd_checks *checks)
 {
     const struct model *model = &checks->model;
 
+    if (model_now(model)->stamp > model->stamp)
+        etcd_checks_fail(checks, "leases",
+                         "slot %" PRIu64 " has a stamp of the future; expected one that a renewal can overtake",
+                         model_now(model)->slot);
     for (size_t i = 0; i < model->lease_count; i++) {
-        const struct model_lease *lease = &model->leases[i];
+        struct model_lease *lease = &model->leases[i];
 
+        check_inherited(checks, lease);
         if (lease->end_step == model->step || lease->checkpoint_step == model->step)
             check_promise(checks, lease);
         if (lease->checkpoint_step == model->step)

@@ -257,6 +257,8 @@ static void change_users(struct administrator *administrator)
     if ((administrator->has_set_up && client_one_in(client, 4)) || !draw_repair(client, rights, op))
         draw_revocation(client, rights, op);
     client_perform(client, op, false);
+    if (administrator->has_set_up)
+        etcd_clients_stir(client->clients, random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
 }
 
 static void compact_store(struct etcd_client *client)
@@ -267,6 +269,7 @@ static void compact_store(struct etcd_client *client)
                                           : client_draw_revision(client);
     pb_number(&client->clients->out, 2, client_one_in(client, 3));
     client_perform(client, op, false);
+    etcd_clients_stir(client->clients, client->clients->options->delay);
 }
 
 static void move_leader(struct etcd_client *client)

@@ -65,7 +65,7 @@ static void session_ask(struct session *session)
     struct etcd_client *client = &session->client;
 
     session->asked = client_one_in(client, 6)   ? 0
-                     : client_one_in(client, 3) ? client_draw_lease(client)
+                     : session->lease == 0 || client_one_in(client, 2) ? client_draw_lease(client)
                                                 : session->lease;
     session->with_keys = client_one_in(client, 2);
     pb_number(&client->clients->out, 1, session->asked);
@@ -114,7 +114,10 @@ static uint64_t session_act(struct etcd_client *client)
 
     if (client_member(client) == NULL)
         return client->clients->options->heartbeat;
-    if (session->lease == 0) {
+    if (client->clients->phase != ETCD_PHASE_WORK) {
+        if (check_leases_end(client->clients->checks) > 0 && choice < 16)
+            session_ask(session);
+    } else if (session->lease == 0) {
         session_grant(session);
     } else if (choice < 10) {
         if (session->held == NULL)
@@ -229,11 +232,18 @@ static void session_closed(struct etcd_client *client)
     session->last_lease = 0;
 }
 
+/* In the quiet phases it only asks about leases. */
+static bool session_waits(const struct etcd_client *client)
+{
+    return client->stream != NULL;
+}
+
 const struct etcd_role etcd_session = {.size = sizeof(struct session),
                                        .act = session_act,
                                        .answered = session_answered,
                                        .receive = session_receive,
-                                       .closed = session_closed};
+                                       .closed = session_closed,
+.waits = session_waits};
 
 /* ---- keepers ---- */
 
@@ -317,8 +327,14 @@ static uint64_t keeper_act(struct etcd_client *client)
     struct session *session = session_of(client);
     const struct sim_options *options = client->clients->options;
     uint64_t now_ns = client_now(client), look_ns = 2 * options->heartbeat;
+    uint64_t limit_ns = 3 * client->clients->checks->slack_ns;
     uint64_t due_ns = session->renewed_ns + (uint64_t)session->seconds * SIM_SECOND * keeper->percent / 100;
 
+    if (now_ns > limit_ns && client->clients->checks->steady_ns < now_ns - limit_ns &&
+        keeper_waits_since(keeper, now_ns - limit_ns))
+        etcd_checks_fail(client->clients->checks, "liveness",
+                         "node %u leaves a renewal open; expected that a steady cluster answers",
+                         client->stream_call.node);
     if (client->clients->phase != ETCD_PHASE_WORK)
         return options->election;
     if (keeper->chance_node != 0) {
@@ -337,6 +353,8 @@ static uint64_t keeper_act(struct etcd_client *client)
     if (session->lease == 0 || (now_ns < due_ns && !client->is_stirred))
         return session->lease != 0 && due_ns - now_ns < look_ns ? due_ns - now_ns : look_ns;
     keeper_renew(keeper, session->lease);
+    if (client_one_in(client, 4))
+        keeper_renew(keeper, client_draw_lease(client));
     session->renewed_ns = now_ns;
     keeper->percent = percents[prng_below(&client->prng, sizeof(percents) / sizeof(percents[0]))];
     return random_magnitude(&client->prng, SIM_MILLISECOND, options->heartbeat);

@@ -88,8 +88,12 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
     client_send(client);
 }
 
+/* A watch that is being created may get the id of one that a compaction ends, and would then be hit instead. */
 static void watch_cancel(struct etcd_client *client, struct client_watch *watch)
 {
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (((struct watching *)client)->watches[i].state == WATCH_ASKED)
+            return;
     watch->state = WATCH_CANCELLED;
     pb_number(&client->clients->out, 1, watch->id);
     pb_wrap(&client->clients->out, 2, 0);

@@ -32,7 +32,7 @@ void etcd_checks_fail(struct etcd_checks *checks, const char *checker, const cha
     world_stop(checks->world);
 }
 
-void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, const uint8_t *data, size_t size)
+void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data, size_t size)
 {
     assert(slot > model_now(&checks->model)->slot);
     if (!model_apply(&checks->model, slot, checks->world->now_ns, data, size)) {
@@ -40,6 +40,7 @@ void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, const uint8_t *
                          slot);
         return;
     }
+    checks->model.steps[checks->model.step].node = node;
     check_txns_step(checks);
     check_leases_step(checks);
     check_locks_step(checks);

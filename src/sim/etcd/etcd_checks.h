@@ -48,8 +48,8 @@ struct etcd_checks {
 void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct verdict *verdict);
 void etcd_checks_release(struct etcd_checks *checks);
 
-/* The first member applies this command: the model makes a step, and all checkers look at it. */
-void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, const uint8_t *data, size_t size);
+/* The first member applies this command of a node: the model makes a step, and all checkers look at it. */
+void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data, size_t size);
 
 /* Fails the verdict and stops the world. */
 __attribute__((format(printf, 3, 4))) void etcd_checks_fail(struct etcd_checks *checks,

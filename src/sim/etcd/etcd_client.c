@@ -483,19 +483,22 @@ static void clients_on_chance(void *context, unsigned node, int64_t lease)
             clients->all[i]->role->tempt(clients->all[i], node, lease);
 }
 
-/* Right after a change of leader, the old one may not know of it, and the new one has not caught up. */
-static void clients_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace)
+void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns)
 {
-    struct etcd_clients *clients = context;
-
-    (void)node;
-    for (unsigned i = 0; trace->type == DECREE_TRACE_ADOPTED && i < clients->count; i++) {
+    for (unsigned i = 0; i < clients->count; i++) {
         struct etcd_client *client = clients->all[i];
 
         client->is_stirred = client_one_in(client, 2);
         if (client->is_stirred && client->local == NULL && (client->stream == NULL || client->stream_call.op == NULL))
-            client_rest(client, random_between(&client->prng, 0, clients->options->heartbeat));
+            client_rest(client, random_between(&client->prng, 0, within_ns));
     }
+}
+
+/* Right after a change of leader, the old one may not know of it, and the new one has not caught up. */
+static void clients_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace)
+{
+    if (trace->type == DECREE_TRACE_ADOPTED)
+        etcd_clients_stir(context, node->cluster->options->heartbeat);
 }
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members)

@@ -66,7 +66,7 @@ struct etcd_client {
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies; /* lies: its login has a wrong password */
-    bool is_stirred; /* it acts because the leader has changed */
+    bool is_stirred; /* it acts because of etcd_clients_stir() */
     uint64_t turn;          /* events of an earlier turn are void */
     uint64_t answers;       /* refusals for want of a right count too */
     struct grpc_local *local, *stream; /* NULL: none */
@@ -83,6 +83,9 @@ void etcd_clients_release(struct etcd_clients *clients); /* after the members ha
 
 /* A keeper is added right after its session. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
+
+/* About half of the clients that rest act within this time. */
+void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns);
 
 /* Clients leave all other nodes. */
 void etcd_clients_use(struct etcd_clients *clients, unsigned nodes);

@@ -233,7 +233,9 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
     data += SIM_MACHINE_COMMAND_BYTES;
     size -= SIM_MACHINE_COMMAND_BYTES;
     if (slot > model_now(&checks->model)->slot) {
-        etcd_checks_step(checks, slot, data, size);
+        decree_node_id origin = member->node->history.decisions[slot - 1].origin;
+
+        etcd_checks_step(checks, slot, sim_cluster_node_of(member->members->cluster, origin), data, size);
         sim_trace_put(member->members->cluster->trace, member_now(member), 0, "%" PRIu64 ": %s", slot,
                       model_now(&checks->model)->request);
     }
@@ -424,6 +426,7 @@ static void guest_start(void *context, struct sim_node *node)
                                    .memory.spool_heap.resize = port_resize};
     prng_init(&member->prng, world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
     list_init(&member->jobs);
+    member->turn_ns = prng_below(&member->prng, 2) == 0 ? 1 : members->options->heartbeat;
     member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
     member->memory.budget.whole_answer = small_or(member, 64, 4096, UINT32_MAX);
     member->memory.budget.whole_event = small_or(member, 4, 4096, UINT32_MAX);
@@ -498,6 +501,8 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
         members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
+    if (next_ms <= now_ms && !members->are_healed)
+        return port_now_ns(member) + random_magnitude(&member->prng, 1, member->turn_ns);
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
 }
 

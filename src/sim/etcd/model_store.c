@@ -476,11 +476,13 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
     case COMMAND_LEASE_REVOKE:
         return end_lease(model, step->op->lease, UINT64_MAX);
     case COMMAND_LEASE_EXPIRE:
-        return end_lease(model, step->op->lease, command->u.lease_expire.stamp);
+        step->stamp = command->u.lease_expire.stamp;
+        return end_lease(model, step->op->lease, step->stamp);
     case COMMAND_LEASE_RENEWALS:
         renew_leases(model, &command->u.lease_ids);
         break;
     case COMMAND_LEASE_CHECKPOINT:
+        step->stamp = command->u.checkpoint.stamp;
         note_remaining(model, &command->u.checkpoint);
         break;
     case COMMAND_LEASE_RENEW: /* only of all leases, by a leader that begins */
@@ -511,6 +513,7 @@ bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint
     step.at_ns = now_ns;
     step.op = op;
     step.is_answered = false;
+    step.stamp = 0;
     step.caller = model_caller_of_command(&command);
     step.error = model_judge(model, model->step, step.caller, op);
     if (step.error == KV_OK)

@@ -18,6 +18,8 @@ struct model_step {
     struct model_caller caller;
     const char *request, *result; /* texts */
     enum kv_error error;
+    unsigned node; /* that has proposed it; 0: unknown */
+    uint64_t stamp; /* of an expiry or a checkpoint */
     bool is_answered; /* for check_txns.c */
 };
 
@@ -34,7 +36,7 @@ struct model_lease { /* from a grant to its end; its id may be granted again */
     size_t first_step, end_step;          /* end_step 0: it exists */
     size_t renewed_step, checkpoint_step; /* the last ones in the log */
     bool is_expired;
-    uint64_t promised_ns, touched_ns; /* for check_leases.c */
+    uint64_t promised_ns, touched_ns, inherited_ns; /* for check_leases.c */
 };
 
 struct model {

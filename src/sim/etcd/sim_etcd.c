@@ -116,7 +116,7 @@ static bool run_is_quiet(struct etcd_run *etcd)
     for (unsigned i = 0; i < etcd->clients.count; i++) {
         const struct etcd_client *client = etcd->clients.all[i];
 
-        if (client->local != NULL || (client->stream != NULL && client->stream_call.op != NULL) ||
+        if (client->local != NULL ||
             (client->role->waits != NULL && client->role->waits(client)))
             return run_waits_for(etcd, "nothing is left open for client", client->id);
     }
