@@ -67,7 +67,8 @@ static bool web_refuses_common_name(const struct web *web, struct http_call *cal
 {
     const char *path = http_call_request(call)->path;
 
-    return web->auth->common_names && kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
+    return web->auth->settings->cert_auth &&
+           kv_auth_is_enabled(web->backend->ops->kv(web->backend)) &&
            http_call_peer(call)->common_name[0] != '\0' &&
            (strncmp(path, "/v3/", 4) == 0 || strncmp(path, "/v3beta/", 8) == 0);
 }
@@ -95,7 +96,7 @@ static uint32_t body_bytes_max(size_t request_bytes_max)
 static struct http1_limits web_limits(const struct etcd_front_options *options)
 {
     struct http1_limits limits = {
-        .body_bytes_max = body_bytes_max(options->etcd.request_bytes_max)};
+        .body_bytes_max = body_bytes_max(options->etcd.settings.request_bytes_max)};
 
     if (options->etcd.backend->memory != NULL) {
         limits.request_bytes_max = (size_t)options->etcd.backend->memory->budget.requests;
@@ -117,7 +118,8 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
                                   .limits = &limits,
                                   .logger = options->etcd.logger,
                                   .admit = web_admit};
-    int error = web_access_open(&web->access, options->cors, options->host_whitelist);
+    int error = web_access_open(&web->access, options->etcd.settings.cors,
+                                options->etcd.settings.host_whitelist);
 
     web->backend = options->etcd.backend;
     web->console = options->console;

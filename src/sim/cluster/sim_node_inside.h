@@ -2,7 +2,7 @@
 /* sim_node_inside.h -- what the files of a simulated node share; only they include it.
  *
  *     sim_node.c         its life: start, crash, freeze
- *     sim_node_open.c    its engine and its journal, opened as the options of the run say
+ *     sim_node_open.c    its side of start.h
  *     sim_node_turns.c   its clock, turns and packets
  *     sim_node_calls.c   requests of clients and operators; its state
  */
@@ -11,9 +11,8 @@
 
 #include "sim_cluster.h"
 
-/* Opens the engine and the journal, and restores all records. Errors: as disk_journal_open() and
- * disk_journal_recover(); then both are closed again. */
-int sim_node_open(struct sim_node *node, struct store_error *ret_error);
+/* Opens the engine and the journal, and restores all records. Errors: as start.h; then both are closed again. */
+int sim_node_open(struct sim_node *node);
 
 /* A run begins: the clock gets a new offset and rate. */
 void sim_node_set_clock(struct sim_node *node);

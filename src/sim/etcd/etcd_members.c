@@ -395,11 +395,12 @@ static struct etcd_options member_options(struct etcd_member *member)
                   .audit = port_audit,
                   .crypto = &etcd_fake_crypto},
         .request_timeout_ms = 5000 + 2 * election_ms,
-        .election_ms = election_ms,
-        .lease_seconds_min = 1,
-        .auth.token_seconds = token_seconds};
+        .settings = {SETTINGS_DEFAULTS},
+        .lease_seconds_min = 1};
 
-    options.watch_progress_ms = (uint32_t)random_magnitude(&member->prng, 100, 1000);
+    options.settings.election_ms = election_ms;
+    options.settings.token_seconds = token_seconds;
+    options.settings.watch_progress_ms = (uint32_t)random_magnitude(&member->prng, 100, 1000);
     options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
     options.stream_unsent_bytes_max = small_or(member, 1, 1024, 0);
     options.watch_fragment_bytes = small_or(member, 64, 512, 0);
