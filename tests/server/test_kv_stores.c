@@ -19,6 +19,7 @@
 #include "watch_hub.h"
 
 #define PORTION 10000u
+#define PROGRESS_MS 60000u
 #define EVENTS_MAX 64u
 #define KEYS_OF_LARGE 10000u
 
@@ -32,13 +33,15 @@ struct member {
 struct fixture {
     char directory[64];
     struct member ahead, behind; /* the second one loads the state of the first */
-    uv_loop_t loop;
+    struct tasks tasks;
+    uint64_t now_ms;
     struct watch_hub *hub; /* of the second one */
     struct watch_stream stream;
     int64_t seen[EVENTS_MAX]; /* revisions of the first events */
     size_t seen_count;
     int64_t compact_revision; /* of the watch that was cancelled; 0: none was */
-    bool is_closed;
+    size_t room;      /* for so many responses; then the stream is full */
+    unsigned notified; /* a bit for each watch that got a response without events */
 };
 
 struct bytes {
@@ -293,6 +296,13 @@ static int take_response(struct watch_stream *stream, const uint8_t *data, size_
     Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, size, data);
 
     assert_non_null(response);
+    if (fixture->room == 0) {
+        etcdserverpb__watch_response__free_unpacked(response, NULL);
+        return DECREE_FULL;
+    }
+    fixture->room--;
+    if (response->n_events == 0 && !response->created)
+        fixture->notified |= 1u << response->watch_id;
     for (size_t i = 0; i < response->n_events; i++) {
         if (fixture->seen_count < EVENTS_MAX)
             fixture->seen[fixture->seen_count] = response->events[i]->kv->mod_revision;
@@ -310,35 +320,33 @@ static void fail_stream(struct watch_stream *stream, enum etcd_error error)
     fail_msg("the stream ended with error %d", (int)error);
 }
 
+static uint64_t fixture_now(void *context)
+{
+    return 1 + ((struct fixture *)context)->now_ms;
+}
+
 static void open_watch(struct fixture *fixture)
 {
     static const struct watch_sink sink = {.send = take_response, .fail = fail_stream};
+    const struct task_clock clock = {fixture, fixture_now, fixture_now, NULL};
     const struct watch_request request = {.kind = WATCH_CREATE,
                                           .key = {(const uint8_t *)"key/", 4},
                                           .range_end = {(const uint8_t *)"key0", 4}};
 
-    uv_loop_init(&fixture->loop);
-    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base);
+    tasks_init(&fixture->tasks, &clock, 0);
+    fixture->room = SIZE_MAX;
+    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base, &fixture->tasks, 1, PROGRESS_MS);
     assert_non_null(fixture->hub);
-    watch_hub_start(fixture->hub, &fixture->loop, 60000);
     watch_stream_open(&fixture->stream, fixture->hub, &sink);
     assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
-}
-
-static void on_hub_closed(void *context)
-{
-    ((struct fixture *)context)->is_closed = true;
 }
 
 static void close_watch(struct fixture *fixture)
 {
     watch_stream_close(&fixture->stream);
-    watch_hub_close(fixture->hub, on_hub_closed, fixture);
-    while (!fixture->is_closed)
-        uv_run(&fixture->loop, UV_RUN_ONCE);
-    uv_run(&fixture->loop, UV_RUN_DEFAULT);
+    tasks_stop(&fixture->tasks);
+    watch_hub_stop(fixture->hub);
     watch_hub_free(fixture->hub);
-    assert_int_equal(uv_loop_close(&fixture->loop), 0);
 }
 
 static void turn(struct fixture *fixture)
@@ -346,7 +354,7 @@ static void turn(struct fixture *fixture)
     watch_hub_turn(fixture->hub);
     (void)kv_backend_tidy(&fixture->behind.store.backend);
     for (int i = 0; i < 5; i++)
-        uv_run(&fixture->loop, UV_RUN_NOWAIT);
+        tasks_turn(&fixture->tasks);
 }
 
 /* Events from before the load, of the history that came with it, and from after it. */
@@ -396,7 +404,7 @@ static void a_watch_gets_a_large_deletion_once(void **state)
         while (kv_pins(kv_of(&fixture->behind)) == 0)
             turn(fixture);
         for (unsigned i = 0; i < round; i++)
-            uv_run(&fixture->loop, UV_RUN_NOWAIT);
+            tasks_turn(&fixture->tasks);
         copy_state(fixture);
         expected += 2 * KEYS_OF_LARGE;
         while (fixture->seen_count < expected)
@@ -430,12 +438,82 @@ static void a_watch_resumes_at_a_large_deletion_that_is_not_settled(void **state
     watch_hub_turn(fixture->hub);
     assert_int_equal(watch_stream_request(&fixture->stream, &resume), 0);
     for (int i = 0; i < 5; i++)
-        uv_run(&fixture->loop, UV_RUN_NOWAIT);
+        tasks_turn(&fixture->tasks);
     while (fixture->seen_count < KEYS_OF_LARGE + 2 * (KEYS_OF_LARGE + 1))
         turn(fixture);
     for (int i = 0; i < 20; i++)
         turn(fixture);
     assert_int_equal(fixture->seen_count, KEYS_OF_LARGE + 2 * (KEYS_OF_LARGE + 1));
+    close_watch(fixture);
+}
+
+/* Makes a large revision the last one, and settles it. */
+static void delete_many(struct member *member)
+{
+    struct command deletion = {.op = COMMAND_DELETE_RANGE};
+
+    deletion.u.delete_range = (struct command_delete_range){
+        .key = {(const uint8_t *)"key/", 4}, .range_end = {(const uint8_t *)"key0", 4}};
+    for (unsigned i = 0; i < 10 * KEYS_OF_LARGE; i++)
+        put(member, i);
+    apply(member, &deletion);
+    while (kv_backend_tidy(&member->store.backend)) {}
+    assert_int_equal(kv_next_large(kv_of(member), 1, INT64_MAX), kv_revision(kv_of(member)));
+}
+
+static void finish_tasks(struct fixture *fixture)
+{
+    while (tasks_next_ms(&fixture->tasks) == 0)
+        tasks_turn(&fixture->tasks);
+}
+
+static void a_watch_of_another_key_passes_a_large_revision_that_is_the_last(void **state)
+{
+    struct fixture *fixture = *state;
+    struct watch_request request = {.kind = WATCH_CREATE, .key = {(const uint8_t *)"other", 5}};
+
+    delete_many(&fixture->behind);
+    open_watch(fixture);
+    request.start_revision = kv_revision(kv_of(&fixture->behind));
+    assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    finish_tasks(fixture);
+    assert_int_equal(fixture->seen_count, 0);
+    close_watch(fixture);
+}
+
+static void events_behind_a_large_revision_need_no_further_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct watch_request cancel = {.kind = WATCH_CANCEL};
+    const struct watch_request request = {
+        .kind = WATCH_CREATE, .key = {(const uint8_t *)"key/999999", 10}};
+
+    open_watch(fixture);
+    assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    assert_int_equal(watch_stream_request(&fixture->stream, &cancel), 0);
+    delete_many(&fixture->behind);
+    put(&fixture->behind, 999999);
+    watch_hub_turn(fixture->hub);
+    finish_tasks(fixture);
+    assert_int_equal(fixture->seen_count, 1);
+    close_watch(fixture);
+}
+
+static void each_watch_of_a_full_stream_is_notified_in_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct watch_request request = {
+        .kind = WATCH_CREATE, .key = {(const uint8_t *)"other", 5}, .progress_notify = true};
+
+    open_watch(fixture);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    for (int i = 0; i < 3; i++) {
+        fixture->room = 1;
+        fixture->now_ms += PROGRESS_MS;
+        tasks_turn(&fixture->tasks);
+    }
+    assert_int_equal(fixture->notified, 1u << 1 | 1u << 2 | 1u << 3);
     close_watch(fixture);
 }
 
@@ -471,6 +549,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_watch_gets_a_large_deletion_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_watch_resumes_at_a_large_deletion_that_is_not_settled,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(a_watch_of_another_key_passes_a_large_revision_that_is_the_last, setup, teardown),
+        cmocka_unit_test_setup_teardown(events_behind_a_large_revision_need_no_further_turn, setup, teardown),
+        cmocka_unit_test_setup_teardown(each_watch_of_a_full_stream_is_notified_in_turn, setup, teardown),
         cmocka_unit_test_setup_teardown(a_watch_whose_history_is_gone_is_cancelled, setup,
                                         teardown),
     };

@@ -65,6 +65,7 @@ class Soak(unittest.TestCase):
         out, _ = self.sim(0, "--forever", "--seeds", "16..18", "--jobs", 2)
         self.assertEqual(out.splitlines()[1:], [
             "  log        3 runs, seeds 16..18", "  registers  3 runs, seeds 16..18",
+            "  etcd       3 runs, seeds 16..18",
             "  wires      1 run, seeds 17..17 in steps of 17", "  scenarios  1 run, seeds 17..17 in steps of 17",
             "To continue, give --seed 19"])
         self.assertEqual(list(self.folder.iterdir()), [])
@@ -72,7 +73,9 @@ class Soak(unittest.TestCase):
     def test_each_kind_makes_its_own_runs(self):
         def options(*words):
             return [finding["options"] for finding in self.soak(1, "--seed", 17, "--jobs", 1, *HOPELESS, *words)[:-1]]
-        log, registers, wire = options("--count", 1)
+        log, registers, etcd, wire = options("--count", 1)
+        self.assertEqual("--etcd " + log, etcd)
+        self.assertEqual(options("--count", 1, "--etcd"), [etcd])
         self.assertEqual("--registers " + log, registers)
         self.assertRegex(wire, "--seed 17 .*--wire [12]")
         self.assertEqual(options("--count", 1, "--registers"), [registers])
@@ -81,8 +84,8 @@ class Soak(unittest.TestCase):
         scenarios = {re.search(r"--scenario (\w+)", line)[1] for line in options("--count", 3, "--scenario", "all")}
         self.assertGreater(len(scenarios), 1)
 
-    def test_all_is_a_name_for_the_four_kinds(self):
-        self.assertEqual(len(self.soak(0, "--seed", 1, "--count", 1, "--kind", "all", *SHORT)[-1]["kinds"]), 4)
+    def test_all_is_a_name_for_the_five_kinds(self):
+        self.assertEqual(len(self.soak(0, "--seed", 1, "--count", 1, "--kind", "all", *SHORT)[-1]["kinds"]), 5)
 
     def test_the_first_seed_is_random(self):
         self.assertNotEqual(*(self.soak(0, "--count", 1, *SHORT)[-1]["first_seed"] for _ in range(2)))
@@ -186,7 +189,7 @@ class Soak(unittest.TestCase):
                              preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         os.close(line)
         shown = b""
-        while not re.search(rb"\r0:\d\d:\d\d, 0 found, \d+ runs/s, log [1-9]\d*, registers \d+, wires \d+\x1b\[K", shown):
+        while not re.search(rb"\r0:\d\d:\d\d, 0 found, \d+ runs/s, log [1-9]\d*, registers \d+, etcd \d+, wires \d+\x1b\[K", shown):
             shown += os.read(terminal, 4096)
         os.killpg(process.pid, signal.SIGINT)
         self.assertEqual(json.loads(self.finish(process, 0)[0])["ended_by"], "signal")

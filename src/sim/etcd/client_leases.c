@@ -304,10 +304,12 @@ static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
     struct session *session = session_of(client);
-    int64_t id = keeper->chance_lease != 0 ? keeper->chance_lease : client_draw_lease(client);
+    int64_t id = keeper->chance_lease != 0 ? keeper->chance_lease
+                 : session->lease != 0 && client_one_in(client, 2) ? session->lease : client_draw_lease(client);
     unsigned node = keeper->chance_node;
 
-    keeper->chance_node = 0;
+    if (keeper->chance_lease != 0 || client_one_in(client, 4))
+        keeper->chance_node = 0;
     if (keeper->chance_lease != 0 && client_one_in(client, 3))
         node = 1 + node % client->clients->members->cluster->node_count;
     if (!etcd_member_serves(&client->clients->members->all[node]) || (client->clients->nodes >> node & 1) == 0)
@@ -339,7 +341,7 @@ static uint64_t keeper_act(struct etcd_client *client)
         return options->election;
     if (keeper->chance_node != 0) {
         keeper_take_chance(keeper);
-        return look_ns;
+        return random_magnitude(&client->prng, SIM_MILLISECOND, options->election / 2);
     }
     if (client->clients->checks->steady_ns == UINT64_MAX &&
         client_one_in(client, now_ns > options->timeout && keeper_waits_since(keeper, now_ns - options->timeout) ? 3 : 24)) {
@@ -367,6 +369,7 @@ static bool keeper_receive(struct etcd_client *client, const uint8_t *message, s
     struct renewal *renewal = response != NULL && response->id != 0
                                   ? find_renewal((struct keeper *)client, response->id)
                                   : NULL;
+    struct etcd_member *member = &client->clients->members->all[client->stream_call.node];
 
     if (renewal == NULL) {
         etcd_checks_fail(client->clients->checks, "leases",
@@ -378,6 +381,8 @@ static bool keeper_receive(struct etcd_client *client, const uint8_t *message, s
     if (response->ttl == 0 && session_of(client)->lease == response->id)
         session_drop_lease(session_of(client));
     renewal->id = 0;
+    if (member->status.leading && client_one_in(client, 12)) /* its proof is still fresh */
+        etcd_member_depose(member);
     client->clients->answers++;
     return true;
 }

@@ -121,13 +121,13 @@ static void members_elect(void *context, uint64_t id, void *memory)
 }
 
 /* An election timeout would give the old leader as much time to notice. */
-static void member_depose(struct etcd_member *member)
+void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
     struct sim_cluster *cluster = members->cluster;
     unsigned id = member->node->id;
 
-    if (cluster->node_count == 1)
+    if (members->options->depose == 0 || members->are_healed || cluster->node_count == 1)
         return;
     sim_trace_put(cluster->trace, member_now(member), id, "DEPOSED");
     for (unsigned other = 1; other <= cluster->node_count; other++)
@@ -149,8 +149,8 @@ static void member_on_proposal(struct etcd_member *member, const struct decree_v
     if ((value->data[1] != COMMAND_LEASE_EXPIRE && value->data[1] != COMMAND_LEASE_CHECKPOINT) ||
         !command_decode(value->data, value->size, &command))
         return;
-    if (members->options->depose != 0 && !members->are_healed && prng_below(&members->prng, 6) == 0)
-        member_depose(member);
+    if (prng_below(&members->prng, 6) == 0)
+        etcd_member_depose(member);
     if (command.op == COMMAND_LEASE_CHECKPOINT) {
         reader_init(&reader, command.u.checkpoint.items.data, command.u.checkpoint.items.size);
         members->on_chance(members->context, member->node->id, command_read_lease(&reader).id);
@@ -576,7 +576,7 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
     if (!etcd_member_serves(member))
         return;
     if (fault == MEMBER_DEPOSE) {
-        member_depose(member);
+        etcd_member_depose(member);
         return;
     }
     if (fault == MEMBER_JUMP) {

@@ -63,6 +63,10 @@ void etcd_members_heal(struct etcd_members *members);
 
 bool etcd_member_serves(const struct etcd_member *member);
 
+/* Cuts the member off for a while, and lets another one campaign at once. Does nothing unless the run has that fault
+ * now. */
+void etcd_member_depose(struct etcd_member *member);
+
 /* A client has given it something to do. */
 void etcd_member_wake(struct etcd_member *member);
 
