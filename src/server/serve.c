@@ -233,7 +233,9 @@ static uint64_t member_upkeep(struct kv_backend *backend)
     struct member *member = list_owner(backend, struct member, store.backend);
     struct ordered_log_stats log;
 
-    backend->quota.register_bytes = backend->node.context != NULL ? host_kept_register_bytes(member->host) : 0;
+    backend->quota.register_bytes = backend->node.context != NULL
+                                        ? host_kept_register_bytes(member->host)
+                                        : 0;
     ordered_log_stats(member->log_backend.items, &log);
     member->memory.other_bytes = log.memory_bytes + backend->quota.register_bytes;
     store_checks_turn(&member->checks);
@@ -376,7 +378,8 @@ static int member_open_node(struct member *member, char *error_text)
     if (error != 0)
         return error;
     member->store.backend.upkeep = member_upkeep;
-host_store_attach(&member->store, member->host, etcd_front_services(member->front), member_rules(options));
+    host_store_attach(&member->store, member->host, etcd_front_services(member->front),
+                      member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
     return 0;
 }

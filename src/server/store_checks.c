@@ -22,7 +22,8 @@ static uint64_t checks_digest(void *context)
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;
-    struct scrub_slice slice = kv_scrub(checks->store->backend.stores.kv, checks->scrubs_log ? 0 : work);
+    struct scrub_slice slice = kv_scrub(checks->store->backend.stores.kv,
+                                        checks->scrubs_log ? 0 : work);
     uint64_t done = slice.done;
 
     if (slice.rot != NULL || (slice.left != 0 && !checks->scrubs_log))

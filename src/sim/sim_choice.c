@@ -78,9 +78,9 @@ void sim_choice_print(const struct sim_choice *choice, char text[SIM_CHOICE_TEXT
     const struct sim_knob *knobs = sim_knobs(&count);
     char value[CHOICE_WORD_BYTES];
 
-    (void)snprintf(text, SIM_CHOICE_TEXT_BYTES, "%s%s%s--seed %" PRIu64, choice->etcd ? "--etcd " : "",
-                   choice->registers ? "--registers " : "", choice->calm ? "--calm " : "",
-                   choice->seed);
+    (void)snprintf(text, SIM_CHOICE_TEXT_BYTES, "%s%s%s--seed %" PRIu64,
+                   choice->etcd ? "--etcd " : "", choice->registers ? "--registers " : "",
+                   choice->calm ? "--calm " : "", choice->seed);
     if (choice->scenario != NULL)
         choice_append(text, "scenario", choice->scenario);
     for (size_t i = 0; i < count; i++) {

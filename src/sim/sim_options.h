@@ -93,14 +93,14 @@
     X(vote_bytes_max, BYTES, "limit of n1's votes ahead of its state, half of n2's; 0: none")     \
     X(segment_bytes, BYTES, "size of the journal's segments")                                     \
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
-    X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")     \
-    X(watchers, COUNT, "number of clients that watch keys; with --etcd") \
-    X(sessions, COUNT, "number of clients with leases and locks; with --etcd") \
-    X(lease_time, DURATION, "longest time to live of a lease; with --etcd") \
-    X(compact, DURATION, "mean time between compactions; with --etcd") \
-    X(users, DURATION, "mean time between changes of users and roles; with --etcd") \
-    X(clock_jump, DURATION, "mean time between jumps of a wall clock; with --etcd") \
-    X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd") \
+    X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")       \
+    X(watchers, COUNT, "number of clients that watch keys; with --etcd")                          \
+    X(sessions, COUNT, "number of clients with leases and locks; with --etcd")                    \
+    X(lease_time, DURATION, "longest time to live of a lease; with --etcd")                       \
+    X(compact, DURATION, "mean time between compactions; with --etcd")                            \
+    X(users, DURATION, "mean time between changes of users and roles; with --etcd")               \
+    X(clock_jump, DURATION, "mean time between jumps of a wall clock; with --etcd")               \
+    X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd")  \
     X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };

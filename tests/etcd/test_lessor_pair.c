@@ -488,6 +488,28 @@ static void test_what_was_answered_holds_however_late_the_proof_came(void **stat
     }
 }
 
+/* The first side has a fresh proof when the second one begins to lead and grants the lease. */
+static void test_only_a_proof_of_its_own_shows_that_a_lease_is_missing(void **state)
+{
+    struct outcome outcome = {.renewal = {.id = LEASE, .done = on_renewed, .late = on_late}};
+    struct world *world = *state;
+    struct side *first = &world->sides[0];
+
+    lead(world, 1);
+    assert_int_equal(renew(world, 0), 0);
+    first->deaf = true;
+    world->leader = world->sides[1].believes = 2;
+    grant(world, 5);
+    lessor_renew(first->lessor, &outcome.renewal);
+    settle(world);
+    assert_false(outcome.done);
+    first->believes = 2;
+    hear(first);
+    first->proposals[--first->count].done(first->lessor, 0, 1, NULL);
+    settle(world);
+    assert_int_equal(outcome.seconds, 5);
+}
+
 static void test_time_that_was_not_seen_does_not_count(void **state)
 {
     struct world *world = *state;
@@ -744,6 +766,7 @@ int main(void)
         TEST(who_cannot_prove_that_he_leads_ends_nothing),
         TEST(a_lease_that_begins_between_two_turns_has_all_of_its_time),
         TEST(what_was_answered_holds_however_late_the_proof_came),
+        TEST(only_a_proof_of_its_own_shows_that_a_lease_is_missing),
         TEST(time_that_was_not_seen_does_not_count),
         TEST(who_was_overtaken_writes_nothing_down),
         TEST(every_member_tells_what_is_left),

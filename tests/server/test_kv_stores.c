@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "image.h"
 #include "host_store.h"
+#include "image.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
 
@@ -40,8 +40,8 @@ struct fixture {
     int64_t seen[EVENTS_MAX]; /* revisions of the first events */
     size_t seen_count;
     int64_t compact_revision; /* of the watch that was cancelled; 0: none was */
-    size_t room;      /* for so many responses; then the stream is full */
-    unsigned notified; /* a bit for each watch that got a response without events */
+    size_t room;              /* for so many responses; then the stream is full */
+    unsigned notified;        /* a bit for each watch that got a response without events */
 };
 
 struct bytes {
@@ -335,7 +335,8 @@ static void open_watch(struct fixture *fixture)
 
     tasks_init(&fixture->tasks, &clock, 0);
     fixture->room = SIZE_MAX;
-    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base, &fixture->tasks, 1, PROGRESS_MS);
+    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base, &fixture->tasks, 1,
+                                 PROGRESS_MS);
     assert_non_null(fixture->hub);
     watch_stream_open(&fixture->stream, fixture->hub, &sink);
     assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
@@ -485,8 +486,8 @@ static void events_behind_a_large_revision_need_no_further_turn(void **state)
 {
     struct fixture *fixture = *state;
     const struct watch_request cancel = {.kind = WATCH_CANCEL};
-    const struct watch_request request = {
-        .kind = WATCH_CREATE, .key = {(const uint8_t *)"key/999999", 10}};
+    const struct watch_request request = {.kind = WATCH_CREATE,
+                                          .key = {(const uint8_t *)"key/999999", 10}};
 
     open_watch(fixture);
     assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
@@ -549,9 +550,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_watch_gets_a_large_deletion_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_watch_resumes_at_a_large_deletion_that_is_not_settled,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(a_watch_of_another_key_passes_a_large_revision_that_is_the_last, setup, teardown),
-        cmocka_unit_test_setup_teardown(events_behind_a_large_revision_need_no_further_turn, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_watch_of_a_full_stream_is_notified_in_turn, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_watch_of_another_key_passes_a_large_revision_that_is_the_last, setup, teardown),
+        cmocka_unit_test_setup_teardown(events_behind_a_large_revision_need_no_further_turn, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(each_watch_of_a_full_stream_is_notified_in_turn, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_watch_whose_history_is_gone_is_cancelled, setup,
                                         teardown),
     };

@@ -39,13 +39,13 @@ static int teardown(void **state)
 }
 
 /* The calls before the last one were right, and the last one has failed this checker. */
-#define assert_fails(name, call)                      \
-    do {                                              \
-        assert_string_equal(verdict.text, "");        \
-        call;                                         \
-        assert_true(verdict.failed);                  \
-        assert_string_equal(verdict.checker, name);   \
-        verdict = (struct verdict){.failed = false};  \
+#define assert_fails(name, call)                     \
+    do {                                             \
+        assert_string_equal(verdict.text, "");       \
+        call;                                        \
+        assert_true(verdict.failed);                 \
+        assert_string_equal(verdict.checker, name);  \
+        verdict = (struct verdict){.failed = false}; \
     } while (0)
 
 static struct check_call call_of(const struct model_op *op, unsigned user)
@@ -93,7 +93,8 @@ static struct check_call grant(int64_t id, uint64_t seconds)
 
 static void expire(int64_t id)
 {
-    decide((struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {id, checks.model.stamp}});
+    decide(
+        (struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {id, checks.model.stamp}});
 }
 
 static void note_remaining(int64_t id, uint64_t seconds)
@@ -103,7 +104,8 @@ static void note_remaining(int64_t id, uint64_t seconds)
         .u.checkpoint = {checks.model.stamp, &(struct command_lease_grant){id, seconds}, 1}});
 }
 
-static void change_auth(enum auth_action action, const char *user, const char *role, const char *key)
+static void change_auth(enum auth_action action, const char *user, const char *role,
+                        const char *key)
 {
     perform((struct command){.op = COMMAND_AUTH,
                              .u.auth = {.action = action,
@@ -186,7 +188,8 @@ static void a_revocation_ends_all_access(void **state)
 
 /* ---- watches ---- */
 
-static void receive(struct check_watch watch, int64_t revision, const struct check_event *events, size_t count)
+static void receive(struct check_watch watch, int64_t revision, const struct check_event *events,
+                    size_t count)
 {
     check_watch_events(&checks, &watch, revision, events, count, false);
 }
@@ -202,7 +205,8 @@ static void events_are_ordered_whole_and_without_gaps(void **state)
     (void)state;
     perform(put("k1", "v", 0));
     perform(put("k2", "w", 0));
-    perform((struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range = {BYTES("k1"), BYTES("k9")}});
+    perform(
+        (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range = {BYTES("k1"), BYTES("k9")}});
     receive(watch, 4, events, 4);
     assert_fails("watches", receive(watch, 3, events + 1, 1));
     assert_fails("watches", receive(watch, 4, events, 3));
@@ -279,7 +283,8 @@ static void leaders_leave_each_other_a_grace(void **state)
     check_lease_renewed(&checks, &call, 2, 1);
     call.node = 2;
     assert_fails("leases", check_lease_renewed(&checks, &call, 2, 1));
-    assert_fails("leases", decide((struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {3, 99}}));
+    assert_fails("leases",
+                 decide((struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {3, 99}}));
 }
 
 static void a_lease_ends_in_a_steady_cluster(void **state)
@@ -306,7 +311,8 @@ static void a_lease_ends_in_a_steady_cluster(void **state)
 static void only_the_oldest_key_holds_a_lock(void **state)
 {
     static const struct model_op keys = {.kind = COMMAND_RANGE, .key = "a0/", .end = "a00"};
-    const struct command_compare made = {.target = COMPARE_CREATE, .key = BYTES("a0/1"), .number = 2};
+    const struct command_compare made = {
+        .target = COMPARE_CREATE, .key = BYTES("a0/1"), .number = 2};
     const struct command deletion = {.op = COMMAND_DELETE_RANGE, .u.delete_range.key = made.key};
     struct check_call call = call_of(&keys, MODEL_ROOT);
 

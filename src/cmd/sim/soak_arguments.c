@@ -99,7 +99,8 @@ static void soak_complete_plan(struct sim_arguments *arguments, struct argp_stat
     if (arguments->detail != SIM_TRACE_NOTHING || arguments->svg != NULL ||
         arguments->replay != NULL)
         argp_error(state, "--trace, --svg and --replay show one run, and do not fit a soak");
-    if (plan->kinds != 0 && (arguments->choice.registers || arguments->choice.etcd || arguments->choice.scenario != NULL))
+    if (plan->kinds != 0 && (arguments->choice.registers || arguments->choice.etcd ||
+                             arguments->choice.scenario != NULL))
         argp_error(state, "--registers, --etcd and --scenario select the kind; leave out --kind");
     soak_choose_range(arguments, state);
     plan->choice = arguments->choice;

@@ -15,7 +15,7 @@ const char *soak_kind_name(unsigned kind)
     static const char *const names[SOAK_KINDS_END] = {[SOAK_LOG] = "log",
                                                       [SOAK_REGISTERS] = "registers",
                                                       [SOAK_ETCD] = "etcd",
-[SOAK_WIRES] = "wires",
+                                                      [SOAK_WIRES] = "wires",
                                                       [SOAK_SCENARIOS] = "scenarios"};
 
     assert(kind >= SOAK_LOG && kind < SOAK_KINDS_END);

@@ -144,12 +144,18 @@ static bool needs_log(const struct lessor *lessor, const struct lease_entry *ent
            lessor->checkpoints_under_way > 0;
 }
 
-static void renew_one_here(struct lessor *lessor, struct lease_renewal *renewal)
+/* A proof that is older than the renewal does not show that a lease is missing: the next leader may have granted it
+ * since. Such a renewal stays among the new ones, and gets a proof of its own. */
+static void renew_one_here(struct lessor *lessor, struct lease_renewal *renewal, bool is_new)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, renewal->id);
     struct kv_lease lease;
+    bool exists = kv_lease(lessor_kv(lessor), renewal->id, &lease);
 
-    if (!kv_lease(lessor_kv(lessor), renewal->id, &lease)) {
+    if (!exists && is_new) {
+        list_remove(&renewal->link);
+        list_append(&lessor->new_renewals, &renewal->link);
+    } else if (!exists) {
         finish_renewal(renewal, 0, 0);
     } else if (needs_log(lessor, entry, &lease)) {
         renew_one_by_log(lessor, renewal);
@@ -166,7 +172,7 @@ void lessor_renew_here(struct lessor *lessor, struct list_link *renewals)
     list_init(&taken);
     list_move_all(&taken, renewals);
     while (!list_alone(&taken))
-        renew_one_here(lessor, first_renewal(&taken));
+        renew_one_here(lessor, first_renewal(&taken), renewals == &lessor->new_renewals);
 }
 
 /* ---- late, and lost ---- */

@@ -116,14 +116,16 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
 
     *ret_status = (struct backend_status){0};
     kv_stats(backend->stores.kv, &stats);
-    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes + backend->quota.register_bytes;
+    ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes +
+                                backend->quota.register_bytes;
     ret_status->storage_in_use_bytes = stats.record_bytes + backend->quota.register_bytes;
     ret_status->storage_quota_bytes = backend->quota.bytes;
     if (node->context == NULL)
         return;
     ret_status->leader_id = public_id(base, node->status->leader);
     ret_status->expects_leader = ret_status->leader_id != 0 ||
-                                 tasks_now_ms(etcd_tasks(backend->etcd)) < backend->electing_until_ms;
+                                 tasks_now_ms(etcd_tasks(backend->etcd)) <
+                                     backend->electing_until_ms;
     ret_status->term = node->status->leader_ballot.round;
     ret_status->decided = node->status->decided;
     ret_status->applied = node->status->decided; /* a turn applies all that it decides */
@@ -286,7 +288,8 @@ void kv_backend_follow_roster(struct kv_backend *backend)
         backend->base.repairs++;
     backend->base.role = role;
     if (backend->era != roster->era)
-        backend->electing_until_ms = tasks_now_ms(etcd_tasks(backend->etcd)) + backend->rules.election_ms;
+        backend->electing_until_ms = tasks_now_ms(etcd_tasks(backend->etcd)) +
+                                     backend->rules.election_ms;
     backend->era = roster->era;
 }
 

@@ -166,7 +166,8 @@ static bool add_event(void *context, const struct kv_change *change)
 
     if (!has_key(watcher, change->pair.key) || !watcher_wants(watcher, change))
         return true;
-    if (watcher->fragment && hub->large.event_count > 0 && hub->large.spool.size + hub->large.out.size >= hub->fragment_bytes / 2) {
+    if (watcher->fragment && hub->large.event_count > 0 &&
+        hub->large.spool.size + hub->large.out.size >= hub->fragment_bytes / 2) {
         watch_response_fragment(&hub->large.out);
         if (!send_response(hub, watcher))
             return false;

@@ -66,7 +66,8 @@ static bool has_leases(const struct model *model, size_t step, const struct kv *
         if (model_lease_at(model, lease->id, step) != lease)
             continue;
         if (!kv_lease(kv, lease->id, &found) || found.granted != lease->granted ||
-            (step == model->step && (found.remaining != lease->remaining || found.stamp != lease->stamp)))
+            (step == model->step &&
+             (found.remaining != lease->remaining || found.stamp != lease->stamp)))
             return false;
         stats.leases--;
     }
@@ -103,14 +104,15 @@ void check_store(struct etcd_checks *checks, unsigned node, size_t step, const s
 
     if (part != NULL)
         etcd_checks_fail(checks, "hashes",
-                         "node %u has other %s after slot %" PRIu64 "; expected those of the model", node,
-                         part, slot);
+                         "node %u has other %s after slot %" PRIu64 "; expected those of the model",
+                         node, part, slot);
     while (checks->sum_count <= step) {
         checks->sums = model_grow(checks->sums, checks->sum_count, sizeof(*checks->sums));
         checks->sums[checks->sum_count++] = (struct store_sums){0, 0};
     }
     (void)kv_hash(kv, 0, &hash);
-    if (!agrees(&checks->sums[step].hash, hash) || !agrees(&checks->sums[step].digest, kv_digest(kv)))
+    if (!agrees(&checks->sums[step].hash, hash) ||
+        !agrees(&checks->sums[step].digest, kv_digest(kv)))
         etcd_checks_fail(checks, "hashes",
                          "node %u has another hash or digest after slot %" PRIu64
                          "; expected that of the other members",

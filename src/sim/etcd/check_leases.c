@@ -17,9 +17,10 @@
 
 #define MILLION UINT64_C(1000000)
 #define MS SIM_MILLISECOND
-#define ROUNDING_NS (3 * MS)  /* members count whole milliseconds */
-#define GRACE_MS 250          /* that a new leader adds to each lease */
-#define PROOF_NS (100 * MS)   /* so long a deposed leader may renew a lease that another has revoked */
+#define ROUNDING_NS (3 * MS) /* members count whole milliseconds */
+#define GRACE_MS 250         /* that a new leader adds to each lease */
+#define PROOF_NS \
+    (100 * MS) /* so long a deposed leader may renew a lease that another has revoked */
 #define CHECKPOINTED_SECONDS 4 /* a shorter lease may end without a checkpoint */
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -38,6 +39,13 @@ static uint64_t at_most_ns(const struct etcd_checks *checks, int64_t ms)
     return (uint64_t)ms * MS * 1000 / ((MILLION - checks->skew) / 1000);
 }
 
+static bool is_listed(const int64_t *ids, size_t count, int64_t id)
+{
+    while (count > 0 && ids[count - 1] != id)
+        count--;
+    return count > 0;
+}
+
 /* ---- not early ---- */
 
 static void check_promise(struct etcd_checks *checks, const struct model_lease *lease)
@@ -47,11 +55,13 @@ static void check_promise(struct etcd_checks *checks, const struct model_lease *
     if (lease->is_expired && steps[lease->end_step].at_ns + ROUNDING_NS < lease->promised_ns)
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64 " expires in slot %" PRIu64 " at %" PRIu64
-                         " ms; expected that it lasts until %" PRIu64 " ms, as a client was promised",
+                         " ms; expected that it lasts until %" PRIu64
+                         " ms, as a client was promised",
                          lease->id, steps[lease->end_step].slot, steps[lease->end_step].at_ns / MS,
                          lease->promised_ns / MS);
     if (lease->end_step == 0 && lease->remaining > 0 &&
-        checks->world->now_ns + at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) + ROUNDING_NS <
+        checks->world->now_ns + at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) +
+                ROUNDING_NS <
             lease->promised_ns)
         etcd_checks_fail(checks, "leases",
                          "slot %" PRIu64 " leaves lease %" PRId64 " %" PRId64
@@ -81,7 +91,8 @@ static size_t find_since(const struct model *model, int64_t id, size_t step,
 static void promise(struct etcd_checks *checks, const struct check_call *call,
                     struct model_lease *lease, int64_t seconds)
 {
-    lease->promised_ns = later(lease->promised_ns, call->sent_ns + at_least_ns(checks, 1000 * seconds));
+    lease->promised_ns = later(lease->promised_ns,
+                               call->sent_ns + at_least_ns(checks, 1000 * seconds));
     check_promise(checks, lease);
 }
 
@@ -99,7 +110,8 @@ static void check_missing(struct etcd_checks *checks, const struct check_call *c
         if (model_lease_at(&checks->model, id, step) == NULL)
             return;
     etcd_checks_fail(checks, "leases",
-                     "node %u finds no lease %" PRId64 "; expected the one that existed during the whole call",
+                     "node %u finds no lease %" PRId64
+                     "; expected the one that existed during the whole call",
                      call->node, id);
 }
 
@@ -109,8 +121,9 @@ static void check_may_renew(struct etcd_checks *checks, const struct check_call 
     for (; step <= checks->model.step; step++)
         if (model_judge_lease(&checks->model, step, call->caller, AUTH_WRITE, id) == KV_OK)
             return;
-    etcd_checks_fail(checks, "rights", "node %u renews lease %" PRId64 " for %s; expected a refusal",
-                     call->node, id, model_user_name(call->caller.user));
+    etcd_checks_fail(checks, "rights",
+                     "node %u renews lease %" PRId64 " for %s; expected a refusal", call->node, id,
+                     model_user_name(call->caller.user));
 }
 
 static void check_leader_knows(struct etcd_checks *checks, const struct check_call *call,
@@ -121,7 +134,9 @@ static void check_leader_knows(struct etcd_checks *checks, const struct check_ca
     if (lease->renewed_step <= call->floor && begun->node != call->node &&
         begun->at_ns + at_most_ns(checks, GRACE_MS) < call->sent_ns)
         etcd_checks_fail(checks, "leases",
-                         "node %u renews lease %" PRId64 " without the log; expected that the leader of slot %" PRIu64 " learns of it",
+                         "node %u renews lease %" PRId64
+                         " without the log; expected that the leader of slot %" PRIu64
+                         " learns of it",
                          call->node, lease->id, begun->slot);
 }
 
@@ -142,7 +157,8 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
     count = find_since(&checks->model, id, step, &lease);
     if (count == 0 || (count == 1 && seconds != lease->granted))
         etcd_checks_fail(checks, "leases",
-                         "node %u renews lease %" PRId64 " for %" PRId64 " s; expected %" PRId64 " s",
+                         "node %u renews lease %" PRId64 " for %" PRId64 " s; expected %" PRId64
+                         " s",
                          call->node, id, seconds, count == 0 ? 0 : lease->granted);
     if (count != 1)
         return;
@@ -158,6 +174,10 @@ void check_lease_touched(struct etcd_checks *checks, int64_t id)
 
     if (lease != NULL)
         lease->touched_ns = checks->world->now_ns;
+    if (is_listed(checks->renewed_ids, checks->renewed_count, id))
+        return;
+    checks->renewed_ids = model_grow(checks->renewed_ids, checks->renewed_count, sizeof(id));
+    checks->renewed_ids[checks->renewed_count++] = id;
 }
 
 /* The leader counts the lease's time from this moment at the latest. The cluster is steady. */
@@ -169,7 +189,7 @@ static uint64_t counted_since_ns(const struct etcd_checks *checks, const struct 
                  model->steps[later(lease->renewed_step, model->begun_step)].at_ns);
 }
 
-/* The lease is said to have so many whole seconds at this moment. */
+/* A member reports that the lease has so many whole seconds at this moment. */
 static void check_not_too_long(struct etcd_checks *checks, const struct model_lease *lease,
                                uint64_t at_ns, int64_t left)
 {
@@ -179,7 +199,7 @@ static void check_not_too_long(struct etcd_checks *checks, const struct model_le
                       at_most_ns(checks, 1000 * (lease->granted - left) + GRACE_MS)))
         return;
     etcd_checks_fail(checks, "leases",
-                     "lease %" PRId64 " of %" PRId64 " s is said to have more than %" PRId64
+                     "lease %" PRId64 " of %" PRId64 " s is reported with more than %" PRId64
                      " s left; expected less",
                      lease->id, lease->granted, left);
 }
@@ -190,10 +210,12 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
     uint64_t noted_ns = later(since_ns, checks->model.steps[lease->checkpoint_step].at_ns);
     int64_t seconds = lease->remaining > 0 ? lease->remaining : lease->granted;
 
-    if (now_ns > since_ns + at_most_ns(checks, 1000 * lease->granted + GRACE_MS) + checks->slack_ns ||
+    if (now_ns >
+            since_ns + at_most_ns(checks, 1000 * lease->granted + GRACE_MS) + checks->slack_ns ||
         now_ns > noted_ns + at_most_ns(checks, 1000 * seconds + GRACE_MS) + checks->slack_ns)
         etcd_checks_fail(checks, "leases",
-                         "lease %" PRId64 " had %" PRId64 " s at %" PRIu64 " ms; expected that it has ended",
+                         "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
+                         " ms; expected that it has ended",
                          lease->id, seconds, noted_ns / MS);
     if (seconds >= CHECKPOINTED_SECONDS &&
         now_ns > noted_ns + at_most_ns(checks, 500 * seconds + 1000 + GRACE_MS) + checks->slack_ns)
@@ -217,18 +239,26 @@ size_t check_leases_end(struct etcd_checks *checks)
     return count;
 }
 
-/* A renewal that has reached the new leader ends the grace. */
+/* A renewal that reaches the new leader ends the grace. It may have been sent even before the grant. */
 static void check_inherited(struct etcd_checks *checks, struct model_lease *lease)
 {
     const struct model *model = &checks->model;
     uint64_t now_ns = checks->world->now_ns;
 
     if (model->begun_step == model->step && lease->end_step == 0)
-        lease->inherited_ns = now_ns + at_least_ns(checks, 1000 * (lease->remaining > 0 ? lease->remaining : lease->granted) + GRACE_MS);
+        lease->inherited_ns = now_ns +
+                              at_least_ns(checks, 1000 * (lease->remaining > 0 ? lease->remaining
+                                                                               : lease->granted) +
+                                                      GRACE_MS);
     if (lease->end_step == model->step && lease->is_expired &&
-        now_ns + ROUNDING_NS + (lease->touched_ns != 0 ? at_most_ns(checks, GRACE_MS) : 0) < lease->inherited_ns)
+        now_ns + ROUNDING_NS +
+                (is_listed(checks->renewed_ids, checks->renewed_count, lease->id)
+                     ? at_most_ns(checks, GRACE_MS)
+                     : 0) <
+            lease->inherited_ns)
         etcd_checks_fail(checks, "leases",
-                         "lease %" PRId64 " expires; expected that a new leader keeps it until %" PRIu64 " ms",
+                         "lease %" PRId64
+                         " expires; expected that a new leader keeps it until %" PRIu64 " ms",
                          lease->id, lease->inherited_ns / MS);
 }
 
@@ -238,7 +268,8 @@ void check_leases_step(struct etcd_checks *checks)
 
     if (model_now(model)->stamp > model->stamp)
         etcd_checks_fail(checks, "leases",
-                         "slot %" PRIu64 " has a stamp of the future; expected one that a renewal can overtake",
+                         "slot %" PRIu64
+                         " has a stamp of the future; expected one that a renewal can overtake",
                          model_now(model)->slot);
     for (size_t i = 0; i < model->lease_count; i++) {
         struct model_lease *lease = &model->leases[i];
@@ -292,18 +323,11 @@ void check_lease_told(struct etcd_checks *checks, const struct check_call *call,
             promise(checks, call, lease, left);
         return;
     }
-    etcd_checks_fail(checks, checker,
-                     "node %u shows %s lease %" PRId64 " of %" PRId64
-                     " s with the keys \"%s\"; expected a state during the call that the user may see",
-                     call->node, model_user_name(call->caller.user), id, granted,
-                     keys != NULL ? keys : "");
-}
-
-static bool is_listed(const int64_t *ids, size_t count, int64_t id)
-{
-    while (count > 0 && ids[count - 1] != id)
-        count--;
-    return count > 0;
+    etcd_checks_fail(
+        checks, checker,
+        "node %u shows %s lease %" PRId64 " of %" PRId64
+        " s with the keys \"%s\"; expected a state during the call that the user may see",
+        call->node, model_user_name(call->caller.user), id, granted, keys != NULL ? keys : "");
 }
 
 /* A list may take several turns, so it need not be of one step. */
@@ -313,7 +337,8 @@ void check_leases_listed(struct etcd_checks *checks, const struct check_call *ca
     struct model_lease *lease;
 
     for (size_t i = 0; i < count; i++)
-        if (is_listed(ids, i, ids[i]) || find_since(&checks->model, ids[i], call->floor, &lease) == 0)
+        if (is_listed(ids, i, ids[i]) ||
+            find_since(&checks->model, ids[i], call->floor, &lease) == 0)
             etcd_checks_fail(checks, "leases",
                              "node %u lists lease %" PRId64 "; expected each that exists, once",
                              call->node, ids[i]);

@@ -70,8 +70,10 @@ void check_locks_step(struct etcd_checks *checks)
 
         if (before != NULL && before->create == held->create &&
             model_find(model, held->key, step->revision) == NULL)
-            etcd_checks_fail(checks, "locks",
-                             "slot %" PRIu64 " deletes key %s; expected that it stays while its client holds the lock",
-                             step->slot, held->key);
+            etcd_checks_fail(
+                checks, "locks",
+                "slot %" PRIu64
+                " deletes key %s; expected that it stays while its client holds the lock",
+                step->slot, held->key);
     }
 }

@@ -83,7 +83,8 @@ void check_txns_step(struct etcd_checks *checks)
                          step->slot, step->request);
         return;
     }
-    if (step->error == KV_OK && model_judge(model, model->step - 1, write->caller, step->op) != KV_OK)
+    if (step->error == KV_OK &&
+        model_judge(model, model->step - 1, write->caller, step->op) != KV_OK)
         etcd_checks_fail(checks, "rights",
                          "slot %" PRIu64 " performs \"%s\" of %s as %s; expected a refusal",
                          step->slot, step->request, model_user_name(write->caller.user),
@@ -118,7 +119,8 @@ static bool take_step(struct etcd_checks *checks, const struct check_call *call,
     return false;
 }
 
-static void check_read(struct etcd_checks *checks, const struct check_call *call, const char *result)
+static void check_read(struct etcd_checks *checks, const struct check_call *call,
+                       const char *result)
 {
     struct model *model = &checks->model;
     const char *expected;
@@ -138,9 +140,10 @@ static void check_read(struct etcd_checks *checks, const struct check_call *call
     }
     expected = model_read(model, call->floor, call->op);
     expected = model_string(&model->heap, expected, strlen(expected));
-    etcd_checks_fail(checks, "txns",
-                     "node %u answers \"%.90s\" with \"%.120s\"; expected \"%.120s\" or a later state",
-                     call->node, request_of(checks, call), result, expected);
+    etcd_checks_fail(
+        checks, "txns",
+        "node %u answers \"%.90s\" with \"%.120s\"; expected \"%.120s\" or a later state",
+        call->node, request_of(checks, call), result, expected);
 }
 
 void check_answered(struct etcd_checks *checks, const struct check_call *call, const char *result)
@@ -154,8 +157,8 @@ void check_answered(struct etcd_checks *checks, const struct check_call *call, c
     request = request_of(checks, call);
     if (!take_step(checks, call, request, result, &expected))
         etcd_checks_fail(checks, "txns",
-                         "node %u answers \"%.90s\" with \"%.130s\"; expected \"%.130s\"", call->node,
-                         request, result, expected);
+                         "node %u answers \"%.90s\" with \"%.130s\"; expected \"%.130s\"",
+                         call->node, request, result, expected);
 }
 
 static bool may_be_denied(const struct model *model, const struct check_call *call)
@@ -172,13 +175,15 @@ void check_refused(struct etcd_checks *checks, const struct check_call *call, bo
     struct open_write *write = find_write(checks, request);
 
     if (is_denied && !may_be_denied(&checks->model, call))
-        etcd_checks_fail(checks, "rights", "node %u denies \"%s\" to %s; expected that it has the right",
-                         call->node, request, model_user_name(call->caller.user));
+        etcd_checks_fail(checks, "rights",
+                         "node %u denies \"%s\" to %s; expected that it has the right", call->node,
+                         request, model_user_name(call->caller.user));
     if (!model_op_writes(call->op) || take_step(checks, call, request, NULL, &result))
         return;
     if (write != NULL)
         close_write(checks, write);
     else
-        etcd_checks_fail(checks, "txns", "node %u refuses \"%s\"; expected \"%s\", as the log has it",
-                         call->node, request, result);
+        etcd_checks_fail(checks, "txns",
+                         "node %u refuses \"%s\"; expected \"%s\", as the log has it", call->node,
+                         request, result);
 }

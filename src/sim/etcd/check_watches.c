@@ -46,7 +46,8 @@ static const char *pair_text(struct model *model, const struct model_pair *pair)
 static void fail_pair(struct etcd_checks *checks, const struct check_watch *watch, const char *what,
                       const struct model_pair *seen, const struct model_pair *expected)
 {
-    etcd_checks_fail(checks, "watches", "node %u, watch of %s..%s from %" PRId64 ": %s%s; expected%s",
+    etcd_checks_fail(checks, "watches",
+                     "node %u, watch of %s..%s from %" PRId64 ": %s%s; expected%s",
                      watch->call.node, watch->key, watch->end, watch->next, what,
                      pair_text(&checks->model, seen), pair_text(&checks->model, expected));
 }
@@ -54,9 +55,9 @@ static void fail_pair(struct etcd_checks *checks, const struct check_watch *watc
 static void fail_revision(struct etcd_checks *checks, const struct check_watch *watch,
                           const char *what, int64_t revision, const char *expected)
 {
-    etcd_checks_fail(checks, "watches",
-                     "node %u, watch of %s..%s from %" PRId64 ": %s %" PRId64 "; expected %s",
-                     watch->call.node, watch->key, watch->end, watch->next, what, revision, expected);
+    etcd_checks_fail(
+        checks, "watches", "node %u, watch of %s..%s from %" PRId64 ": %s %" PRId64 "; expected %s",
+        watch->call.node, watch->key, watch->end, watch->next, what, revision, expected);
 }
 
 static bool pairs_are_equal(const struct model_pair *a, const struct model_pair *b)
@@ -88,11 +89,12 @@ static void check_right(struct etcd_checks *checks, const struct check_watch *wa
     size_t step = change->step > watch->call.floor ? change->step : watch->call.floor;
 
     for (; step <= model->step; step++)
-        if (model_rights_on_keys(model->steps[step].rights, watch->call.caller, AUTH_READ, watch->key,
-                                 watch->end) == KV_OK)
+        if (model_rights_on_keys(model->steps[step].rights, watch->call.caller, AUTH_READ,
+                                 watch->key, watch->end) == KV_OK)
             return;
     etcd_checks_fail(checks, "rights",
-                     "node %u sends revision %" PRId64 " to a watch of %s..%s; expected that %s gets no event",
+                     "node %u sends revision %" PRId64
+                     " to a watch of %s..%s; expected that %s gets no event",
                      watch->call.node, change->pair.mod, watch->key, watch->end,
                      model_user_name(watch->call.caller.user));
 }
@@ -118,8 +120,8 @@ void check_watch_complete(struct etcd_checks *checks, const struct check_watch *
 
     if (at < model->change_count && model->changes[at].pair.mod <= revision)
         etcd_checks_fail(checks, "watches",
-                         "node %u, watch of %s..%s from %" PRId64 ": the member is through with revision %" PRId64
-                         "; expected%s first",
+                         "node %u, watch of %s..%s from %" PRId64
+                         ": the member is through with revision %" PRId64 "; expected%s first",
                          watch->call.node, watch->key, watch->end, watch->next, revision,
                          pair_text(&checks->model, &model->changes[at].pair));
 }
@@ -154,7 +156,8 @@ void check_watch_events(struct etcd_checks *checks, struct check_watch *watch, i
         watch->next = change->pair.mod;
     }
     if (revision < watch->next || (is_fragment && !watch->fragment))
-        fail_revision(checks, watch, is_fragment ? "a fragment has the revision" : "a response has the revision",
+        fail_revision(checks, watch,
+                      is_fragment ? "a fragment has the revision" : "a response has the revision",
                       revision, "none below its events, and only fragments that were asked for");
     if (!is_fragment)
         check_watch_progress(checks, watch, revision);

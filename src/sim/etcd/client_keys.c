@@ -54,7 +54,8 @@ static struct model_compare draw_compare(struct etcd_client *client)
         compare.value = pair->value;
     else
         compare.number = (const int64_t[]){pair->version, pair->create, pair->mod, 0,
-                                           pair->lease}[compare.target] ^ client_one_in(client, 4);
+                                           pair->lease}[compare.target] ^
+                         client_one_in(client, 4);
     return compare;
 }
 
@@ -107,7 +108,8 @@ static void draw_txn(struct etcd_client *client, struct txn_plan *plan, struct m
 
 static void draw_whole_txn(struct etcd_client *client, bool writes, struct model_op *op)
 {
-    uint64_t keys = client->clients->options->keys, border = random_between(&client->prng, 1, keys - 1);
+    uint64_t keys = client->clients->options->keys,
+             border = random_between(&client->prng, 1, keys - 1);
     struct txn_plan plan = client_one_in(client, 2)
                                ? (struct txn_plan){0, border, border, keys, TXN_OPS_MAX, writes}
                                : (struct txn_plan){border, keys, 0, border, TXN_OPS_MAX, writes};
@@ -138,8 +140,10 @@ static void draw_sweep(struct etcd_client *client, struct model_op *op)
     op->kind = COMMAND_TXN;
     op->success_count = 2;
     op->ops = model_new(&client_model(client)->heap, 2 * sizeof(*op->ops));
-    op->ops[0] = (struct model_op){.kind = COMMAND_DELETE_RANGE, .key = client_key(client, 0), .end = last};
-    op->ops[1] = (struct model_op){.kind = COMMAND_PUT, .key = last, .end = "", .value = client_draw_value(client)};
+    op->ops[0] = (struct model_op){
+        .kind = COMMAND_DELETE_RANGE, .key = client_key(client, 0), .end = last};
+    op->ops[1] = (struct model_op){
+        .kind = COMMAND_PUT, .key = last, .end = "", .value = client_draw_value(client)};
 }
 
 static uint64_t writer_act(struct etcd_client *client)
@@ -182,10 +186,12 @@ struct administrator {
     bool has_set_up;
 };
 
-static const struct model_permission permissions[] = {
-    {"a", MODEL_NO_END, AUTH_READ_WRITE}, {"a", "k02", AUTH_READ_WRITE},
-    {"k02", MODEL_NO_END, AUTH_READ_WRITE}, {"k00", "k04", AUTH_READ_WRITE},
-    {"a", "b", AUTH_READ_WRITE},          {"k01", "", AUTH_READ_WRITE}};
+static const struct model_permission permissions[] = {{"a", MODEL_NO_END, AUTH_READ_WRITE},
+                                                      {"a", "k02", AUTH_READ_WRITE},
+                                                      {"k02", MODEL_NO_END, AUTH_READ_WRITE},
+                                                      {"k00", "k04", AUTH_READ_WRITE},
+                                                      {"a", "b", AUTH_READ_WRITE},
+                                                      {"k01", "", AUTH_READ_WRITE}};
 
 #define PERMISSION_COUNT (sizeof(permissions) / sizeof(permissions[0]))
 
@@ -207,7 +213,8 @@ static bool set_permission(struct model_op *op, enum auth_action action, unsigne
 }
 
 /* Each user has the role of its number, and each role some permission. Returns false if nothing is missing. */
-static bool draw_repair(struct etcd_client *client, const struct model_rights *rights, struct model_op *op)
+static bool draw_repair(struct etcd_client *client, const struct model_rights *rights,
+                        struct model_op *op)
 {
     for (unsigned name = 0; name < MODEL_NAMES; name++) {
         if (!rights->users[name].exists)
@@ -258,7 +265,9 @@ static void change_users(struct administrator *administrator)
         draw_revocation(client, rights, op);
     client_perform(client, op, false);
     if (administrator->has_set_up)
-        etcd_clients_stir(client->clients, random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
+        etcd_clients_stir(
+            client->clients,
+            random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
 }
 
 static void compact_store(struct etcd_client *client)
@@ -301,7 +310,8 @@ static uint64_t administrator_act(struct etcd_client *client)
 
     if (client_member(client) == NULL)
         return options->heartbeat;
-    if (is_due(client, &administrator->users_ns, administrator->has_set_up ? options->users : options->users != 0))
+    if (is_due(client, &administrator->users_ns,
+               administrator->has_set_up ? options->users : options->users != 0))
         change_users(administrator);
     else if (is_due(client, &administrator->compact_ns, options->compact))
         compact_store(client);
@@ -320,5 +330,6 @@ static void administrator_answered(struct etcd_client *client, const uint8_t *me
         client_rest(client, SIM_MICROSECOND);
 }
 
-const struct etcd_role etcd_administrator = {
-    .size = sizeof(struct administrator), .act = administrator_act, .answered = administrator_answered};
+const struct etcd_role etcd_administrator = {.size = sizeof(struct administrator),
+                                             .act = administrator_act,
+                                             .answered = administrator_answered};

@@ -30,7 +30,8 @@ struct keeper {
         struct check_call call;
     } renewals[RENEWALS_MAX];
     uint64_t percent; /* of the lease's time after which it renews next */
-    unsigned chance_node; /* not 0: it renews this lease there when it acts next; lease 0: a recent one */
+    unsigned
+        chance_node; /* not 0: it renews this lease there when it acts next; lease 0: a recent one */
     int64_t chance_lease;
 };
 
@@ -51,7 +52,8 @@ static void session_grant(struct session *session)
     struct model_op *op = client_new_op(client, COMMAND_LEASE_GRANT);
     uint64_t most = (client->clients->options->lease_time + SIM_SECOND - 1) / SIM_SECOND;
 
-    op->number = (int64_t)(client_one_in(client, 3) ? most : random_between(&client->prng, 1, most));
+    op->number = (int64_t)(client_one_in(client, 3) ? most
+                                                    : random_between(&client->prng, 1, most));
     if (session->last_lease != 0 && client_one_in(client, 3))
         op->lease = session->last_lease;
     else if (!client_one_in(client, 8))
@@ -64,9 +66,9 @@ static void session_ask(struct session *session)
 {
     struct etcd_client *client = &session->client;
 
-    session->asked = client_one_in(client, 6)   ? 0
+    session->asked = client_one_in(client, 6)                          ? 0
                      : session->lease == 0 || client_one_in(client, 2) ? client_draw_lease(client)
-                                                : session->lease;
+                                                                       : session->lease;
     session->with_keys = client_one_in(client, 2);
     pb_number(&client->clients->out, 1, session->asked);
     pb_number(&client->clients->out, 2, session->asked != 0 && session->with_keys);
@@ -89,7 +91,9 @@ static void session_lock(struct session *session)
     pb_string(&client->clients->out, 1, is_rare ? "a1" : "a0");
     pb_number(&client->clients->out, 2, session->lease);
     client_trace(client, client->node, "lock %s lease %" PRId64, keys->key, session->lease);
-    client_open(client, session->campaigns ? "/v3electionpb.Election/Campaign" : "/v3lockpb.Lock/Lock", keys);
+    client_open(client,
+                session->campaigns ? "/v3electionpb.Election/Campaign" : "/v3lockpb.Lock/Lock",
+                keys);
 }
 
 /* The session takes no further lock with this lease unless the key is certainly gone. */
@@ -157,7 +161,8 @@ static void session_on_told(struct session *session, const uint8_t *message, siz
         byte_buffer_append(&clients->text, told->keys[i].data, told->keys[i].len);
     }
     keys = text_take(&clients->text);
-    client_trace(client, client->call.node, "lease %" PRId64 " has %" PRId64 " s", session->asked, told->ttl);
+    client_trace(client, client->call.node, "lease %" PRId64 " has %" PRId64 " s", session->asked,
+                 told->ttl);
     check_lease_told(clients->checks, &client->call, session->asked, told->ttl, told->grantedttl,
                      session->with_keys || keys[0] != '\0' ? keys : NULL);
 }
@@ -204,8 +209,9 @@ static bool session_receive(struct etcd_client *client, const uint8_t *message, 
 {
     struct session *session = (struct session *)client;
     const void *response = client_read(client,
-                                       session->campaigns ? &v3electionpb__campaign_response__descriptor
-                                                          : &v3lockpb__lock_response__descriptor,
+                                       session->campaigns
+                                           ? &v3electionpb__campaign_response__descriptor
+                                           : &v3lockpb__lock_response__descriptor,
                                        message, size);
     const V3electionpb__CampaignResponse *campaign = response;
     const V3lockpb__LockResponse *lock = response;
@@ -243,7 +249,7 @@ const struct etcd_role etcd_session = {.size = sizeof(struct session),
                                        .answered = session_answered,
                                        .receive = session_receive,
                                        .closed = session_closed,
-.waits = session_waits};
+                                       .waits = session_waits};
 
 /* ---- keepers ---- */
 
@@ -296,7 +302,8 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
     keeper->chance_lease = lease;
     client_rest(client, client_one_in(client, 2) && lease == 0
                             ? random_between(&client->prng, 0, options->election)
-                            : random_magnitude(&client->prng, 10 * SIM_MICROSECOND, 2 * options->heartbeat));
+                            : random_magnitude(&client->prng, 10 * SIM_MICROSECOND,
+                                               2 * options->heartbeat));
 }
 
 /* The renewal is the lease's last one as a rule, so that its promise is put to the test. */
@@ -304,15 +311,17 @@ static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;
     struct session *session = session_of(client);
-    int64_t id = keeper->chance_lease != 0 ? keeper->chance_lease
-                 : session->lease != 0 && client_one_in(client, 2) ? session->lease : client_draw_lease(client);
+    int64_t id = keeper->chance_lease != 0                         ? keeper->chance_lease
+                 : session->lease != 0 && client_one_in(client, 2) ? session->lease
+                                                                   : client_draw_lease(client);
     unsigned node = keeper->chance_node;
 
     if (keeper->chance_lease != 0 || client_one_in(client, 4))
         keeper->chance_node = 0;
     if (keeper->chance_lease != 0 && client_one_in(client, 3))
         node = 1 + node % client->clients->members->cluster->node_count;
-    if (!etcd_member_serves(&client->clients->members->all[node]) || (client->clients->nodes >> node & 1) == 0)
+    if (!etcd_member_serves(&client->clients->members->all[node]) ||
+        (client->clients->nodes >> node & 1) == 0)
         return;
     if (client->stream_call.node != node)
         client_close(client);
@@ -324,13 +333,15 @@ static void keeper_take_chance(struct keeper *keeper)
 
 static uint64_t keeper_act(struct etcd_client *client)
 {
-    static const uint64_t percents[] = {0, 0, 1, 2, 10, 33, 33, 33, 50, 60, 80, 95, 100, 103, 110, 150};
+    static const uint64_t percents[] = {0,  0,  1,  2,  10,  33,  33,  33,
+                                        50, 60, 80, 95, 100, 103, 110, 150};
     struct keeper *keeper = (struct keeper *)client;
     struct session *session = session_of(client);
     const struct sim_options *options = client->clients->options;
     uint64_t now_ns = client_now(client), look_ns = 2 * options->heartbeat;
     uint64_t limit_ns = 3 * client->clients->checks->slack_ns;
-    uint64_t due_ns = session->renewed_ns + (uint64_t)session->seconds * SIM_SECOND * keeper->percent / 100;
+    uint64_t due_ns = session->renewed_ns +
+                      (uint64_t)session->seconds * SIM_SECOND * keeper->percent / 100;
 
     if (now_ns > limit_ns && client->clients->checks->steady_ns < now_ns - limit_ns &&
         keeper_waits_since(keeper, now_ns - limit_ns))
@@ -344,7 +355,10 @@ static uint64_t keeper_act(struct etcd_client *client)
         return random_magnitude(&client->prng, SIM_MILLISECOND, options->election / 2);
     }
     if (client->clients->checks->steady_ns == UINT64_MAX &&
-        client_one_in(client, now_ns > options->timeout && keeper_waits_since(keeper, now_ns - options->timeout) ? 3 : 24)) {
+        client_one_in(client, now_ns > options->timeout &&
+                                      keeper_waits_since(keeper, now_ns - options->timeout)
+                                  ? 3
+                                  : 24)) {
         client_close(client);
         client_move(client);
     }
@@ -373,10 +387,12 @@ static bool keeper_receive(struct etcd_client *client, const uint8_t *message, s
 
     if (renewal == NULL) {
         etcd_checks_fail(client->clients->checks, "leases",
-                         "node %u answers a renewal; expected one that was sent", client->stream_call.node);
+                         "node %u answers a renewal; expected one that was sent",
+                         client->stream_call.node);
         return true;
     }
-    client_trace(client, renewal->call.node, "renewed %" PRId64 " for %" PRId64 " s", response->id, response->ttl);
+    client_trace(client, renewal->call.node, "renewed %" PRId64 " for %" PRId64 " s", response->id,
+                 response->ttl);
     check_lease_renewed(client->clients->checks, &renewal->call, response->id, response->ttl);
     if (response->ttl == 0 && session_of(client)->lease == response->id)
         session_drop_lease(session_of(client));
@@ -404,4 +420,4 @@ const struct etcd_role etcd_keeper = {.size = sizeof(struct keeper),
                                       .receive = keeper_receive,
                                       .closed = keeper_closed,
                                       .tempt = keeper_tempt,
-.waits = keeper_waits};
+                                      .waits = keeper_waits};

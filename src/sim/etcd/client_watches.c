@@ -59,7 +59,8 @@ static void watch_draw(struct etcd_client *client, struct client_watch *watch)
     check->progress_notify = client_one_in(client, 2);
     check->fragment = client_one_in(client, 3);
     if (start == 0)
-        check->next = model_now(client_model(client))->revision + (int64_t)random_magnitude(&client->prng, 1, 20);
+        check->next = model_now(client_model(client))->revision +
+                      (int64_t)random_magnitude(&client->prng, 1, 20);
     else if (start < 6)
         check->next = client_draw_revision(client);
 }
@@ -72,7 +73,8 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
 
     watch->state = WATCH_ASKED;
     watch->number = ++watching->requests;
-    watch->id = client_one_in(client, 4) ? (int64_t)random_between(&client->prng, 1, WATCHES_MAX) : 0;
+    watch->id = client_one_in(client, 4) ? (int64_t)random_between(&client->prng, 1, WATCHES_MAX)
+                                         : 0;
     check->call = client_describe(client, client->node, NULL, true);
     pb_range(out, 1, check->key, check->end);
     pb_number(out, 3, check->next);
@@ -84,7 +86,8 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
     pb_number(out, 7, watch->id);
     pb_number(out, 8, check->fragment);
     pb_wrap(out, 1, 0);
-    client_trace(client, client->node, "watch %s..%s from %" PRId64, check->key, check->end, check->next);
+    client_trace(client, client->node, "watch %s..%s from %" PRId64, check->key, check->end,
+                 check->next);
     client_send(client);
 }
 
@@ -181,13 +184,14 @@ static uint64_t watcher_act(struct etcd_client *client)
 
 /* ---- responses ---- */
 
-static void watcher_fail(const struct etcd_client *client, const Etcdserverpb__WatchResponse *response,
-                         const char *expected)
+static void watcher_fail(const struct etcd_client *client,
+                         const Etcdserverpb__WatchResponse *response, const char *expected)
 {
     etcd_checks_fail(client->clients->checks, "watches",
                      "node %u sends a response for watch %" PRId64 "%s%s %s; expected %s",
-                     client->stream_call.node, response->watch_id, response->created ? ", created" : "",
-                     response->canceled ? ", cancelled" : "", response->cancel_reason, expected);
+                     client->stream_call.node, response->watch_id,
+                     response->created ? ", created" : "", response->canceled ? ", cancelled" : "",
+                     response->cancel_reason, expected);
 }
 
 static void on_created(struct watching *watching, const Etcdserverpb__WatchResponse *response)
@@ -226,7 +230,8 @@ static void on_events(struct etcd_client *client, struct client_watch *watch,
         const Mvccpb__Event *event = response->events[i];
 
         events[i] = (struct check_event){pb_pair(heap, event->kv), pb_pair(heap, event->prev_kv)};
-        if (event->kv == NULL || (event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE) != (event->kv->version == 0)) {
+        if (event->kv == NULL ||
+            (event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE) != (event->kv->version == 0)) {
             watcher_fail(client, response, "events whose type fits their pair");
             return;
         }
@@ -246,7 +251,8 @@ static void on_response(struct watching *watching, const Etcdserverpb__WatchResp
     } else if (response->watch_id == STREAM_ID) {
         for (unsigned i = 0; i < WATCHES_MAX; i++)
             if (is_open(&watching->watches[i]))
-                check_watch_progress(checks, &watching->watches[i].check, response->header->revision);
+                check_watch_progress(checks, &watching->watches[i].check,
+                                     response->header->revision);
     } else if (watch == NULL) {
         watcher_fail(client, response, "a watch with this id");
     } else if (response->compact_revision != 0 && response->canceled) {
@@ -254,7 +260,8 @@ static void on_response(struct watching *watching, const Etcdserverpb__WatchResp
         watch->state = WATCH_FREE;
     } else if (response->n_events > 0) {
         on_events(client, watch, response);
-    } else if (response->canceled ? watch->state != WATCH_CANCELLED : !watch->check.progress_notify) {
+    } else if (response->canceled ? watch->state != WATCH_CANCELLED
+                                  : !watch->check.progress_notify) {
         watcher_fail(client, response, "that the client has asked for it");
     } else if (response->canceled) {
         watch->state = WATCH_FREE;
@@ -279,7 +286,8 @@ static bool watcher_receive(struct etcd_client *client, const uint8_t *message, 
         return true;
     client_trace(client, client->stream_call.node, "w%" PRId64 "%s%s %zu events @%" PRId64,
                  response->watch_id, response->created ? " created" : "",
-                 response->canceled ? " cancelled" : "", response->n_events, response->header->revision);
+                 response->canceled ? " cancelled" : "", response->n_events,
+                 response->header->revision);
     on_response(watching, response);
     return true;
 }

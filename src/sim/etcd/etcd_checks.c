@@ -16,6 +16,7 @@ void etcd_checks_release(struct etcd_checks *checks)
 {
     model_release(&checks->model);
     free(checks->writes);
+    free(checks->renewed_ids);
     free(checks->held);
     free(checks->sums);
 }
@@ -32,7 +33,8 @@ void etcd_checks_fail(struct etcd_checks *checks, const char *checker, const cha
     world_stop(checks->world);
 }
 
-void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data, size_t size)
+void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,
+                      size_t size)
 {
     assert(slot > model_now(&checks->model)->slot);
     if (!model_apply(&checks->model, slot, checks->world->now_ns, data, size)) {

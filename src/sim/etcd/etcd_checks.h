@@ -33,12 +33,15 @@ struct etcd_checks {
     struct model model;
     struct world *world;
     struct verdict *verdict;
-    uint64_t skew;      /* of the members' clocks, per million */
-    uint64_t slack_ns;  /* that a healthy cluster may need to end a lease */
-    uint64_t steady_ns; /* since then the cluster is healthy and has one leader; UINT64_MAX: not now */
+    uint64_t skew;     /* of the members' clocks, per million */
+    uint64_t slack_ns; /* that a healthy cluster may need to end a lease */
+    uint64_t
+        steady_ns; /* since then the cluster is healthy and has one leader; UINT64_MAX: not now */
     bool server_compacts;
     struct open_write *writes; /* offered, and neither in the log nor refused */
     size_t write_count;
+    int64_t *renewed_ids; /* of all leases that a client has ever tried to renew */
+    size_t renewed_count;
     struct model_pair *held; /* the keys of locks that clients hold */
     size_t held_count;
     struct store_sums *sums; /* by step */
@@ -49,7 +52,8 @@ void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct ve
 void etcd_checks_release(struct etcd_checks *checks);
 
 /* The first member applies this command of a node: the model makes a step, and all checkers look at it. */
-void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data, size_t size);
+void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,
+                      size_t size);
 
 /* Fails the verdict and stops the world. */
 __attribute__((format(printf, 3, 4))) void etcd_checks_fail(struct etcd_checks *checks,
@@ -75,8 +79,8 @@ void check_txns_step(struct etcd_checks *checks);
 struct check_watch {
     const char *key, *end;
     bool no_put, no_delete, prev_kv, progress_notify, fragment;
-    int64_t next; /* it has all earlier revisions; 0: it begins when it is created */
-    size_t part;  /* events of the next revision that have come in fragments */
+    int64_t next;           /* it has all earlier revisions; 0: it begins when it is created */
+    size_t part;            /* events of the next revision that have come in fragments */
     struct check_call call; /* that has created it; the floor is its member's */
 };
 

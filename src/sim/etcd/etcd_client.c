@@ -54,7 +54,8 @@ void client_draw_range(struct etcd_client *client, const char **ret_key, const c
 struct kv_bytes client_draw_value(struct etcd_client *client)
 {
     struct etcd_clients *clients = client->clients;
-    uint64_t padding = random_magnitude(&client->prng, 0, clients->options->value_bytes / VALUE_SHARE);
+    uint64_t padding = random_magnitude(&client->prng, 0,
+                                        clients->options->value_bytes / VALUE_SHARE);
     size_t size;
 
     text_add_number(&clients->text, "v", (int64_t)++clients->values);
@@ -62,7 +63,8 @@ struct kv_bytes client_draw_value(struct etcd_client *client)
     byte_buffer_grew(&clients->text, padding);
     size = clients->text.size;
     return (struct kv_bytes){
-        (uint8_t *)model_string(&client_model(client)->heap, text_take(&clients->text), size), size};
+        (uint8_t *)model_string(&client_model(client)->heap, text_take(&clients->text), size),
+        size};
 }
 
 /* Often one at an edge of the history, or just beyond it. */
@@ -114,7 +116,8 @@ static void client_think(struct etcd_client *client)
     const struct sim_options *options = client->clients->options;
     uint64_t share_ns = options->seconds * client->clients->count / (options->operations + 1);
 
-    client_rest(client, client_pause(client, options->think > share_ns ? options->think : share_ns));
+    client_rest(client,
+                client_pause(client, options->think > share_ns ? options->think : share_ns));
 }
 
 static struct etcd_member *member_of(const struct etcd_client *client, unsigned node)
@@ -138,7 +141,8 @@ struct etcd_member *client_member(struct etcd_client *client)
         client->node = client->stream_call.node;
     else if (client_one_in(client, 8) || !etcd_member_serves(member_of(client, client->node)))
         client_move(client);
-    return etcd_member_serves(member_of(client, client->node)) ? member_of(client, client->node) : NULL;
+    return etcd_member_serves(member_of(client, client->node)) ? member_of(client, client->node)
+                                                               : NULL;
 }
 
 /* ---- answers ---- */
@@ -183,7 +187,8 @@ static void client_judge(struct etcd_client *client, const char *result)
 }
 
 /* An error is a refusal, or leaves the outcome unknown. Any other must be the model's result. */
-static void client_judge_error(struct etcd_client *client, enum grpc_status status, const char *text)
+static void client_judge_error(struct etcd_client *client, enum grpc_status status,
+                               const char *text)
 {
     struct etcd_clients *clients = client->clients;
     const char *words = strstr(text, ": ");
@@ -239,7 +244,8 @@ struct check_call client_describe(const struct etcd_client *client, unsigned nod
                                   const struct model_op *op, bool is_serializable)
 {
     return (struct check_call){op, client->caller,
-                               is_serializable ? member_of(client, node)->step : client_model(client)->step,
+                               is_serializable ? member_of(client, node)->step
+                                               : client_model(client)->step,
                                client_now(client), node};
 }
 
@@ -339,7 +345,8 @@ static int client_on_message(void *context, const uint8_t *message, size_t size)
 }
 
 /* A client that does not read refuses the last piece. */
-static int client_on_stream_piece(void *context, struct grpc_call *call, const struct grpc_piece *piece)
+static int client_on_stream_piece(void *context, struct grpc_call *call,
+                                  const struct grpc_piece *piece)
 {
     struct etcd_client *client = context;
 
@@ -386,7 +393,8 @@ void client_open(struct etcd_client *client, const char *path, const struct mode
     assert(error == 0);
     etcd_member_wake(member);
     if (waits_for != NULL)
-        client_rest(client, random_between(&client->prng, 0, 6 * client->clients->options->timeout));
+        client_rest(client,
+                    random_between(&client->prng, 0, 6 * client->clients->options->timeout));
 }
 
 void client_send(struct etcd_client *client)
@@ -417,9 +425,10 @@ static bool client_give_up(struct etcd_client *client)
 
     if (checks->steady_ns <= client->call.sent_ns) {
         if (client_now(client) > client->call.sent_ns + ANSWER_NS + 4 * checks->slack_ns)
-            etcd_checks_fail(checks, "liveness",
-                             "node %u leaves a call of client %u open; expected that a steady cluster answers",
-                             client->call.node, client->id);
+            etcd_checks_fail(
+                checks, "liveness",
+                "node %u leaves a call of client %u open; expected that a steady cluster answers",
+                client->call.node, client->id);
         client_rest(client, client->clients->options->election);
         return false;
     }
@@ -469,7 +478,8 @@ static void clients_on_rest(void *context, unsigned node, int64_t revision)
     for (unsigned i = 0; i < clients->count; i++) {
         struct etcd_client *client = clients->all[i];
 
-        if (client->stream != NULL && client->stream_call.node == node && client->role->rests != NULL)
+        if (client->stream != NULL && client->stream_call.node == node &&
+            client->role->rests != NULL)
             client->role->rests(client, revision);
     }
 }
@@ -489,7 +499,8 @@ void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns)
         struct etcd_client *client = clients->all[i];
 
         client->is_stirred = client_one_in(client, 2);
-        if (client->is_stirred && client->local == NULL && (client->stream == NULL || client->stream_call.op == NULL))
+        if (client->is_stirred && client->local == NULL &&
+            (client->stream == NULL || client->stream_call.op == NULL))
             client_rest(client, random_between(&client->prng, 0, within_ns));
     }
 }
@@ -511,7 +522,8 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
     members->on_rest = clients_on_rest;
     members->on_chance = clients_on_chance;
     members->context = clients;
-    members->cluster->observer = (struct sim_observer){.context = clients, .on_trace = clients_on_trace};
+    members->cluster->observer = (struct sim_observer){.context = clients,
+                                                       .on_trace = clients_on_trace};
 }
 
 void etcd_clients_release(struct etcd_clients *clients)

@@ -65,10 +65,10 @@ struct etcd_client {
     struct prng prng;
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
-    bool needs_login, lies; /* lies: its login has a wrong password */
-    bool is_stirred; /* it acts because of etcd_clients_stir() */
-    uint64_t turn;          /* events of an earlier turn are void */
-    uint64_t answers;       /* refusals for want of a right count too */
+    bool needs_login, lies;            /* lies: its login has a wrong password */
+    bool is_stirred;                   /* it acts because of etcd_clients_stir() */
+    uint64_t turn;                     /* events of an earlier turn are void */
+    uint64_t answers;                  /* refusals for want of a right count too */
     struct grpc_local *local, *stream; /* NULL: none */
     struct check_call call, stream_call;
     struct byte_buffer pieces; /* of a large message of the stream */
@@ -76,7 +76,8 @@ struct etcd_client {
     bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
 };
 
-extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper, etcd_watcher;
+extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper,
+    etcd_watcher;
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
 void etcd_clients_release(struct etcd_clients *clients); /* after the members have stopped */

@@ -13,7 +13,8 @@
 #define WALL_START_MS UINT64_C(1700000000000)
 #define JUMP_MS_MAX 1000000u
 #define JOB_MS_MAX 60u
-#define STEPS_PER_CHECK 64u /* of the whole store; rarely, because reading it may do work that was left */
+#define STEPS_PER_CHECK \
+    64u /* of the whole store; rarely, because reading it may do work that was left */
 #define SIZE_BYTES 8u
 
 static uint64_t member_now(const struct etcd_member *member)
@@ -25,7 +26,8 @@ bool etcd_member_serves(const struct etcd_member *member)
 {
     return member->node != NULL && member->node->state == SIM_NODE_UP &&
            member->backend.node.context != NULL && !member->is_stopping &&
-           member->node->member.fate == ENGINE_FATE_NONE && member->backend.base.role != BACKEND_GONE;
+           member->node->member.fate == ENGINE_FATE_NONE &&
+           member->backend.base.role != BACKEND_GONE;
 }
 
 void etcd_member_wake(struct etcd_member *member)
@@ -133,9 +135,11 @@ void etcd_member_depose(struct etcd_member *member)
     for (unsigned other = 1; other <= cluster->node_count; other++)
         network_cut_both(&cluster->network, id, other, NETWORK_CUT_SCRIPT);
     world_at(cluster->world, member_now(member), members_elect, members,
-             1 + (id + prng_below(&members->prng, cluster->node_count - 1)) % cluster->node_count, NULL);
+             1 + (id + prng_below(&members->prng, cluster->node_count - 1)) % cluster->node_count,
+             NULL);
     world_at(cluster->world,
-             member_now(member) + random_magnitude(&members->prng, 100 * MS, members->options->lease_time),
+             member_now(member) +
+                 random_magnitude(&members->prng, 100 * MS, members->options->lease_time),
              members_mend, members, id, NULL);
     members->on_chance(members->context, id, 0);
 }
@@ -235,9 +239,10 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
     if (slot > model_now(&checks->model)->slot) {
         decree_node_id origin = member->node->history.decisions[slot - 1].origin;
 
-        etcd_checks_step(checks, slot, sim_cluster_node_of(member->members->cluster, origin), data, size);
-        sim_trace_put(member->members->cluster->trace, member_now(member), 0, "%" PRIu64 ": %s", slot,
-                      model_now(&checks->model)->request);
+        etcd_checks_step(checks, slot, sim_cluster_node_of(member->members->cluster, origin), data,
+                         size);
+        sim_trace_put(member->members->cluster->trace, member_now(member), 0, "%" PRIu64 ": %s",
+                      slot, model_now(&checks->model)->request);
     }
     result = store_of(member).apply(&member->backend, slot, data, size);
     if (checks->verdict->failed)
@@ -274,7 +279,8 @@ static void *member_save_begin(void *context)
 
     byte_buffer_append(&states->own, &size, SIZE_BYTES);
     for (int more = 1; more == 1; byte_buffer_grew(&states->own, part))
-        more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14), 1u << 14, &part);
+        more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14),
+                             1u << 14, &part);
     own.save_end(own.context, save);
     size = states->own.size;
     memcpy(states->own.data, &size, SIZE_BYTES);
@@ -286,7 +292,8 @@ static int member_save_next(void *context, void *save, uint8_t *data, size_t siz
 {
     struct etcd_member *member = context;
     struct both_states *states = save;
-    size_t left = states->own.size - states->at, most = random_magnitude(&member->prng, 256, 1u << 16);
+    size_t left = states->own.size - states->at,
+           most = random_magnitude(&member->prng, 256, 1u << 16);
 
     if (left == 0)
         return store_of(member).save_next(&member->backend, states->store, data,
@@ -351,7 +358,8 @@ static int member_load_end(void *context, void *load, bool accept)
     if (error == 0 && accept) {
         load = own.load_begin(own.context);
         if (states->own.size > SIZE_BYTES)
-            (void)own.load_next(own.context, load, states->own.data + SIZE_BYTES, states->own.size - SIZE_BYTES);
+            (void)own.load_next(own.context, load, states->own.data + SIZE_BYTES,
+                                states->own.size - SIZE_BYTES);
         error = own.load_end(own.context, load, true);
         member->step = model_step_at(&checks->model, member->node->history.count);
         check_store(checks, member->node->id, member->step, member->backend.stores.kv);
@@ -425,7 +433,8 @@ static void guest_start(void *context, struct sim_node *node)
                                    .wall_offset_ms = member->wall_offset_ms,
                                    .name = {'n', (char)('0' + node->id)},
                                    .memory.spool_heap.resize = port_resize};
-    prng_init(&member->prng, world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
+    prng_init(&member->prng,
+              world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
     list_init(&member->jobs);
     member->turn_ns = prng_below(&member->prng, 2) == 0 ? 1 : members->options->heartbeat;
     member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
@@ -450,7 +459,8 @@ static void member_attach(struct etcd_member *member)
                                       .engine = port_engine,
                                       .roster = port_roster,
                                       .progress = port_progress};
-    const struct kv_backend_rules rules = {.election_ms = (uint32_t)(member->members->options->election / MS)};
+    const struct kv_backend_rules rules = {
+        .election_ms = (uint32_t)(member->members->options->election / MS)};
     int error;
 
     kv_backend_attach(&member->backend, &node, member->etcd, rules);
@@ -477,7 +487,8 @@ static void member_exit(void *context, uint64_t life, void *memory)
         return;
     sim_node_crash(node, false);
     world_at(node->cluster->world,
-             member_now(member) + random_between(&member->prng, 0, member->members->options->crash_time),
+             member_now(member) +
+                 random_between(&member->prng, 0, member->members->options->crash_time),
              member_restart, node, node->life, NULL);
 }
 
@@ -553,7 +564,8 @@ static void members_on_fault(void *context, uint64_t fault, void *memory);
 static void members_plan(struct etcd_members *members, enum member_fault fault)
 {
     const struct sim_options *options = members->options;
-    uint64_t every_ns = (const uint64_t[]){options->clock_jump, options->stop, options->depose}[fault];
+    uint64_t every_ns = (const uint64_t[]){options->clock_jump, options->stop,
+                                           options->depose}[fault];
     struct world *world = members->cluster->world;
 
     if (every_ns != 0)
@@ -565,8 +577,11 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
 {
     struct etcd_members *members = context;
     struct sim_cluster *cluster = members->cluster;
-    unsigned id = fault == MEMBER_DEPOSE || prng_below(&members->prng, 2) == 0 ? sim_cluster_top_leader(cluster) : 0;
-    struct etcd_member *member = &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
+    unsigned id = fault == MEMBER_DEPOSE || prng_below(&members->prng, 2) == 0
+                      ? sim_cluster_top_leader(cluster)
+                      : 0;
+    struct etcd_member *member =
+        &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
     int64_t jump_ms = (int64_t)random_magnitude(&members->prng, 100, JUMP_MS_MAX);
 
     (void)memory;

@@ -29,9 +29,9 @@ struct etcd_member {
     struct member_memory memory;
     struct decree_status status;
     struct list_link jobs;
-    uint64_t job_ms; /* when the first of them ends */
+    uint64_t job_ms;  /* when the first of them ends */
     uint64_t turn_ns; /* the longest time between two slices of work, in which commands may come */
-    size_t step;     /* of the model, that its store has made */
+    size_t step;      /* of the model, that its store has made */
     char name[4];
     bool is_stopping;
 };

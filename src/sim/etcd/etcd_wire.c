@@ -109,23 +109,23 @@ static void write_range(struct byte_buffer *out, const struct model_op *op, bool
 
 static const char *write_auth(struct byte_buffer *out, const struct model_op *op)
 {
-    static const char *const paths[] = {
-        [AUTH_ENABLE] = AUTH_PATH("AuthEnable"),
-        [AUTH_DISABLE] = AUTH_PATH("AuthDisable"),
-        [AUTH_USER_ADD] = AUTH_PATH("UserAdd"),
-        [AUTH_USER_DELETE] = AUTH_PATH("UserDelete"),
-        [AUTH_USER_SET_PASSWORD] = AUTH_PATH("UserChangePassword"),
-        [AUTH_USER_GRANT_ROLE] = AUTH_PATH("UserGrantRole"),
-        [AUTH_USER_REVOKE_ROLE] = AUTH_PATH("UserRevokeRole"),
-        [AUTH_ROLE_ADD] = AUTH_PATH("RoleAdd"),
-        [AUTH_ROLE_DELETE] = AUTH_PATH("RoleDelete"),
-        [AUTH_ROLE_GRANT] = AUTH_PATH("RoleGrantPermission"),
-        [AUTH_ROLE_REVOKE] = AUTH_PATH("RoleRevokePermission")};
+    static const char *const paths[] = {[AUTH_ENABLE] = AUTH_PATH("AuthEnable"),
+                                        [AUTH_DISABLE] = AUTH_PATH("AuthDisable"),
+                                        [AUTH_USER_ADD] = AUTH_PATH("UserAdd"),
+                                        [AUTH_USER_DELETE] = AUTH_PATH("UserDelete"),
+                                        [AUTH_USER_SET_PASSWORD] = AUTH_PATH("UserChangePassword"),
+                                        [AUTH_USER_GRANT_ROLE] = AUTH_PATH("UserGrantRole"),
+                                        [AUTH_USER_REVOKE_ROLE] = AUTH_PATH("UserRevokeRole"),
+                                        [AUTH_ROLE_ADD] = AUTH_PATH("RoleAdd"),
+                                        [AUTH_ROLE_DELETE] = AUTH_PATH("RoleDelete"),
+                                        [AUTH_ROLE_GRANT] = AUTH_PATH("RoleGrantPermission"),
+                                        [AUTH_ROLE_REVOKE] = AUTH_PATH("RoleRevokePermission")};
     size_t from;
 
     if (op->action >= AUTH_USER_ADD)
         pb_string(out, 1,
-                  op->action >= AUTH_ROLE_ADD ? model_role_name(op->role) : model_user_name(op->user));
+                  op->action >= AUTH_ROLE_ADD ? model_role_name(op->role)
+                                              : model_user_name(op->user));
     if (op->action == AUTH_USER_ADD || op->action == AUTH_USER_SET_PASSWORD)
         pb_string(out, 2, PB_PASSWORD);
     if (op->action == AUTH_USER_GRANT_ROLE || op->action == AUTH_USER_REVOKE_ROLE)
@@ -170,7 +170,8 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
         pb_number(out, 2, op->lease);
         return "/etcdserverpb.Lease/LeaseGrant";
     }
-    return op->kind == COMMAND_COMPACT ? "/etcdserverpb.KV/Compact" : "/etcdserverpb.Lease/LeaseRevoke";
+    return op->kind == COMMAND_COMPACT ? "/etcdserverpb.KV/Compact"
+                                       : "/etcdserverpb.Lease/LeaseRevoke";
 }
 
 /* ---- responses ---- */
@@ -211,7 +212,8 @@ struct result {
     struct model_heap *heap;
 };
 
-static void add_pairs(struct result out, const char *words, Mvccpb__KeyValue *const *pairs, size_t count)
+static void add_pairs(struct result out, const char *words, Mvccpb__KeyValue *const *pairs,
+                      size_t count)
 {
     text_add(out.text, words);
     for (size_t i = 0; i < count; i++) {
@@ -246,7 +248,8 @@ static void add_response(struct result out, enum command_op kind, const void *re
 
         text_add(out.text, txn->succeeded ? "then (" : "else (");
         for (size_t i = 0; i < txn->n_responses; i++) { /* the responses share a union */
-            add_response(out, kinds[txn->responses[i]->response_case], txn->responses[i]->response_txn);
+            add_response(out, kinds[txn->responses[i]->response_case],
+                         txn->responses[i]->response_txn);
             text_add(out.text, ";");
         }
         text_add(out.text, ")");
@@ -263,14 +266,16 @@ void pb_add_result(struct byte_buffer *text, struct model_heap *heap, const stru
         [COMMAND_RANGE] = &etcdserverpb__range_response__descriptor,
         [COMMAND_TXN] = &etcdserverpb__txn_response__descriptor,
         [COMMAND_LEASE_GRANT] = &etcdserverpb__lease_grant_response__descriptor};
-    const ProtobufCMessageDescriptor *descriptor = descriptors[op->kind] != NULL
-                                                       ? descriptors[op->kind]
-                                                       : &etcdserverpb__compaction_response__descriptor;
+    const ProtobufCMessageDescriptor *descriptor =
+        descriptors[op->kind] != NULL ? descriptors[op->kind]
+                                      : &etcdserverpb__compaction_response__descriptor;
     const char *response = pb_read(heap, descriptor, message, size);
     const Etcdserverpb__ResponseHeader *header = NULL;
 
     if (response != NULL)
-        header = *(Etcdserverpb__ResponseHeader *const *)(const void *)(response + descriptor->fields[0].offset);
+        header = *(
+            Etcdserverpb__ResponseHeader *const *)(const void *)(response +
+                                                                 descriptor->fields[0].offset);
     if (header == NULL) {
         text_add(text, "a malformed response");
         return;

@@ -275,8 +275,9 @@ static void text_add_if(struct byte_buffer *text, const char *words, int64_t num
 static void text_add_auth(struct byte_buffer *text, const struct model_op *op)
 {
     static const char *const actions[] = {
-        "",          " enable",    " disable",  " add-user",    " delete-user", " password", " give-role",
-        " take-role", " add-role", " delete-role", " grant", " revoke",      " login"};
+        "",          " enable",    " disable",   " add-user", " delete-user",
+        " password", " give-role", " take-role", " add-role", " delete-role",
+        " grant",    " revoke",    " login"};
 
     text_add(text, actions[op->action]);
     text_add_if(text, " u", op->user);

@@ -106,7 +106,8 @@ static bool covers(const struct model_rights *rights, unsigned user, enum auth_a
                    const char *key, const char *end)
 {
     for (unsigned role = 0; role < MODEL_NAMES; role++) {
-        for (size_t i = 0; (rights->users[user].roles >> role & 1) != 0 && i < rights->roles[role].count; i++) {
+        for (size_t i = 0;
+             (rights->users[user].roles >> role & 1) != 0 && i < rights->roles[role].count; i++) {
             const struct model_permission *given = &rights->roles[role].permissions[i];
 
             if ((given->access & access) == 0 || !model_range_has(given->key, given->end, key))

@@ -149,7 +149,8 @@ enum kv_error model_judge(const struct model *model, size_t step, struct model_c
         return model_rights_on_keys(rights, caller, AUTH_READ, op->key, op->end);
     if (op->kind == COMMAND_PUT || op->kind == COMMAND_DELETE_RANGE) {
         error = model_rights_on_keys(rights, caller, access, op->key, op->end);
-        return error != KV_OK ? error : model_judge_lease(model, step, caller, AUTH_WRITE, op->lease);
+        return error != KV_OK ? error
+                              : model_judge_lease(model, step, caller, AUTH_WRITE, op->lease);
     }
     if (op->kind == COMMAND_LEASE_REVOKE)
         return model_judge_lease(model, step, caller, AUTH_WRITE, op->lease);
@@ -191,7 +192,8 @@ static bool compare_holds(const struct evaluation *run, const struct model_compa
     return has_pair ? holds : pair_holds(&(struct model_pair){.key = ""}, compare);
 }
 
-static enum kv_error check_put(const struct evaluation *run, const struct model_op *op, bool is_in_txn)
+static enum kv_error check_put(const struct evaluation *run, const struct model_op *op,
+                               bool is_in_txn)
 {
     bool lacks_lease = op->lease != 0 && model_lease_at(run->model, op->lease, run->step) == NULL;
 
@@ -247,10 +249,9 @@ static void perform_put(struct evaluation *run, const struct model_op *op)
     text_add(&run->model->text, "put");
     if (found != NULL && op->prev_kv)
         text_add_pair(&run->model->text, found);
-    add_change(run->model,
-               (struct model_pair){op->key, op->ignore_value ? pair.value : op->value, pair.create,
-                                   run->visible, pair.version + 1,
-                                   op->ignore_lease ? pair.lease : op->lease});
+    add_change(run->model, (struct model_pair){op->key, op->ignore_value ? pair.value : op->value,
+                                               pair.create, run->visible, pair.version + 1,
+                                               op->ignore_lease ? pair.lease : op->lease});
 }
 
 static void perform_delete(struct evaluation *run, const struct model_op *op)

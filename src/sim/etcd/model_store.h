@@ -18,8 +18,8 @@ struct model_step {
     struct model_caller caller;
     const char *request, *result; /* texts */
     enum kv_error error;
-    unsigned node; /* that has proposed it; 0: unknown */
-    uint64_t stamp; /* of an expiry or a checkpoint */
+    unsigned node;    /* that has proposed it; 0: unknown */
+    uint64_t stamp;   /* of an expiry or a checkpoint */
     bool is_answered; /* for check_txns.c */
 };
 
@@ -43,7 +43,7 @@ struct model {
     struct model_heap heap;
     struct byte_buffer text;
     struct model_step *steps;
-    size_t step; /* the last one */
+    size_t step;                  /* the last one */
     struct model_change *changes; /* oldest first, from index 1 */
     size_t change_count;
     size_t *keys; /* the index of the last change of each key, in the order of keys */

@@ -29,7 +29,8 @@ static uint64_t run_limit_ns(const struct etcd_run *etcd)
 {
     const struct sim_options *options = &etcd->run.options;
 
-    return LIMIT_NS + LIMIT_ELECTIONS * options->election + 2 * options->lease_time + 8 * options->timeout;
+    return LIMIT_NS + LIMIT_ELECTIONS * options->election + 2 * options->lease_time +
+           8 * options->timeout;
 }
 
 static void run_on_probe(void *argument, int error, decree_slot slot, void *result)
@@ -92,13 +93,15 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
 
 static bool run_waits_for(struct etcd_run *etcd, const char *what, unsigned client)
 {
-    (void)snprintf(etcd->expected, sizeof(etcd->expected), client != 0 ? "%s %u" : "%s", what, client);
+    (void)snprintf(etcd->expected, sizeof(etcd->expected), client != 0 ? "%s %u" : "%s", what,
+                   client);
     return false;
 }
 
 static bool run_is_serving(struct etcd_run *etcd)
 {
-    if (etcd->checks.steady_ns == UINT64_MAX || etcd->run.world.now_ns - etcd->checks.steady_ns < STEADY_NS)
+    if (etcd->checks.steady_ns == UINT64_MAX ||
+        etcd->run.world.now_ns - etcd->checks.steady_ns < STEADY_NS)
         return run_waits_for(etcd, "one leader stays", 0);
     for (unsigned i = 0; i < etcd->clients.count; i++) {
         const struct etcd_client *client = etcd->clients.all[i];
@@ -116,8 +119,7 @@ static bool run_is_quiet(struct etcd_run *etcd)
     for (unsigned i = 0; i < etcd->clients.count; i++) {
         const struct etcd_client *client = etcd->clients.all[i];
 
-        if (client->local != NULL ||
-            (client->role->waits != NULL && client->role->waits(client)))
+        if (client->local != NULL || (client->role->waits != NULL && client->role->waits(client)))
             return run_waits_for(etcd, "nothing is left open for client", client->id);
     }
     return true;
