@@ -80,6 +80,10 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
 
     etcd->leader = 0;
     while (!world->stopped) {
+        /* A member may still end for a difference that it has seen before. */
+        for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
+            if ((etcd->clients.nodes >> id & 1) != 0)
+                sim_node_restart(sim_cluster_node(&etcd->run.cluster, id));
         run_follow_leader(etcd);
         (void)check_leases_end(&etcd->checks);
         if (is_done(etcd))
