@@ -17,11 +17,10 @@ int token_table_init(struct token_table *table, uint32_t count_max, uint64_t see
 {
     assert(count_max > 0);
     *table = (struct token_table){
-        .tokens = calloc(TOKEN_BUCKETS, sizeof(struct known_token *)),
         .accounts = calloc(ACCOUNT_BUCKETS, sizeof(struct user_account *)),
         .seed = seed,
         .count_max = count_max};
-    return table->tokens == NULL || table->accounts == NULL ? DECREE_NOMEM : 0;
+    return table->accounts == NULL ? DECREE_NOMEM : 0;
 }
 
 void token_table_release(struct token_table *table)
@@ -98,8 +97,12 @@ struct known_token *token_table_add(struct token_table *table, uint64_t key, str
     struct known_token *token = account == NULL ? NULL : calloc(1, sizeof(*token) + text_room);
     struct known_token *same = token_table_find(table, key);
 
-    if (token == NULL)
+    if (table->tokens == NULL) /* a member without users needs none */
+        table->tokens = calloc(TOKEN_BUCKETS, sizeof(struct known_token *));
+    if (token == NULL || table->tokens == NULL) {
+        free(token);
         return NULL;
+    }
     if (same != NULL)
         token_table_remove(table, same);
     if (table->count == table->count_max)
@@ -118,7 +121,7 @@ struct known_token *token_table_add(struct token_table *table, uint64_t key, str
 
 struct known_token *token_table_find(const struct token_table *table, uint64_t key)
 {
-    struct known_token *token = table->tokens[key % TOKEN_BUCKETS];
+    struct known_token *token = table->count > 0 ? table->tokens[key % TOKEN_BUCKETS] : NULL;
 
     while (token != NULL && token->key != key)
         token = token->next;

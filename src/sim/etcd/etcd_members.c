@@ -137,9 +137,7 @@ void etcd_member_depose(struct etcd_member *member)
     world_at(cluster->world, member_now(member), members_elect, members,
              1 + (id + prng_below(&members->prng, cluster->node_count - 1)) % cluster->node_count,
              NULL);
-    world_at(cluster->world,
-             member_now(member) +
-                 random_magnitude(&members->prng, 100 * MS, members->options->lease_time),
+    world_at(cluster->world, member_now(member) + random_between(&members->prng, 0, SIM_SECOND),
              members_mend, members, id, NULL);
     members->on_chance(members->context, id, 0);
 }
