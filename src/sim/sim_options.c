@@ -391,7 +391,7 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
     options->watchers = subject < 2 ? subject : random_between(&prng, 1, 3);
     options->sessions = subject < 3 ? random_between(&prng, 2, 4) : subject - 3;
     options->lease_time = SIM_SECOND * lease_seconds[prng_below(&prng, subject < 3 ? 8 : 2)];
-    options->seconds = 3 * SIM_SECOND + options->lease_time;
+    options->seconds = 2500 * MS + options->lease_time;
     options->compact = prng_below(&prng, 4) != 0 ? random_magnitude(&prng, 100 * MS, 2000 * MS) : 0;
     options->users = prng_below(&prng, 3) == 0 ? random_magnitude(&prng, 100 * MS, 1000 * MS) : 0;
     options->clock_jump = choose_fault(&prng, 200 * MS, 2000 * MS);

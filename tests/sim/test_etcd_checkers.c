@@ -83,7 +83,8 @@ static struct check_call perform(struct command command)
 
 static struct command put(const char *key, const char *value, int64_t lease)
 {
-    return (struct command){.op = COMMAND_PUT, .u.put = {BYTES(key), BYTES(value), lease}};
+    return (struct command){.op = COMMAND_PUT,
+                            .u.put = {.key = BYTES(key), .value = BYTES(value), .lease = lease}};
 }
 
 static struct check_call grant(int64_t id, uint64_t seconds)
@@ -99,19 +100,21 @@ static void expire(int64_t id)
 
 static void note_remaining(int64_t id, uint64_t seconds)
 {
-    decide((struct command){
-        .op = COMMAND_LEASE_CHECKPOINT,
-        .u.checkpoint = {checks.model.stamp, &(struct command_lease_grant){id, seconds}, 1}});
+    decide((struct command){.op = COMMAND_LEASE_CHECKPOINT,
+                            .u.checkpoint = {.stamp = checks.model.stamp,
+                                             .leases = &(struct command_lease_grant){id, seconds},
+                                             .lease_count = 1}});
 }
 
 static void change_auth(enum auth_action action, const char *user, const char *role,
                         const char *key)
 {
-    perform((struct command){.op = COMMAND_AUTH,
-                             .u.auth = {.action = action,
-                                        .user = BYTES(user),
-                                        .role = BYTES(role),
-                                        .permission = {AUTH_READ_WRITE, BYTES(key)}}});
+    perform(
+        (struct command){.op = COMMAND_AUTH,
+                         .u.auth = {.action = action,
+                                    .user = BYTES(user),
+                                    .role = BYTES(role),
+                                    .permission = {.access = AUTH_READ_WRITE, .key = BYTES(key)}}});
     assert_int_equal(model_now(&checks.model)->error, KV_OK);
 }
 
@@ -205,8 +208,8 @@ static void events_are_ordered_whole_and_without_gaps(void **state)
     (void)state;
     perform(put("k1", "v", 0));
     perform(put("k2", "w", 0));
-    perform(
-        (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range = {BYTES("k1"), BYTES("k9")}});
+    perform((struct command){.op = COMMAND_DELETE_RANGE,
+                             .u.delete_range = {.key = BYTES("k1"), .range_end = BYTES("k9")}});
     receive(watch, 4, events, 4);
     assert_fails("watches", receive(watch, 3, events + 1, 1));
     assert_fails("watches", receive(watch, 4, events, 3));

@@ -11,16 +11,18 @@
 
 #define JWT_BYTES 80u
 
+struct sha256 {
+    uint64_t number;
+};
+
 static struct sha256 *fake_sum_new(void)
 {
-    return calloc(1, sizeof(uint64_t));
+    return calloc(1, sizeof(struct sha256));
 }
 
 static void fake_sum_add(struct sha256 *sum, const void *data, size_t size)
 {
-    uint64_t *number = (uint64_t *)sum;
-
-    *number = checksum(data, size, *number);
+    sum->number = checksum(data, size, sum->number);
 }
 
 static void fake_spread(uint64_t number, uint8_t ret_bytes[SHA256_BYTES])
@@ -33,7 +35,7 @@ static void fake_spread(uint64_t number, uint8_t ret_bytes[SHA256_BYTES])
 
 static void fake_sum_end(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES])
 {
-    fake_spread(*(uint64_t *)sum, ret_sum);
+    fake_spread(sum->number, ret_sum);
 }
 
 static void fake_sum_free(struct sha256 *sum)

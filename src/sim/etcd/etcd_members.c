@@ -127,16 +127,15 @@ void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
     struct sim_cluster *cluster = members->cluster;
-    unsigned id = member->node->id;
+    unsigned id = member->node->id, count = cluster->node_count;
 
-    if (members->options->depose == 0 || members->are_healed || cluster->node_count == 1)
+    if (members->options->depose == 0 || members->are_healed || count < 2)
         return;
     sim_trace_put(cluster->trace, member_now(member), id, "DEPOSED");
     for (unsigned other = 1; other <= cluster->node_count; other++)
         network_cut_both(&cluster->network, id, other, NETWORK_CUT_SCRIPT);
     world_at(cluster->world, member_now(member), members_elect, members,
-             1 + (id + prng_below(&members->prng, cluster->node_count - 1)) % cluster->node_count,
-             NULL);
+             1 + (id + prng_below(&members->prng, count - 1)) % count, NULL);
     world_at(cluster->world, member_now(member) + random_between(&members->prng, 0, SIM_SECOND),
              members_mend, members, id, NULL);
     members->on_chance(members->context, id, 0);

@@ -66,7 +66,7 @@ void pb_wrap(struct byte_buffer *out, unsigned field, size_t from)
 
 static void write_txn(struct byte_buffer *out, const struct model_op *op, bool is_serializable)
 {
-    static const unsigned fields[] = {
+    static const unsigned fields[COMMAND_AUTH + 1] = {
         [COMMAND_RANGE] = 1, [COMMAND_PUT] = 2, [COMMAND_DELETE_RANGE] = 3, [COMMAND_TXN] = 4};
 
     for (size_t i = 0; i < op->compare_count; i++) {

@@ -82,7 +82,7 @@ enum kv_error model_judge_lease(const struct model *model, size_t step, struct m
 const struct model_pair *model_pair_at(const struct model *model, size_t key, int64_t revision);
 
 /* The same by name. */
-const struct model_pair *model_find(const struct model *model, const char *key, int64_t revision);
+const struct model_pair *model_find(const struct model *model, const char *name, int64_t revision);
 
 /* Returns the lease that has this id after a step, or NULL. */
 struct model_lease *model_lease_at(const struct model *model, int64_t id, size_t step);
