@@ -183,7 +183,7 @@ const struct etcd_role etcd_writer = {.size = sizeof(struct etcd_client), .act =
 struct administrator {
     struct etcd_client client;
     uint64_t compact_ns, users_ns, move_ns; /* when each is due */
-    bool has_set_up;
+    bool has_set_up, compacts_ahead;
 };
 
 static const struct model_permission permissions[] = {{"a", MODEL_NO_END, AUTH_READ_WRITE},
@@ -270,15 +270,31 @@ static void change_users(struct administrator *administrator)
             random_magnitude(&client->prng, 1000, 2 * client->clients->options->heartbeat));
 }
 
-static void compact_store(struct etcd_client *client)
+/* The compaction may name a revision of writes that are still under way, so that members apply both in one turn. */
+static void compact_store(struct etcd_client *client, bool is_ahead)
 {
     struct model_op *op = client_new_op(client, COMMAND_COMPACT);
 
-    op->number = client_one_in(client, 2) ? model_now(client_model(client))->revision
-                                          : client_draw_revision(client);
+    op->number = model_now(client_model(client))->revision;
+    if (is_ahead)
+        op->number += (int64_t)random_between(&client->prng, 1, 3);
+    else if (client_one_in(client, 2))
+        op->number = client_draw_revision(client);
     pb_number(&client->clients->out, 2, client_one_in(client, 3));
     client_perform(client, op, false);
-    etcd_clients_stir(client->clients, client->clients->options->delay);
+}
+
+static void plan_compaction(struct administrator *administrator)
+{
+    struct etcd_client *client = &administrator->client;
+
+    administrator->compacts_ahead = client_one_in(client, 2);
+    if (!administrator->compacts_ahead)
+        compact_store(client, false);
+    for (int i = 0; i < 3; i++)
+        etcd_clients_stir(client->clients, SIM_MICROSECOND);
+    if (administrator->compacts_ahead)
+        client_rest(client, 2 * SIM_MICROSECOND);
 }
 
 static void move_leader(struct etcd_client *client)
@@ -307,14 +323,18 @@ static uint64_t administrator_act(struct etcd_client *client)
 {
     struct administrator *administrator = (struct administrator *)client;
     const struct sim_options *options = client->clients->options;
+    bool compacts_ahead = administrator->compacts_ahead;
 
     if (client_member(client) == NULL)
         return options->heartbeat;
-    if (is_due(client, &administrator->users_ns,
-               administrator->has_set_up ? options->users : options->users != 0))
+    administrator->compacts_ahead = false;
+    if (compacts_ahead)
+        compact_store(client, true);
+    else if (is_due(client, &administrator->users_ns,
+                    administrator->has_set_up ? options->users : options->users != 0))
         change_users(administrator);
     else if (is_due(client, &administrator->compact_ns, options->compact))
-        compact_store(client);
+        plan_compaction(administrator);
     else if (client_now(client) < options->seconds &&
              is_due(client, &administrator->move_ns, 2 * options->hand_over))
         move_leader(client);
