@@ -365,6 +365,15 @@ void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed)
     ret_options->clients = ret_options->watchers = ret_options->sessions = 2;
 }
 
+/* With half of all faults, a cluster often has no leader. The races of the services need one that is busy. */
+static void spare_cluster(struct sim_options *options)
+{
+    options->crash = options->power = options->leader_loss = options->promise_crash = 0;
+    options->loss = options->partition = options->clog = options->late_founder = 0;
+    options->stall = options->disk_full = options->write_fails = options->sync_fails = 0;
+    options->change = options->wipe = options->damage = options->old_copy = 0;
+}
+
 /* A seed is about leases, about watches, or about both. Leases count seconds, so some faults last that long, and
  * heartbeats are rarer than in other runs. The journals are cut early, because few commands fill them. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
@@ -404,6 +413,8 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
     if (options->checkpoint_bytes != 0)
         options->checkpoint_bytes = random_magnitude(&prng, 4096, 32 * 1024);
     options->tail_bytes = 0;
+    if (prng_below(&prng, 3) == 0)
+        spare_cluster(options);
 }
 
 static bool is_power_of_two(uint64_t number)
