@@ -29,7 +29,7 @@ test('mutants-settings', import('python').find_installation(), suite: 'mutants',
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('settings.txt'), '1..500'],
   depends: [simulate, simulate_main])
 test('mutants-etcd', import('python').find_installation(), suite: 'mutants', timeout: 600,
-  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('etcd.txt'), '1..500'],
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('etcd.txt'), '1..1000'],
   depends: [simulate, simulate_main])
 test('mutants-leases', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('leases.txt'),
