@@ -12,18 +12,70 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checkpoint.h"
 #include "disk_journal_inside.h"
 
 #define SEGMENT_BYTES_DEFAULT (UINT64_C(64) << 20)
 #define FIRST_SEGMENT_BYTES_DEFAULT (UINT64_C(8) << 20)
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
 
-static int open_fail(struct store_error *error, int result, const char *what, const char *path)
+/* ---- erasing, which makes a directory new again ----
+ *
+ * Segments without an identity are damage, and so is an identity without segments. So the first step
+ * renames the identity to "erasing", and the last step deletes that file. An open that finds it in
+ * place of the identity completes the work. */
+
+static int erase_segments(const struct directory *directory)
 {
-    assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
+    char name[FS_NAME_MAX];
+    uint64_t number;
+    int result;
+
+    while ((result = directory_first_segment(directory, &number)) == 0 && number != 0) {
+        segment_name(name, number);
+        if ((result = directory_remove(directory, name)) != 0)
+            break;
+    }
+    return result;
 }
+
+/* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
+static int finish_erasing(const struct directory *directory)
+{
+    /* The identity is gone already; that must be durable before anything else is deleted. */
+    static const char *const names[] = {IDENTITY_NAME, IDENTITY_NAME ".new", MEMBERS_NAME,
+                                        MEMBERS_NAME ".new", END_MARK_NAME};
+    bool erasing;
+    int result = directory_has(directory, ERASING_NAME, &erasing);
+
+    if (result != 0 || !erasing)
+        return result;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if ((result = directory_remove(directory, names[i])) != 0)
+            return result;
+    segment_remove_unfinished(directory->fs, directory->path);
+    if ((result = erase_segments(directory)) != 0)
+        return result;
+    return directory_remove(directory, ERASING_NAME);
+}
+
+int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error)
+{
+    struct directory files = {fs != NULL ? fs : fs_system(), directory, ret_error};
+    uint64_t checkpoint;
+    int result = directory_check_path(&files);
+
+    if (result != 0 || (result = checkpoint_find(files.fs, directory, &checkpoint, ret_error)) != 0)
+        return result;
+    if (checkpoint != 0)
+        return store_error_set(ret_error, DECREE_INVALID, 0,
+                               "%s is not erased, because it holds a checkpoint", directory);
+    if ((result = directory_rename(&files, IDENTITY_NAME, ERASING_NAME)) != 0)
+        return result;
+    return finish_erasing(&files);
+}
+
+/* ---- opening ---- */
 
 static int lock_directory(struct disk_journal *journal, struct store_error *error)
 {
@@ -32,7 +84,7 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     int result = fs_make_directories(fs, journal->directory);
 
     if (result != 0)
-        return open_fail(error, result, "make directory", journal->directory);
+        return fs_fail(error, result, "make directory", journal->directory);
     fs_path(path, journal->directory, LOCK_NAME);
     result = fs->ops->lock(fs, path, &journal->lock_file);
     if (result == 0)
@@ -41,17 +93,7 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
     if (result == -EWOULDBLOCK)
         return store_error_set(error, DECREE_LOCKED, 0, "another process uses %s: %s is locked",
                                journal->directory, path);
-    return open_fail(error, result, "lock", path);
-}
-
-static int note_segment(void *context, const char *name)
-{
-    uint64_t *highest = context;
-    uint64_t number = segment_number(name);
-
-    if (number > *highest)
-        *highest = number;
-    return 0;
+    return fs_fail(error, result, "lock", path);
 }
 
 /* True if the first segment holds nothing: no seal, and zeros where a first frame would be. */
@@ -66,7 +108,7 @@ static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
 
     disk_journal_path(journal, 1, path);
     if ((result = journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file)) != 0)
-        return open_fail(error, result, "open", path);
+        return fs_fail(error, result, "open", path);
     for (uint64_t at = SEGMENT_SEAL_AT; at <= SEGMENT_FRAMES_AT;
          at += SEGMENT_FRAMES_AT - SEGMENT_SEAL_AT) {
         ssize_t size = fs_read_all(journal->fs, file, data, sizeof(data), at);
@@ -92,9 +134,10 @@ static int make_new(struct disk_journal *journal, struct store_error *error)
     bool unused = true, has_members;
     int result;
 
-    if ((result = disk_journal_finish_erasing(&directory)) != 0 ||
+    if ((result = finish_erasing(&directory)) != 0 ||
         (result = directory_has(&directory, MEMBERS_NAME, &has_members)) != 0 ||
-        (result = directory_list(&directory, note_segment, &highest)) != 0)
+        (result = fs_find_numbered(fs, journal->directory, SEGMENT_ENDING, UINT64_MAX, &highest,
+                                   error)) != 0)
         return result;
     if (highest == 1 && (result = first_segment_unused(journal, &unused, error)) != 0)
         return result;

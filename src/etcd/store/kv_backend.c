@@ -158,7 +158,8 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
     const struct engine *engine = backend_engine(backend);
 
     *ret_name = NULL;
-    return engine != NULL && engine_all_know_users(engine, ret_name);
+    return engine != NULL && engine_level(engine, ret_name) >= FEATURES_USERS &&
+           engine_roster(engine)->identity != 0;
 }
 
 static bool room(struct backend *backend, size_t size)
@@ -297,7 +298,8 @@ void kv_backend_after_turn(struct kv_backend *backend)
 {
     if (backend->etcd == NULL) /* the first turn is a part of the start */
         return;
-    kv_backend_follow_roster(backend);
+    if (backend->base.role == BACKEND_IN_DOUBT) /* a repair ends without a new roster */
+        kv_backend_follow_roster(backend);
     tidy_between_turns(&backend->tidying);
 }
 

@@ -74,10 +74,10 @@ static inline void kv_backend_detach(struct kv_backend *backend)
     backend->node.context = NULL;
 }
 
-/* Updates this member's role. */
+/* To be called for each new roster: updates this member's role. */
 void kv_backend_follow_roster(struct kv_backend *backend);
 
-/* To be called after each turn of the engine: follows the roster, lets the services see what was applied, and only
+/* To be called after each turn of the engine: lets the services see what was applied, and only
  * then tidies the store. */
 void kv_backend_after_turn(struct kv_backend *backend);
 

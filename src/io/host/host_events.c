@@ -50,10 +50,9 @@ bool host_is_disputed(const struct host *host)
     return host->dispute[0] != '\0';
 }
 
-static const char *difference_text(const struct host *host)
+static const char *difference_text(enum sample_part part)
 {
-    return host_comparison(host).part == SAMPLE_COMMANDS ? "has applied other commands"
-                                                         : "has another state";
+    return part == SAMPLE_COMMANDS ? "has applied other commands" : "has another state";
 }
 
 static void note_dispute(struct host *host, const char *peer, decree_slot slot)
@@ -64,7 +63,7 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
                    "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
                    "all members; or stop the wrong one, move its data directory away, and use "
                    "`%s`",
-                   slot, host->name, difference_text(host), peer,
+                   slot, host->name, difference_text(host_comparison(host).part), peer,
                    start_replace_command(host->members.wording));
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
@@ -94,7 +93,7 @@ static void note_fate(struct host *host, const char *witness)
         .name = host->name,
         .other = witness,
         .folder = host->data_dir,
-        .detail = is_rotten ? comparison.rot : difference_text(host),
+        .detail = is_rotten ? comparison.rot : difference_text(comparison.part),
         .numbers = {slot, comparison.agreed < slot ? comparison.agreed : 0}};
 
     (void)start_refuse_fate(&refusal, fate, comparison.is_repaired_next);
@@ -217,7 +216,7 @@ void host_on_event(void *context, const struct engine_event *event)
             host->logger, "peer_diverged",
             "node=%s peer=%s slot=%" PRIu64
             " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
-            host->name, peer, event->slot, difference_text(host));
+            host->name, peer, event->slot, difference_text(event->part));
         break;
     case ENGINE_EVENT_DISPUTE:
         note_dispute(host, peer, event->slot);

@@ -499,6 +499,9 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     engine_status(node->engine, &member->status);
     if (member->backend.node.context == NULL)
         member_attach(member);
+    if (member->epoch != port_roster(member)->epoch)
+        kv_backend_follow_roster(&member->backend);
+    member->epoch = port_roster(member)->epoch;
     kv_backend_after_turn(&member->backend);
     if (!list_alone(&member->jobs) && member->job_ms <= now_ms)
         member_end_job(member, false);

@@ -28,6 +28,7 @@ struct etcd_member {
     const struct backend_ops *own_ops;
     struct member_memory memory;
     struct decree_status status;
+    uint64_t epoch; /* of the roster that the backend has followed */
     struct list_link jobs;
     uint64_t job_ms;  /* when the first of them ends */
     uint64_t turn_ns; /* the longest time between two slices of work, in which commands may come */
