@@ -43,6 +43,7 @@ struct etcd_options { /* copied; what they point to is borrowed until etcd_free(
     uint32_t lease_seconds_min;     /* 0: 2, etcd's with its default election timeout */
     uint32_t snapshot_timeout_ms;   /* 0: two minutes; see snapshot_service.h */
     uint32_t turn_steps_max;        /* see tasks_init() */
+    size_t watch_fragment_bytes;    /* 0: 2 MiB, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to be like this one, each after a space. NULL: none.
      * If the text ends with a slash, the name of the new member completes that path. */

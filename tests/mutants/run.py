@@ -17,7 +17,8 @@ import time
 
 from mutant_table import mutate, parse
 
-LIBRARIES = ["src/sim/libsim.a", "src/member/start/libstart.a",
+LIBRARIES = ["src/sim/etcd/libsim_etcd.a", "src/etcd/libetcd.a", "src/machines/kv/libkv.a", "src/calls/libcalls.a",
+             "src/sim/libsim.a", "src/member/start/libstart.a",
              "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
              "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
              "src/proto/libproto.a", "src/base/libbase.a"]
@@ -125,6 +126,9 @@ def main():
     os.nice(10)
     build, root, table, seeds, names = *sys.argv[1:5], sys.argv[5:]
     mutants = [mutant for mutant in parse(table) if not names or mutant.name in names]
+    if os.path.basename(table) == "etcd.txt":  # its options add to those of the mode
+        for mutant in mutants:
+            mutant.options = ["--etcd", "--seeds", seeds, *mutant.options]
     commands = compile_commands(build)
     missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

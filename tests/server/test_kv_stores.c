@@ -13,18 +13,19 @@
 
 #include <cmocka.h>
 
+#include "host_store.h"
 #include "image.h"
-#include "kv_backend.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
 
 #define PORTION 10000u
+#define PROGRESS_MS 60000u
 #define EVENTS_MAX 64u
 #define KEYS_OF_LARGE 10000u
 
 struct member {
     struct member_memory memory;
-    struct kv_backend backend;
+    struct host_store store;
     struct decree_machine machine;
     decree_slot slot;
 };
@@ -39,6 +40,8 @@ struct fixture {
     int64_t seen[EVENTS_MAX]; /* revisions of the first events */
     size_t seen_count;
     int64_t compact_revision; /* of the watch that was cancelled; 0: none was */
+    size_t room;              /* for so many responses; then the stream is full */
+    unsigned notified;        /* a bit for each watch that got a response without events */
 };
 
 struct bytes {
@@ -54,13 +57,13 @@ static void open_member(struct member *member, const char *directory)
 
     memset(member, 0, sizeof(*member));
     assert_int_equal(member_memory_init(&member->memory, &limit, 0, directory, NULL), 0);
-    assert_int_equal(kv_backend_init(&member->backend, directory, &member->memory), 0);
-    member->machine = kv_backend_machine(&member->backend);
+    assert_int_equal(host_store_init(&member->store, directory, &member->memory), 0);
+    member->machine = kv_backend_machine(&member->store.backend);
 }
 
 static const struct kv *kv_of(struct member *member)
 {
-    return member->backend.base.ops->kv(&member->backend.base);
+    return member->store.backend.base.ops->kv(&member->store.backend.base);
 }
 
 static void apply(struct member *member, const struct command *command)
@@ -164,8 +167,8 @@ static int teardown(void **state)
 {
     struct fixture *fixture = *state;
 
-    kv_backend_release(&fixture->ahead.backend);
-    kv_backend_release(&fixture->behind.backend);
+    kv_backend_release(&fixture->ahead.store.backend);
+    kv_backend_release(&fixture->behind.store.backend);
     member_memory_release(&fixture->ahead.memory);
     member_memory_release(&fixture->behind.memory);
     rmdir(fixture->directory);
@@ -186,20 +189,19 @@ static void put_mib(struct member *member, unsigned mib, uint64_t now_ns)
     for (unsigned i = 0; i < 16 * mib; i++) {
         (void)member->machine.apply(member->machine.context, ++member->slot, data,
                                     (uint32_t)command_size(&command));
-        kv_stores_follow_load(&member->backend.stores, now_ns);
+        (void)host_store_upkeep(&member->store, now_ns);
     }
 }
 
 /* Works as a member does that has no requests. Returns the number of MiB in memory then. */
 static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
 {
-    struct kv_stores *stores = &member->backend.stores;
+    struct kv_stores *stores = &member->store.backend.stores;
     struct kv_stats stats;
 
-    kv_stores_follow_load(stores, now_ns);
     do
-        (void)kv_backend_tidy(&member->backend);
-    while (kv_stores_check_in_ms(stores) == 1);
+        (void)kv_backend_tidy(&member->store.backend);
+    while (host_store_upkeep(&member->store, now_ns) <= 1);
     kv_stats(stores->kv, &stats);
     return stats.memory_bytes >> 20;
 }
@@ -207,16 +209,16 @@ static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
 static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
 {
     struct member *member = &((struct fixture *)*state)->ahead;
-    struct kv_stores *stores = &member->backend.stores;
+    struct kv_stores *stores = &member->store.backend.stores;
 
-    stores->memory->budget.held = 27 << 20;
+    member->memory.budget.held = 27 << 20;
     put_mib(member, 22, 0);
     assert_true(slab_files_is_empty(stores->files));
-    assert_int_equal(kv_stores_check_in_ms(stores) * 1000000, BURST_CHECK_NS);
+    assert_int_equal(host_store_upkeep(&member->store, 0) * 1000000, BURST_CHECK_NS);
     put_mib(member, 15, 0);
     assert_in_range(tidy_until_idle(member, 0), 25, 26);
     assert_in_range(tidy_until_idle(member, BURST_CHECK_NS), 16, 18);
-    assert_int_equal(kv_stores_check_in_ms(stores), 0);
+    assert_int_equal(host_store_upkeep(&member->store, BURST_CHECK_NS), TASKS_NEVER);
 }
 
 /* ---- readers of the store before ---- */
@@ -234,16 +236,16 @@ static void a_hash_and_a_snapshot_go_on_with_the_old_store(void **state)
     copy_state(fixture);
     assert_true(hash_of(&fixture->behind) == hash_of(&fixture->ahead));
     for (unsigned i = 0; i < 100; i++)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     while (kv_hasher_step(hasher)) {}
     assert_true(kv_hasher_sum(hasher) == before);
     kv_hasher_free(hasher);
     while (snapshot_writer_measure(writer)) {}
     assert_true(snapshot_writer_left(writer) > 5000);
-    assert_non_null(fixture->behind.backend.stores.old);
+    assert_non_null(fixture->behind.store.backend.stores.old);
     snapshot_writer_free(writer);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     put(&fixture->behind, 2);
 }
 
@@ -256,8 +258,8 @@ static void a_state_that_is_being_saved_survives_a_load(void **state)
     put(&fixture->ahead, 1);
     copy_state(fixture);
     machine->save_end(machine->context, writer);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
 }
 
 /* ---- what is refused ---- */
@@ -275,9 +277,9 @@ static void the_present_store_stays_if_the_new_one_is_refused(void **state)
     bytes.data[bytes.size / 2] ^= 1;
     assert_int_equal(load(&fixture->behind, &bytes, true), DECREE_CORRUPT);
     assert_true(hash_of(&fixture->behind) == before);
-    assert_int_equal(fixture->behind.backend.base.store_changes, 0);
-    while (fixture->behind.backend.stores.old != NULL)
-        (void)kv_backend_tidy(&fixture->behind.backend);
+    assert_int_equal(fixture->behind.store.backend.base.store_changes, 0);
+    while (fixture->behind.store.backend.stores.old != NULL)
+        (void)kv_backend_tidy(&fixture->behind.store.backend);
     free(bytes.data);
 }
 
@@ -294,6 +296,13 @@ static int take_response(struct watch_stream *stream, const uint8_t *data, size_
     Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, size, data);
 
     assert_non_null(response);
+    if (fixture->room == 0) {
+        etcdserverpb__watch_response__free_unpacked(response, NULL);
+        return DECREE_FULL;
+    }
+    fixture->room--;
+    if (response->n_events == 0 && !response->created)
+        fixture->notified |= 1u << response->watch_id;
     for (size_t i = 0; i < response->n_events; i++) {
         if (fixture->seen_count < EVENTS_MAX)
             fixture->seen[fixture->seen_count] = response->events[i]->kv->mod_revision;
@@ -311,25 +320,23 @@ static void fail_stream(struct watch_stream *stream, enum etcd_error error)
     fail_msg("the stream ended with error %d", (int)error);
 }
 
-static uint64_t read_ms(void *context)
+static uint64_t fixture_now(void *context)
 {
-    return ((struct fixture *)context)->now_ms;
-}
-
-static uint64_t read_ns(void *context)
-{
-    return read_ms(context) * 1000000;
+    return 1 + ((struct fixture *)context)->now_ms;
 }
 
 static void open_watch(struct fixture *fixture)
 {
     static const struct watch_sink sink = {.send = take_response, .fail = fail_stream};
+    const struct task_clock clock = {fixture, fixture_now, fixture_now, NULL};
     const struct watch_request request = {.kind = WATCH_CREATE,
                                           .key = {(const uint8_t *)"key/", 4},
                                           .range_end = {(const uint8_t *)"key0", 4}};
 
-    tasks_init(&fixture->tasks, &(struct task_clock){fixture, read_ms, read_ns, NULL}, 0);
-    fixture->hub = watch_hub_new(&fixture->behind.backend.base, &fixture->tasks, 1, 60000);
+    tasks_init(&fixture->tasks, &clock, 0);
+    fixture->room = SIZE_MAX;
+    fixture->hub = watch_hub_new(&fixture->behind.store.backend.base, &fixture->tasks, 1,
+                                 PROGRESS_MS);
     assert_non_null(fixture->hub);
     watch_stream_open(&fixture->stream, fixture->hub, &sink);
     assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
@@ -346,7 +353,7 @@ static void close_watch(struct fixture *fixture)
 static void turn(struct fixture *fixture)
 {
     watch_hub_turn(fixture->hub);
-    (void)kv_backend_tidy(&fixture->behind.backend);
+    (void)kv_backend_tidy(&fixture->behind.store.backend);
     for (int i = 0; i < 5; i++)
         tasks_turn(&fixture->tasks);
 }
@@ -441,6 +448,76 @@ static void a_watch_resumes_at_a_large_deletion_that_is_not_settled(void **state
     close_watch(fixture);
 }
 
+/* Makes a large revision the last one, and settles it. */
+static void delete_many(struct member *member)
+{
+    struct command deletion = {.op = COMMAND_DELETE_RANGE};
+
+    deletion.u.delete_range = (struct command_delete_range){
+        .key = {(const uint8_t *)"key/", 4}, .range_end = {(const uint8_t *)"key0", 4}};
+    for (unsigned i = 0; i < 10 * KEYS_OF_LARGE; i++)
+        put(member, i);
+    apply(member, &deletion);
+    while (kv_backend_tidy(&member->store.backend)) {}
+    assert_int_equal(kv_next_large(kv_of(member), 1, INT64_MAX), kv_revision(kv_of(member)));
+}
+
+static void finish_tasks(struct fixture *fixture)
+{
+    while (tasks_next_ms(&fixture->tasks) == 0)
+        tasks_turn(&fixture->tasks);
+}
+
+static void a_watch_of_another_key_passes_a_large_revision_that_is_the_last(void **state)
+{
+    struct fixture *fixture = *state;
+    struct watch_request request = {.kind = WATCH_CREATE, .key = {(const uint8_t *)"other", 5}};
+
+    delete_many(&fixture->behind);
+    open_watch(fixture);
+    request.start_revision = kv_revision(kv_of(&fixture->behind));
+    assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    finish_tasks(fixture);
+    assert_int_equal(fixture->seen_count, 0);
+    close_watch(fixture);
+}
+
+static void events_behind_a_large_revision_need_no_further_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct watch_request cancel = {.kind = WATCH_CANCEL};
+    const struct watch_request request = {.kind = WATCH_CREATE,
+                                          .key = {(const uint8_t *)"key/999999", 10}};
+
+    open_watch(fixture);
+    assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    assert_int_equal(watch_stream_request(&fixture->stream, &cancel), 0);
+    delete_many(&fixture->behind);
+    put(&fixture->behind, 999999);
+    watch_hub_turn(fixture->hub);
+    finish_tasks(fixture);
+    assert_int_equal(fixture->seen_count, 1);
+    close_watch(fixture);
+}
+
+static void each_watch_of_a_full_stream_is_notified_in_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct watch_request request = {
+        .kind = WATCH_CREATE, .key = {(const uint8_t *)"other", 5}, .progress_notify = true};
+
+    open_watch(fixture);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(watch_stream_request(&fixture->stream, &request), 0);
+    for (int i = 0; i < 3; i++) {
+        fixture->room = 1;
+        fixture->now_ms += PROGRESS_MS;
+        tasks_turn(&fixture->tasks);
+    }
+    assert_int_equal(fixture->notified, 1u << 1 | 1u << 2 | 1u << 3);
+    close_watch(fixture);
+}
+
 static void a_watch_whose_history_is_gone_is_cancelled(void **state)
 {
     struct fixture *fixture = *state;
@@ -473,6 +550,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_watch_gets_a_large_deletion_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_watch_resumes_at_a_large_deletion_that_is_not_settled,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_watch_of_another_key_passes_a_large_revision_that_is_the_last, setup, teardown),
+        cmocka_unit_test_setup_teardown(events_behind_a_large_revision_need_no_further_turn, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(each_watch_of_a_full_stream_is_notified_in_turn, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_watch_whose_history_is_gone_is_cancelled, setup,
                                         teardown),
     };
