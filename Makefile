@@ -7,13 +7,18 @@ DESTDIR ?=
 # Options of Meson for a new build folder of `make`, `make demo`, `make test` or `make install`.
 MESON_OPTIONS ?=
 # The length of `make soak`, such as 8h, and further options of `decree sim`. Without TIME it runs until Ctrl-C.
+# For `make fuzz` it is the time of each fuzzer, one minute by default.
 # An environment's TIME is the format of time(1), so only the command line sets it.
 TIME =
 SIM_OPTIONS ?=
+# The fuzzers that `make fuzz` runs, such as FUZZER=wire.
+FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
+FUZZER = $(FUZZERS)
 # What is installed and measured: optimised as a whole. Asserts stay on.
 RELEASE = --buildtype=release -Db_lto=true
 # The checks are most of the code: with -O2 they take a minute longer to compile, and the tests save half of that.
 ASAN = -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
+FUZZ = $(ASAN) -Ddebug=false -Dtests=enabled -Dc_args="-g1 -fsanitize=fuzzer-no-link -fno-sanitize-recover=all"
 # Debian's linker and pkg-config search lib/<architecture>. Meson knows this folder only if dpkg-dev is installed.
 # The shell asks the compiler: make would do it before the recipe has installed one.
 libdir = $$($(CC) -print-multiarch 2>/dev/null | sed -n 's,^.,--libdir=lib/&,p')
@@ -99,6 +104,15 @@ tsan:
 	test -f $(BUILD)-tsan/build.ninja || meson setup $(BUILD)-tsan -Db_sanitize=thread -Db_lundef=false
 	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp meson test -C $(BUILD)-tsan --print-errorlogs --suite threads --timeout-multiplier 4
 
+fuzz: fuzz-setup
+	ninja -C $(BUILD)-fuzz $(FUZZER:%=tests/fuzz/fuzz_%)
+	tests/fuzz/run --time $(or $(TIME),1m) $(FUZZER:%=$(BUILD)-fuzz/tests/fuzz/fuzz_%)
+
+fuzz-setup:
+	$(if $(filter-out $(FUZZERS),$(FUZZER)),$(error There is no fuzzer $(filter-out $(FUZZERS),$(FUZZER)); there are: $(FUZZERS)))
+	scripts/install-deps build fuzz
+	test -f $(BUILD)-fuzz/build.ninja || CC=clang CC_LD=lld meson setup $(BUILD)-fuzz $(FUZZ) $(MESON_OPTIONS)
+
 # To set up an older build folder again finds a libraft that was installed since.
 # BENCH_OPTIONS are those of bench/run, such as --all or --dir /mnt/ssd.
 bench:
@@ -148,10 +162,10 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-release $(BUILD)-deb
+	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
 $(BUILD)/build.ninja:
 	meson setup $(BUILD) --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test slow model asan tsan bench soak install uninstall deb deb-check lint format clean
+.PHONY: all demo lab test slow model asan tsan fuzz fuzz-setup bench soak install uninstall deb deb-check lint format clean

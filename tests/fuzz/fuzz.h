@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/* fuzz.h -- what all fuzzers share. Each file fuzz_NAME.c is one program: under `make fuzz` libFuzzer
+ * drives it, and under `make test` it runs its seeds and the inputs in failed/NAME/.
+ *
+ * CHECKSUMS. In these programs every checksum is the same number, for writers and readers alike. So a
+ * changed input stays sealed at all levels of a format, and reaches the code behind the checksums.
+ *
+ * PARTS. Most inputs are a list of parts: a byte for the kind, the contents, and FUZZ_PART_END. With a
+ * mark instead of a length, a part can grow or shrink and leave the later ones whole.
+ */
+#ifndef DECREE_TESTS_FUZZ_H
+#define DECREE_TESTS_FUZZ_H
+
+#include "byte_buffer.h"
+#include "bytes.h"
+
+#define FUZZ_PART_END "\xf5\xfa\xf5"
+#define FUZZ_COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* ---- each fuzzer defines these two ---- */
+
+/* Takes any bytes, and asserts what must hold. Returns true if the parsers have accepted all of them. */
+bool fuzz_take(const uint8_t *data, size_t size);
+
+/* Calls fuzz_seed() with inputs that fuzz_take() accepts. */
+void fuzz_make_seeds(void);
+
+/* ---- for them ---- */
+
+void fuzz_seed(const struct byte_buffer *input);
+
+/* A seed of one part. */
+void fuzz_seed_part(unsigned kind, const void *data, size_t size);
+
+void fuzz_add_part(struct byte_buffer *input, unsigned kind, const void *data, size_t size);
+void fuzz_add_varint(struct byte_buffer *buffer, uint64_t number);
+
+/* The contents have a block of memory to themselves, so AddressSanitizer sees a read past their end. */
+typedef bool fuzz_take_part(void *context, unsigned kind, const uint8_t *data, size_t size);
+
+/* Calls take for each part. Returns true if there is one, and all calls have returned true. */
+bool fuzz_each_part(const uint8_t *data, size_t size, fuzz_take_part *take, void *context);
+
+/* Calls take with portions of so many bytes, each in a block of its own, until it returns an error.
+ * portion 0: all at once. Returns that error, or 0. */
+int fuzz_in_portions(const uint8_t *data, size_t size, size_t portion,
+                     int (*take)(void *context, const uint8_t *data, size_t size), void *context);
+
+bool fuzz_equal(const void *a, size_t a_size, const void *b, size_t b_size);
+
+#endif

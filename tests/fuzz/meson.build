@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: MIT
+# In the build of `make fuzz` each program has libFuzzer, and its test is a fixed number of runs that takes a few seconds. In all
+# other builds its test runs only its seeds and the inputs in failed/NAME/.
+with_libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
+
+# Only the coverage of decree's own code guides a fuzzer.
+fuzz_args = with_libfuzzer ? ['-DWITH_LIBFUZZER', '-fno-sanitize=fuzzer-no-link'] : []
+fuzz_link_args = ['-Wl,--wrap=checksum,--wrap=checksum_end'] + (with_libfuzzer ? ['-fsanitize=fuzzer'] : [])
+
+fuzz_main = static_library('fuzz_main', 'fuzz.c', c_args: fuzz_args, dependencies: base_dep)
+fuzz_store = declare_dependency(dependencies: kv_dep,
+  link_with: static_library('fuzz_store', 'sample_store.c', c_args: fuzz_args, dependencies: kv_dep))
+fuzz_node = declare_dependency(dependencies: [engine_dep, net_dep], link_with: static_library('fuzz_node',
+  'sample_node.c', 'sample_scenes.c', c_args: fuzz_args, dependencies: [engine_dep, net_dep]))
+
+# The parser of builds without an HTTP library, under other names.
+roster_names = []
+foreach name : ['reader_init', 'reader_feed', 'parser_init', 'parser_feed']
+  roster_names += '-Dhttp1_@0@=roster_@0@'.format(name)
+endforeach
+fuzz_roster_reader = declare_dependency(link_with: static_library('fuzz_roster_reader', '../../src/io/rpc/http1/http1_reader.c',
+  '../../src/io/rpc/http1/http1_parser_roster.c', c_args: roster_names, include_directories: rpc_rooms))
+
+fuzzers = []
+foreach name, needs : {
+  'checkpoint': {'runs': 5000, 'source': 'fuzz_checkpoint.c', 'with': [fuzz_node, fuzz_store, node_dep]},
+  'commands': {'runs': 5000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
+  'http': {'runs': 5000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
+  'journal': {'runs': 1000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
+  'json': {'runs': 20000, 'source': 'fuzz_json.c', 'with': server_dep},
+  'lines': {'runs': 3000, 'source': 'fuzz_lines.c', 'with': server_dep,
+    'wraps': ['listen_address_open', 'log_backend_propose', 'log_backend_read']},
+  'snapshot': {'runs': 5000, 'source': 'fuzz_snapshot.c', 'with': fuzz_store},
+  'txn': {'runs': 3000, 'source': 'fuzz_txn.c', 'with': cmd_dep,
+    'wraps': ['argp_error', 'argp_parse', 'client_connect', 'client_txn', 'exit']},
+  'wire': {'runs': 2000, 'source': 'fuzz_wire.c', 'with': fuzz_node},
+}
+  wraps = []
+  foreach function : needs.get('wraps', [])
+    wraps += '-Wl,--wrap=' + function
+  endforeach
+  fuzzer = executable('fuzz_' + name, needs['source'], link_whole: fuzz_main, dependencies: needs['with'],
+    include_directories: '../journal', c_args: fuzz_args, link_args: fuzz_link_args + wraps)
+  fuzzers += fuzzer
+  failed = meson.current_source_dir() / 'failed' / name
+  if with_libfuzzer
+    test('fuzz-' + name, files('run')[0], args: ['--runs', needs['runs'].to_string(), fuzzer], suite: 'fuzz', timeout: 120)
+  else
+    test('fuzz-' + name, fuzzer, args: import('fs').is_dir(failed) ? [failed] : [], timeout: 60,
+      suite: name == 'http' ? ['fuzz', 'rpc'] : 'fuzz')
+  endif
+endforeach
+alias_target('fuzzers', fuzzers)

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: MIT */
+/* sample_node.h -- a real engine whose folder is in memory, and which a list of steps drives.
+ *
+ * An engine does the same for the same calls. So the steps that one node has taken in a cluster bring a
+ * node without any peer to the same state, and are a seed in which each message has its place.
+ */
+#ifndef DECREE_TESTS_SAMPLE_NODE_H
+#define DECREE_TESTS_SAMPLE_NODE_H
+
+#include "byte_buffer.h"
+#include "engine.h"
+
+enum node_step {               /* and its bytes */
+                 STEP_FRAME,   /* varint sender, the type of a frame, its payload */
+                 STEP_OPEN,    /* a standing; none: node 1 of three members that cannot change */
+                 STEP_TICK,    /* 1 byte: so many times 10 ms pass */
+                 STEP_PROPOSE, /* the command */
+                 STEP_READ,
+                 STEP_REGISTER, /* 1 byte each: operation, key, version; the value */
+                 STEP_CHANGE,   /* 1 byte each: kind, target, whether it is a learner */
+                 STEP_CHECKPOINT,
+                 STEP_RESTART,
+                 STEP_DAMAGE, /* 1 byte: the record with this index is lost, and the node restarts */
+                 STEP_CAMPAIGN,
+                 STEP_HAND_OVER,   /* 1 byte: the peer */
+                 STEP_UNREACHABLE, /* likewise */
+                 STEPS
+};
+
+struct record_list {
+    struct decree_record *records;
+    size_t count;
+};
+
+void record_list_add(struct record_list *list, const struct decree_record *record);
+void record_list_clear(struct record_list *list);
+
+struct node_folder {
+    struct decree_value *standing; /* NULL: the members cannot change */
+    struct byte_buffer checkpoint; /* its contents */
+    struct record_list journal, salvaged;
+    decree_slot salvaged_slot;
+    decree_lsn last_lsn;
+};
+
+struct sample_node {
+    struct journal journal; /* first: the port is cast to the node */
+    struct transport transport;
+    struct engine *engine; /* NULL: it does not run */
+    struct decree_machine machine;
+    struct node_folder folder;
+    decree_node_id self;
+    uint64_t now_ns, starts, tally;
+    struct byte_buffer writing; /* a checkpoint */
+    bool wants_checkpoint, owes_report;
+    uint64_t finished_bytes;
+    decree_node_id piece_for; /* 0: nobody has asked for one */
+    uint64_t piece_offset;
+    struct byte_buffer *outbox; /* gets a part for each message: its receiver, and a STEP_FRAME */
+};
+
+/* machine NULL: one that adds up the sizes of its commands. */
+void node_init(struct sample_node *node, const struct decree_machine *machine);
+void node_release(struct sample_node *node);
+
+/* Reads the folder into a new engine, and starts that. Returns false if the engine refuses the folder. */
+bool node_start(struct sample_node *node);
+
+/* Returns false if the bytes do not fit the step. A node that does not run only decodes. */
+bool node_step(struct sample_node *node, enum node_step step, const uint8_t *data, size_t size);
+
+/* Passes the message to the engine if a transport would. */
+void node_receive(struct sample_node *node, const struct peer_letter *letter);
+
+/* Decodes a STEP_FRAME to node 'to', and calls take with its message. Returns false if it is refused. */
+bool frame_step_decode(const uint8_t *data, size_t size, decree_node_id to,
+                       void (*take)(void *context, const struct peer_letter *letter),
+                       void *context);
+void frame_step_encode(const struct peer_message *message, struct byte_buffer *out);
+
+/* sample_scenes.c: runs clusters through elections, commands, registers, changes of members, transfers and
+ * repairs. At several moments it shows a node, and all steps that it has taken, as parts. */
+void play_scenes(void (*show)(const struct sample_node *node, const struct byte_buffer *steps));
+
+#endif
