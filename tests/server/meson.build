@@ -35,7 +35,6 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
       'MEMORY_SERVER': memory_server.full_path(),
       'RPC_TESTS': meson.project_source_root() / 'tests' / 'io' / 'rpc',
       'E2E_FOLDER': meson.project_source_root() / 'tests' / 'e2e',
-      'LIKE_ETCD_SEEDS': get_option('b_sanitize') == 'none' ? '5' : '1',
       'DECREE_SOURCE': meson.project_source_root(),
       'PYTHONDONTWRITEBYTECODE': '1',
     },

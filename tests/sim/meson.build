@@ -13,12 +13,12 @@ test('sim-user', executable('test_sim_user', 'test_user.c', 'flawed_machine.c', 
 # Of many runs only the first are repeated with the sanitizers.
 unsanitized = ['sim', 'unsanitized']
 
-test('sim-seeds-1..40', simulate, args: ['--seeds', '1..40'], suite: 'sim', timeout: 180, priority: 1)
+test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 180, priority: 1)
 # In this run, the next decision needs peers that lack the slots of the leader's last DECIDE record.
 test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
 # In this run, the sender of a checkpoint is cut off, and the other peers have an equal one.
 test('sim-seed-70149215', simulate, args: ['--seed', '70149215'], suite: unsanitized, timeout: 180)
-foreach range : ['41..250', '251..500', '501..750', '751..1000']
+foreach range : ['251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: unsanitized, timeout: 180)
 endforeach
 
@@ -43,7 +43,7 @@ endforeach
 test('sim-deletion-in-a-run', simulate, args: ['--registers', '--seed', '8205057'], suite: unsanitized, timeout: 120)
 
 foreach wire : ['1', '2']
-  test('sim-wire-' + wire, simulate, args: ['--wire', wire, '--seeds', '1..25'], suite: unsanitized, timeout: 180)
+  test('sim-wire-' + wire, simulate, args: ['--wire', wire, '--seeds', '1..60'], suite: unsanitized, timeout: 180)
 endforeach
 
 # Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
@@ -63,8 +63,8 @@ simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: sim
 test('sim-soak', import('python').find_installation(), suite: unsanitized, timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
 
-test('register-seeds-1..40', simulate, args: ['--registers', '--seeds', '1..40'], suite: 'sim', timeout: 180)
-foreach range : ['41..270', '271..500']
+test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
+foreach range : ['171..340', '341..500']
   test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: unsanitized, timeout: 180)
 endforeach
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
