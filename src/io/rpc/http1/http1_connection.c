@@ -216,8 +216,9 @@ static bool take_pending(struct http1_connection *connection)
 {
     struct byte_buffer *pending = &connection->pending;
 
-    connection->pending_at += take_in(connection, pending->data + connection->pending_at,
-                                      pending->size - connection->pending_at);
+    if (pending->size > 0)
+        connection->pending_at += take_in(connection, pending->data + connection->pending_at,
+                                          pending->size - connection->pending_at);
     if (connection->pending_at == pending->size || connection->phase == HTTP1_LEAVING) {
         byte_buffer_reset(pending, 0);
         connection->pending_at = 0;
