@@ -22,7 +22,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "auto_compactor.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -32,7 +31,6 @@
 #include "kv_backend.h"
 #include "line_server.h"
 #include "log_service.h"
-#include "loop_part.h"
 #include "machines.h"
 #include "notify.h"
 #include "publisher.h"
@@ -40,6 +38,7 @@
 #include "serve_folder.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
+#include "services.h"
 #include "snapshot_file.h"
 #include "spinner.h"
 #include "start_report.h"
@@ -48,14 +47,12 @@
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
-#define ELECTION_MS_DEFAULT 1000u
-#define LEARNERS_MAX_DEFAULT 1u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
 
 struct member {
     uv_loop_t loop;
-    struct loop_part part; /* awake while compaction has left memory to be freed */
+    struct task tidying; /* of the services; queued while compaction has left memory to be freed */
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
@@ -65,8 +62,6 @@ struct member {
     struct store_checks checks;
     struct host *host;
     struct etcd_front *front;
-    struct auto_compactor compactor;
-    struct publisher publisher;
     struct log_service *log_service; /* NULL: not served here */
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
@@ -97,7 +92,8 @@ static void on_member_part_closed(void *context)
 
 static void close_handles(struct member *member)
 {
-    loop_part_close(&member->part, on_member_part_closed, member);
+    if (member->front != NULL)
+        etcd_front_end_turns(member->front, on_member_part_closed, member);
     spinner_close(&member->spinner);
     for (size_t i = 0; i < 2; i++)
         uv_close((uv_handle_t *)&member->signals[i], NULL);
@@ -163,8 +159,6 @@ static void stop_member(struct member *member)
     assert(!member->stopping);
     member->stopping = true;
     serve_tls_unwatch(&member->tls);
-    auto_compactor_close(&member->compactor, on_member_part_closed, member);
-    publisher_close(&member->publisher, on_member_part_closed, member);
     if (member->failpoint_port != NULL)
         failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
     if (member->log_service != NULL)
@@ -252,38 +246,24 @@ static uint64_t member_other_bytes(const struct member *member)
     return log.memory_bytes + member->backend.quota.register_bytes;
 }
 
-/* Returns true if there is more to do at once. */
-static bool member_tidy(struct member *member)
+static void member_tidy(struct task *task)
 {
+    struct member *member = list_owner(task, struct member, tidying);
+    struct etcd *etcd = etcd_front_services(member->front);
     struct kv_stores *stores = &member->backend.stores;
     uint64_t check_in_ms;
     bool has_more;
 
-    if (member_has_front(member))
-        etcd_front_notify_watches(member->front);
+    etcd_follow(etcd);
     kv_stores_follow_load(stores, uv_now(&member->loop) * UINT64_C(1000000));
     member->memory.other_bytes = member_other_bytes(member);
     has_more = kv_backend_tidy(&member->backend);
     has_more = store_checks_turn(&member->checks) || has_more;
     check_in_ms = kv_stores_check_in_ms(stores);
-    if (check_in_ms != 0)
-        loop_part_set_timer(&member->part, check_in_ms, 0);
-    return has_more;
-}
-
-static void tidy_store(void *context)
-{
-    struct member *member = context;
-
-    if (loop_part_is_awake(&member->part))
-        loop_part_stay_awake(&member->part, member_tidy(member));
-}
-
-static void on_member_timer(void *context)
-{
-    struct member *member = context;
-
-    loop_part_stay_awake(&member->part, true);
+    if (has_more)
+        tasks_add(etcd_tasks(etcd), task);
+    else if (check_in_ms != 0)
+        tasks_add_in(etcd_tasks(etcd), task, check_in_ms);
 }
 
 static void member_notice_auth(struct member *member)
@@ -300,8 +280,7 @@ static void after_node_turn(void *context)
 
     kv_backend_follow_roster(&member->backend);
     kv_backend_follow_registers(&member->backend);
-    if (member_tidy(member))
-        loop_part_stay_awake(&member->part, true);
+    member_tidy(&member->tidying);
     if (member_has_front(member))
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
@@ -311,12 +290,10 @@ static void after_node_turn(void *context)
 
 static int init_loop(struct member *member, char *error_text)
 {
-    static const struct loop_part_calls part_calls = {.turn = tidy_store, .timer = on_member_timer};
-
     if (uv_loop_init(&member->loop) != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     spinner_start(&member->spinner, &member->loop);
-    spinner_set_limit(&member->spinner, member->options->spin_us * UINT64_C(1000));
+    spinner_set_limit(&member->spinner, member->options->settings.spin_us * UINT64_C(1000));
     for (size_t i = 0; i < 2; i++) {
         uv_signal_init(&member->loop, &member->signals[i]);
         member->signals[i].data = member;
@@ -325,7 +302,8 @@ static int init_loop(struct member *member, char *error_text)
     uv_signal_init(&member->loop, &member->hangup);
     member->hangup.data = member;
     uv_signal_start(&member->hangup, on_member_hangup, SIGHUP);
-    loop_part_start(&member->part, &member->loop, &part_calls, member);
+    task_init(&member->tidying, member_tidy, NULL);
+    member->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     return 0;
 }
 
@@ -340,17 +318,16 @@ static void start_signals(struct member *member)
 /* A command may be a little larger than the request that it is made from. 0: the default. */
 static uint32_t value_bytes_max(const struct serve_options *options)
 {
-    size_t bytes = options->request_bytes_max + VALUE_OVERHEAD_BYTES;
+    size_t bytes = options->settings.request_bytes_max + VALUE_OVERHEAD_BYTES;
 
     return bytes > VALUE_BYTES_DEFAULT ? (uint32_t)bytes : 0;
 }
 
 static struct kv_backend_rules member_rules(const struct serve_options *options)
 {
-    return (struct kv_backend_rules){
-        .strict = !options->lenient_changes,
-        .learners_max = options->learners_max == 0 ? LEARNERS_MAX_DEFAULT : options->learners_max,
-        .election_ms = options->election_ms == 0 ? ELECTION_MS_DEFAULT : options->election_ms};
+    return (struct kv_backend_rules){.strict = options->settings.strict_changes,
+                                     .learners_max = options->settings.learners_max,
+                                     .election_ms = options->settings.election_ms};
 }
 
 /* Clients must be able to learn the addresses of new members before the old ones close their ports. */
@@ -368,7 +345,7 @@ static struct host_member_options member_roster_options(struct member *member)
     struct host_member_options members = {.can_change = true,
                                           .join = options->join,
                                           .join_exactly = options->join_exactly,
-                                          .force_new_cluster = options->force_new_cluster,
+                                          .force_new_cluster = options->settings.force_new_cluster,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .public_id = backend_cluster_id(member->token),
@@ -396,7 +373,7 @@ static int member_open_node(struct member *member, char *error_text)
     const struct serve_options *options = member->options;
     struct host_options host = {
         .cluster = options->cluster,
-        .network = options->network,
+        .network = peer_network_find(options->settings.transport),
         .tls = member->tls.peers,
         .self = options->self,
         .members = member_roster_options(member),
@@ -407,14 +384,14 @@ static int member_open_node(struct member *member, char *error_text)
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
         .checks = store_checks_init(&member->checks, &member->backend, &member->log_backend,
-                                    &options->checks),
-        .prepare_quorum = options->prepare_quorum,
-        .vote_quorum = options->vote_quorum,
-        .heartbeat_ms = options->heartbeat_ms,
-        .election_ms = options->election_ms,
-        .register_versions = options->register_versions,
-        .journal_bytes = options->journal_bytes,
-        .cached_writes = options->cached_writes,
+                                    &options->settings),
+        .prepare_quorum = options->settings.prepare_quorum,
+        .vote_quorum = options->settings.vote_quorum,
+        .heartbeat_ms = options->settings.heartbeat_ms,
+        .election_ms = options->settings.election_ms,
+        .register_versions = options->settings.register_versions,
+        .journal_bytes = (uint64_t)options->settings.journal_bytes,
+        .cached_writes = options->settings.cached_writes,
         .journal_failed = failed_journal_exit,
         .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
@@ -464,45 +441,52 @@ static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     const struct memory_budget *budget = &member->memory.budget;
-    uint32_t election_ms = member_rules(options).election_ms;
-    struct http2_limits limits = {.connection_streams_max = options->connection_streams_max,
-                                  .streams_max = budget->streams,
-                                  .header_bytes_max = options->header_bytes_max,
-                                  .header_count_max = options->header_count_max,
-                                  .request_bytes_max = (size_t)budget->requests,
-                                  .answer_bytes_max = (size_t)budget->answers,
-                                  .connection_answer_bytes_max = (size_t)budget->connection_answers,
-                                  .request_ms = options->request_ms};
-    struct etcd_front_options front = {
+    uint32_t election_ms = options->settings.election_ms;
+    struct http2_limits limits = {
+        .connection_streams_max = options->settings.connection_streams_max,
+        .streams_max = budget->streams,
+        .header_bytes_max = options->settings.header_bytes_max,
+        .header_count_max = options->settings.header_count_max,
+        .request_bytes_max = (size_t)budget->requests,
+        .answer_bytes_max = (size_t)budget->answers,
+        .connection_answer_bytes_max = (size_t)budget->connection_answers,
+        .request_ms = options->settings.request_read_ms};
+    struct etcd_options etcd = {
         .backend = &member->backend.base,
         .logger = options->logger,
-        .limits = &limits,
-        .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
         .request_timeout_ms = REQUEST_TIMEOUT_BASE_MS + 2 * election_ms,
         .election_ms = election_ms,
         .lease_seconds_min = (3 * election_ms + 1999) / 2000, /* 1.5 election timeouts */
-        .watch_progress_ms = options->watch_progress_ms,
-        .request_bytes_max = options->request_bytes_max,
-        .txn_ops_max = options->txn_ops_max,
+        .watch_progress_ms = (uint32_t)options->settings.watch_progress_ms,
+        .request_bytes_max = options->settings.request_bytes_max,
+        .txn_ops_max = options->settings.txn_ops_max,
         .shared_flags = options->shared_flags,
+        .auth = options->auth,
+        .compaction = options->compaction,
+    };
+    struct etcd_front_options front = {
+        .etcd = etcd,
+        .limits = &limits,
+        .descriptors_taken = options->log_host != NULL ? line_server_connections_default() : 0,
         .client_tls = member->tls.clients.context,
         .peer_tls = member->tls.peers.context,
-        .cors = options->cors,
-        .host_whitelist = options->host_whitelist,
+        .cors = options->settings.cors,
+        .host_whitelist = options->settings.host_whitelist,
         .console = options->console,
         .data_dir = options->data_dir,
-        .auth = options->auth,
     };
     int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
 
-    return error != 0 || options->checks.at_start ? error : member_listen(member, error_text);
+    return error != 0 || options->settings.check_at_start ? error
+                                                          : member_listen(member, error_text);
 }
 
 static int open_log(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
     int error = log_service_open(&member->log_service, &member->loop, &member->log_backend,
-                                 etcd_front_auth(member->front), options->logger);
+                                 etcd_services(etcd_front_services(member->front))->auth,
+                                 options->logger);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -574,14 +558,6 @@ static void member_print_ready(const struct member *member)
     free(path);
 }
 
-static int open_compactor(struct member *member, char *error_text)
-{
-    int error = auto_compactor_open(&member->compactor, &member->loop, &member->backend.base,
-                                    &member->options->compaction, member->options->logger);
-
-    return sentence_explain(error_text, error);
-}
-
 static int open_all(struct member *member, char *error_text)
 {
     /* The front first: if its port is taken, the member fails before the node sends anything. */
@@ -595,11 +571,14 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
-    if (error == 0)
-        error = open_compactor(member, error_text);
-    if (error == 0 && member->options->checks.at_start)
+    if (error == 0 && member->options->settings.check_at_start)
         error = member_listen_when_checked(member, error_text);
-    return error;
+    if (error != 0)
+        return error;
+    error = etcd_serve(etcd_front_services(member->front),
+                       cluster_spec_name(&member->options->cluster, member->options->self),
+                       member->backend.client_urls, member->backend.client_url_count);
+    return sentence_explain(error_text, error);
 }
 
 static int member_run(struct member *member, char *error_text)
@@ -610,10 +589,6 @@ static int member_run(struct member *member, char *error_text)
     if (error != 0) {
         stop_member(member);
     } else if (!member->stopping) {
-        publisher_open(&member->publisher, &member->loop, &member->backend.base,
-                       cluster_spec_name(&member->options->cluster, member->options->self),
-                       member->backend.client_urls, member->backend.client_url_count,
-                       member->options->logger);
         start_signals(member);
         if (member->begins_with_base && data_files_have_checkpoint(member->options->data_dir))
             (void)snapshot_base_shrink(member->options->data_dir);
@@ -671,7 +646,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
         error = member_load_base(member, error_text);
     if (error != 0)
         return error;
-    kv_backend_set_quota(&member->backend, options->quota_bytes);
+    kv_backend_set_quota(&member->backend, options->settings.quota_bytes);
     store = kv_backend_machine(&member->backend);
     machines_init(&member->machines);
     machines_add(&member->machines, COMMAND_MACHINE_KV, &store);
@@ -689,8 +664,9 @@ static int open_store(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
-    if (member_memory_init(&member->memory, &options->memory_limit, options->request_bytes_max,
-                           options->data_dir, options->logger) != 0)
+    if (member_memory_init(&member->memory, &options->memory_limit,
+                           options->settings.request_bytes_max, options->data_dir,
+                           options->logger) != 0)
         return sentence_explain(error_text, DECREE_NOMEM);
     member_memory_log(&member->memory);
     error = snapshot_base_find(options->data_dir, options->cluster_token, member->token, &restored,
@@ -752,7 +728,8 @@ int serve_run(const struct serve_options *options, char *error_text)
             return error;
         if (!repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
-        present.force_new_cluster = false; /* the new cluster may have other members by now */
+        present.settings.force_new_cluster =
+            false; /* the new cluster may have other members by now */
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

@@ -7,6 +7,7 @@
 
 #include "auth_state.h"
 #include "console.h"
+#include "etcd.h"
 #include "etcd_version.h"
 #include "health.h"
 #include "member_memory.h"
@@ -93,11 +94,12 @@ static uint32_t body_bytes_max(size_t request_bytes_max)
 
 static struct http1_limits web_limits(const struct etcd_front_options *options)
 {
-    struct http1_limits limits = {.body_bytes_max = body_bytes_max(options->request_bytes_max)};
+    struct http1_limits limits = {
+        .body_bytes_max = body_bytes_max(options->etcd.request_bytes_max)};
 
-    if (options->backend->memory != NULL) {
-        limits.request_bytes_max = (size_t)options->backend->memory->budget.requests;
-        limits.unsent_bytes_max = (size_t)options->backend->memory->budget.stream_answers;
+    if (options->etcd.backend->memory != NULL) {
+        limits.request_bytes_max = (size_t)options->etcd.backend->memory->budget.requests;
+        limits.unsent_bytes_max = (size_t)options->etcd.backend->memory->budget.stream_answers;
     }
     if (options->limits != NULL) {
         limits.header_bytes_max = options->limits->header_bytes_max;
@@ -113,17 +115,17 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
     struct http1_options http1 = {.context = web,
                                   .routes = ROUTES,
                                   .limits = &limits,
-                                  .logger = options->logger,
+                                  .logger = options->etcd.logger,
                                   .admit = web_admit};
     int error = web_access_open(&web->access, options->cors, options->host_whitelist);
 
-    web->backend = options->backend;
+    web->backend = options->etcd.backend;
     web->console = options->console;
     web->limits = limits;
     web->client_tls = options->client_tls;
     web->peer_tls = options->peer_tls;
     web->loop = loop;
-    web->logger = options->logger;
+    web->logger = options->etcd.logger;
     if (error != 0)
         return error;
     error = http1_open(&web->http1, loop, &http1);
@@ -145,11 +147,15 @@ int web_listen_metrics(struct web *web, const char *host, uint16_t port,
     return http1_listen(web->metrics, host, port, tls, ret_port);
 }
 
-void web_serve(struct web *web, struct grpc_server *grpc, struct watch_hub *watch_hub)
+void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
+               const struct system_ports *system)
 {
-    web->grpc = grpc;
-    web->watch_hub = watch_hub;
-    gateway_init(&web->gateway, web->loop, grpc, web->backend);
+    web->grpc = etcd_calls(etcd);
+    web->auth = etcd_services(etcd)->auth;
+    web->watch_hub = etcd_services(etcd)->watch_hub;
+    web->port = port;
+    web->system = system;
+    gateway_init(&web->gateway, web->loop, web->grpc, web->backend);
 }
 
 void web_release(struct web *web)

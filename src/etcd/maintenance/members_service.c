@@ -1,0 +1,468 @@
+/* SPDX-License-Identifier: MIT */
+/* members_service.c -- decree.v1.Members: checks changes, passes them to the backend, and reports. */
+#include "members_service.h"
+
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster_spec.h"
+#include "kept_call.h"
+#include "members.pb-c.h"
+#include "method_table.h"
+#include "publisher.h"
+#include "rights.h"
+#include "services.h"
+
+/* ---- the report: the roster, and the progress of its members ---- */
+
+#define CLIENT_URLS_MAX 8u
+#define CLIENT_PORT_DEFAULT 2379
+#define COMMAND_PEERS_MAX 5u /* one that runs is enough */
+#define COMMAND_BYTES 8192u
+
+struct report_row {
+    Decree__V1__MemberReport message;
+    char *urls[CLIENT_URLS_MAX];
+    char address[CLUSTER_ADDRESS_BYTES], command[COMMAND_BYTES];
+    bool is_heard, is_in_doubt;
+};
+
+struct report {
+    Decree__V1__MembersReport message;
+    const struct roster *roster;
+    Decree__V1__MemberReport *members[DECREE_MEMBERS_MAX];
+    struct report_row rows[];
+};
+
+static const char *report_role(uint32_t flags)
+{
+    if ((flags & ROSTER_REMOVED) != 0)
+        return "removed";
+    if ((flags & ROSTER_VOTER) != 0)
+        return (flags & ROSTER_LEAVING) != 0 ? "leaving" : "voter";
+    return (flags & ROSTER_JOINING) != 0 ? "joining" : "learner";
+}
+
+static const char *report_state(const struct roster_member *member, struct engine_progress progress)
+{
+    if ((member->flags & ROSTER_REPLACED) != 0)
+        return "replaced";
+    if (progress.emptied)
+        return "emptied";
+    if (!progress.heard)
+        return (member->flags & ROSTER_STARTED) == 0 && roster_added_in(member->id) != 0
+                   ? "unstarted"
+                   : "unreachable";
+    if (progress.in_doubt)
+        return "repairing";
+    return progress.caught_up && !progress.registers_are_late ? "ready" : "behind";
+}
+
+static const char *report_stage(const struct roster *roster)
+{
+    if ((roster->flags & ROSTER_MOVING) != 0)
+        return "moving";
+    return roster_is_at_rest(roster) ? "stable" : "preparing";
+}
+
+static void report_fill_row(struct report_row *row, struct backend *backend,
+                            const struct roster_member *member, uint64_t decided)
+{
+    struct engine_progress progress = backend->ops->progress(backend, member->id);
+    const struct kv_member *published = publisher_find(backend->ops->kv(backend),
+                                                       member->public_id);
+    Decree__V1__MemberReport *message = &row->message;
+
+    decree__v1__member_report__init(message);
+    if (member->contact.port != 0)
+        cluster_address_write(member->contact.host, member->contact.port,
+                              roster_contact_is_https(&member->contact), row->address);
+    row->is_heard = progress.heard;
+    row->is_in_doubt = progress.in_doubt;
+    message->id = member->public_id;
+    message->name = (char *)(uintptr_t)member->contact.name;
+    message->address = row->address;
+    message->role = (char *)(uintptr_t)report_role(member->flags);
+    message->state = (char *)(uintptr_t)report_state(member, progress);
+    message->applied = progress.applied;
+    message->behind = progress.heard && decided > progress.applied ? decided - progress.applied : 0;
+    message->registers_behind = progress.heard ? progress.registers_behind : 0;
+    message->behind += message->registers_behind;
+    message->start_command = row->command;
+    message->client_urls = row->urls;
+    for (size_t i = 0; published != NULL && i < published->url_count && i < CLIENT_URLS_MAX; i++)
+        row->urls[message->n_client_urls++] = (char *)(uintptr_t)published->urls[i].data;
+}
+
+static void report_mark_awaited(struct report *report)
+{
+    const struct roster *roster = report->roster;
+    struct roster_health health = {0, 0};
+    uint32_t awaited;
+
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (report->rows[i].is_heard && !report->rows[i].is_in_doubt)
+            health.running |= 1u << roster_seat(roster->members[i].id);
+    awaited = roster_awaited(roster, health);
+    for (uint32_t i = 0; i < roster->count; i++)
+        report->rows[i].message.awaited = (awaited >> i & 1) != 0;
+}
+
+/* Suggests a port for clients. If all members have theirs at the same distance from the port for peers, so
+ * has the new one. Otherwise it is the default, or any free port on a host that has a member already. */
+static long report_client_port(const struct report *report, const struct roster_contact *contact)
+{
+    bool agree = true, shares_host = false;
+    long port = 0;
+
+    for (uint32_t i = 0; i < report->roster->count; i++) {
+        const struct roster_contact *other = &report->roster->members[i].contact;
+        const char *url = report->rows[i].urls[0], *colon = url != NULL ? strrchr(url, ':') : NULL;
+        long like_other;
+
+        if (colon == NULL || strncmp(url, "unix", 4) == 0)
+            continue;
+        like_other = (uint16_t)strtoul(colon + 1, NULL, 10) - other->port + contact->port;
+        agree = agree && (port == 0 || port == like_other);
+        shares_host = shares_host || strcmp(other->host, contact->host) == 0;
+        port = like_other;
+    }
+    for (uint32_t i = 0; shares_host && i < report->roster->count; i++)
+        agree = agree && report->roster->members[i].contact.port != port;
+    if (agree && port > 0 && port <= UINT16_MAX)
+        return port;
+    return shares_host ? 0 : CLIENT_PORT_DEFAULT;
+}
+
+/* What does not fit is cut off. */
+__attribute__((format(printf, 2, 3))) static void command_add(struct report_row *row,
+                                                              const char *format, ...)
+{
+    size_t size = strlen(row->command);
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(row->command + size, sizeof(row->command) - size, format, arguments);
+    va_end(arguments);
+}
+
+static void report_fill_command(struct report *report, uint32_t index, const char *shared_flags)
+{
+    const struct roster_contact *contact = &report->roster->members[index].contact;
+    const char *name = contact->name[0] != '\0' ? contact->name : "NAME";
+    struct report_row *row = &report->rows[index];
+    char listen[CLUSTER_ADDRESS_BYTES];
+
+    row->command[0] = '\0';
+    command_add(row, "decree serve --join --name %s --cluster ", name);
+    for (uint32_t i = 0, peers = 0; i < report->roster->count && peers < COMMAND_PEERS_MAX; i++) {
+        const struct report_row *peer = &report->rows[i];
+
+        if (!peer->is_heard ||
+            (report->roster->members[i].flags & (ROSTER_VOTER | ROSTER_REPLACED)) != ROSTER_VOTER ||
+            !cluster_name_is_valid(peer->message.name))
+            continue;
+        /* A list has no name twice, and a member that joins needs only the addresses of the others. */
+        if (strcmp(peer->message.name, name) != 0)
+            command_add(row, "%s=%s,", peer->message.name, peer->address);
+        else
+            command_add(row, "%s.old=%s,",
+                        strlen(name) + sizeof(".old") <= CLUSTER_NAME_BYTES ? name : "member",
+                        peer->address);
+        peers++;
+    }
+    cluster_address_write(contact->host, (uint16_t)report_client_port(report, contact), false,
+                          listen);
+    command_add(row, "%s=%s --listen %s --data %s.data%s", name, row->address, listen,
+                strchr(name, '/') == NULL && strlen(name) + strlen(".data") <= NAME_MAX ? name
+                                                                                        : "member",
+                shared_flags != NULL ? shared_flags : "");
+    if (shared_flags != NULL && shared_flags[0] != '\0' &&
+        shared_flags[strlen(shared_flags) - 1] == '/')
+        command_add(row, "%s", name);
+}
+
+/* The report borrows from the backend until the next turn; free() releases it. NULL without memory. */
+static Decree__V1__MembersReport *members_report_new(const struct services *services,
+                                                     const struct roster *roster)
+{
+    struct report *report = calloc(1, sizeof(*report) + roster->count * sizeof(report->rows[0]));
+    struct backend *backend = services->backend;
+    Decree__V1__MembersReport *message;
+    struct backend_status status;
+
+    if (report == NULL)
+        return NULL;
+    backend->ops->status(backend, &status);
+    report->roster = roster;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        report_fill_row(&report->rows[i], backend, &roster->members[i], status.decided);
+        report->members[i] = &report->rows[i].message;
+    }
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (strcmp(report->members[i]->state, "unstarted") == 0)
+            report_fill_command(report, i, services->shared_flags);
+    report_mark_awaited(report);
+    message = &report->message;
+    decree__v1__members_report__init(message);
+    message->cluster_id = backend->cluster_id;
+    message->member_id = backend->member_id;
+    message->leader_id = status.leader_id;
+    message->epoch = roster->epoch;
+    message->stage = (char *)(uintptr_t)report_stage(roster);
+    message->members = report->members;
+    message->n_members = roster->count;
+    message->prepare_quorum = roster->quorums.prepare;
+    message->vote_quorum = roster->quorums.vote;
+    message->next_prepare_quorum = roster->next_quorums.prepare;
+    message->next_vote_quorum = roster->next_quorums.vote;
+    return message;
+}
+
+#define REPORT_INTERVAL_NS UINT64_C(200000000)
+#define CHANGE_TIMEOUT_NS \
+    UINT64_C(4500000000) /* a refusal arrives before a client's default deadline */
+
+/* NULL: the call is answered. */
+static const struct roster *members_roster(struct grpc_call *call)
+{
+    struct backend *backend = call_backend(call);
+    const struct roster *roster = backend->ops->roster(backend);
+
+    if (roster == NULL)
+        etcd_fail(call, ETCD_STOPPED);
+    return roster;
+}
+
+static void members_reply(struct grpc_call *call, uint64_t added_id)
+{
+    const struct roster *roster = members_roster(call);
+    Decree__V1__MembersReport *report;
+
+    if (roster == NULL)
+        return;
+    report = members_report_new(call_services(call), roster);
+    if (report == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    report->added_id = added_id;
+    grpc_reply(call, &report->base);
+    free(report);
+}
+
+/* ---- Status ---- */
+
+static void members_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot;
+    (void)result;
+    if (rights_resume(argument, error))
+        members_reply(argument, 0);
+}
+
+int members_status_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__MembersStatusRequest *request = grpc_decode(
+        call, &decree__v1__members_status_request__descriptor, message, size);
+
+    if (request == NULL)
+        return 0;
+    if (request->linearizable)
+        return kept_call_read(call, members_on_read);
+    members_reply(call, 0);
+    return 0;
+}
+
+/* ---- Add, Replace, Set, Settle ---- */
+
+static enum grpc_status members_refusal_status(enum roster_refusal refusal)
+{
+    if (refusal == ROSTER_REFUSED_INVALID || refusal == ROSTER_REFUSED_QUORUMS)
+        return GRPC_INVALID_ARGUMENT;
+    return refusal == ROSTER_REFUSED_NOT_FOUND ? GRPC_NOT_FOUND : GRPC_FAILED_PRECONDITION;
+}
+
+static void members_on_changed(void *argument, int error, const struct roster_outcome *outcome)
+{
+    struct grpc_call *call = argument;
+
+    if (!grpc_resume(call))
+        return;
+    if (error != 0)
+        etcd_fail(call, ETCD_TIMEOUT);
+    else if (outcome->refusal != ROSTER_ACCEPTED)
+        grpc_fail(call, members_refusal_status(outcome->refusal), outcome->text);
+    else
+        members_reply(call, outcome->added.public_id);
+}
+
+static int members_change(struct grpc_call *call, struct roster_change *change)
+{
+    struct backend *backend = call_backend(call);
+
+    grpc_keep(call);
+    return kept_call_offered_change(
+        call,
+        backend->ops->change_members(backend, change, CHANGE_TIMEOUT_NS, members_on_changed, call));
+}
+
+/* Reads the contacts of a change. Returns false if the call is answered. */
+static bool members_parse(struct grpc_call *call, const char *text, struct roster_change *change)
+{
+    char error_text[SENTENCE_BYTES];
+    struct cluster_spec spec;
+    int error = cluster_spec_parse(&spec, text, change->kind == ROSTER_SET, error_text);
+
+    if (error == 0 && spec.count > 1 && change->kind != ROSTER_SET)
+        error = sentence_fail(error_text, DECREE_INVALID,
+                              "expected one name=host:port, not a list");
+    if (error != 0) {
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, error_text);
+        return false;
+    }
+    change->count = spec.count;
+    for (uint32_t i = 0; i < spec.count; i++)
+        cluster_member_contact(&spec.members[i], &change->contacts[i]);
+    return true;
+}
+
+int members_add_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__MembersAddRequest *request = grpc_decode(
+        call, &decree__v1__members_add_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_ADD};
+
+    if (request == NULL || !members_parse(call, request->member, &change))
+        return 0;
+    change.learner = request->learner;
+    change.auto_promote = request->auto_promote;
+    return members_change(call, &change);
+}
+
+int members_replace_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__MembersReplaceRequest *request = grpc_decode(
+        call, &decree__v1__members_replace_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_REPLACE};
+
+    if (request == NULL ||
+        (request->member[0] != '\0' && !members_parse(call, request->member, &change)))
+        return 0;
+    change.target = request->id;
+    return members_change(call, &change);
+}
+
+int members_set_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__MembersSetRequest *request = grpc_decode(
+        call, &decree__v1__members_set_request__descriptor, message, size);
+    struct roster_change change = {.kind = ROSTER_SET};
+
+    if (request == NULL || !members_parse(call, request->members, &change))
+        return 0;
+    change.sets_quorums = request->sets_quorums;
+    change.quorums = (struct roster_quorums){request->prepare_quorum, request->vote_quorum};
+    return members_change(call, &change);
+}
+
+int members_settle_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct roster_change change = {.kind = ROSTER_SETTLE};
+
+    if (grpc_decode(call, &decree__v1__members_settle_request__descriptor, message, size) == NULL)
+        return 0;
+    return members_change(call, &change);
+}
+
+/* ---- Observe ---- */
+
+/* A client without room misses this report, and gets a later one. */
+static void observers_send(const struct services *services, const struct roster *roster,
+                           struct grpc_call *const *calls, size_t count)
+{
+    Decree__V1__MembersReport *report = members_report_new(services, roster);
+
+    for (size_t i = 0; report != NULL && i < count; i++) {
+        if (rights_on_method(calls[i]) == ETCD_OK)
+            (void)grpc_stream_send_message(calls[i], &report->base);
+        else
+            rights_end_stream(calls[i]);
+    }
+    free(report);
+}
+
+void members_observers_turn(const struct services *services)
+{
+    struct members_observers *observers = services->members_observers;
+    const struct roster *roster;
+
+    if (observers->count == 0)
+        return;
+    roster = services->backend->ops->roster(services->backend);
+    if (roster == NULL || (roster->epoch == observers->epoch &&
+                           tasks_now_ns(services->tasks) - observers->sent_ns < REPORT_INTERVAL_NS))
+        return;
+    observers->epoch = roster->epoch;
+    observers->sent_ns = tasks_now_ns(services->tasks);
+    observers_send(services, roster, observers->calls, observers->count);
+}
+
+static bool *observer_has_asked(struct grpc_call *call)
+{
+    return (bool *)call->state;
+}
+
+static void observer_open(struct grpc_call *call)
+{
+    *observer_has_asked(call) = false;
+}
+
+static void observer_begin(struct grpc_call *call)
+{
+    struct members_observers *observers = call_services(call)->members_observers;
+    const struct roster *roster = members_roster(call);
+
+    if (roster == NULL)
+        return;
+    *observer_has_asked(call) = true;
+    observers->calls[observers->count++] = call;
+    observers_send(call_services(call), roster, &call, 1);
+}
+
+static int observer_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    if (*observer_has_asked(call))
+        grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
+    else if (call_services(call)->members_observers->count == MEMBERS_OBSERVERS_MAX)
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many clients observe the members");
+    else if (grpc_decode(call, &decree__v1__members_observe_request__descriptor, message, size) !=
+             NULL)
+        observer_begin(call);
+    return 0;
+}
+
+static void observer_half_close(struct grpc_call *call)
+{
+    if (!*observer_has_asked(call))
+        grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
+}
+
+static void observer_gone(struct grpc_call *call)
+{
+    struct members_observers *observers = call_services(call)->members_observers;
+
+    for (size_t i = 0; i < observers->count; i++)
+        if (observers->calls[i] == call)
+            observers->calls[i] = observers->calls[--observers->count];
+}
+
+const struct grpc_stream_handler members_observe_handler = {
+    .open = observer_open,
+    .message = observer_message,
+    .half_close = observer_half_close,
+    .gone = observer_gone,
+};
