@@ -23,14 +23,14 @@ fuzz_roster_reader = declare_dependency(link_with: static_library('fuzz_roster_r
 
 fuzzers = []
 foreach name, needs : {
-  'checkpoint': {'runs': 5000, 'source': 'fuzz_checkpoint.c', 'with': [fuzz_node, fuzz_store, node_dep]},
-  'commands': {'runs': 5000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
-  'http': {'runs': 5000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
-  'journal': {'runs': 1000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
-  'json': {'runs': 20000, 'source': 'fuzz_json.c', 'with': server_dep},
-  'lines': {'runs': 3000, 'source': 'fuzz_lines.c', 'with': server_dep,
+  'checkpoint': {'runs': 20000, 'source': 'fuzz_checkpoint.c', 'with': [fuzz_node, fuzz_store, node_dep]},
+  'commands': {'runs': 2000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
+  'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
+  'journal': {'runs': 2000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
+  'json': {'runs': 50000, 'source': 'fuzz_json.c', 'with': server_dep},
+  'lines': {'runs': 2000, 'source': 'fuzz_lines.c', 'with': server_dep,
     'wraps': ['listen_address_open', 'log_backend_propose', 'log_backend_read']},
-  'snapshot': {'runs': 5000, 'source': 'fuzz_snapshot.c', 'with': fuzz_store},
+  'snapshot': {'runs': 40000, 'source': 'fuzz_snapshot.c', 'with': fuzz_store},
   'txn': {'runs': 3000, 'source': 'fuzz_txn.c', 'with': cmd_dep,
     'wraps': ['argp_error', 'argp_parse', 'client_connect', 'client_txn', 'exit']},
   'wire': {'runs': 2000, 'source': 'fuzz_wire.c', 'with': fuzz_node},
