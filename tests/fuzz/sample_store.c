@@ -10,6 +10,7 @@
 
 #define PORTION_BYTES 4096u
 #define MANY_KEYS 70u
+#define BLOCK_BYTES_MAX (16u << 20)
 
 /* clang-format off */
 #define TEXT(text) {(const uint8_t *)(text), sizeof(text) - 1}
@@ -170,6 +171,18 @@ void store_write_image(const struct kv *kv, struct byte_buffer *out)
     image_writer_free(writer);
 }
 
+/* Inputs are small, so only a size that one of them claims can need a large block. */
+static void *resize_little(void *context, void *memory, size_t size)
+{
+    assert(context == NULL && size <= BLOCK_BYTES_MAX);
+    if (size > 0)
+        return realloc(memory, size);
+    free(memory);
+    return NULL;
+}
+
+static const struct kv_options little_memory = {.resize = resize_little};
+
 static int add_to_snapshot(void *loader, const uint8_t *data, size_t size)
 {
     return (int)snapshot_loader_add(loader, data, size);
@@ -177,7 +190,7 @@ static int add_to_snapshot(void *loader, const uint8_t *data, size_t size)
 
 struct kv *store_load_snapshot(const uint8_t *data, size_t size, size_t portion)
 {
-    struct snapshot_loader *loader = snapshot_loader_new(NULL);
+    struct snapshot_loader *loader = snapshot_loader_new(&little_memory);
     struct kv *kv = NULL;
     uint64_t offset;
 
@@ -195,7 +208,7 @@ static int add_to_image(void *loader, const uint8_t *data, size_t size)
 
 struct kv *store_load_image(const uint8_t *data, size_t size, size_t portion)
 {
-    struct image_loader *loader = image_loader_new(NULL);
+    struct image_loader *loader = image_loader_new(&little_memory);
     struct kv *kv = NULL;
     uint64_t offset;
 

@@ -176,7 +176,7 @@ static enum snapshot_error read_chunk_head(struct image_loader *loader)
     loader->size = image_get_u32(loader->head);
     loader->filled = 0;
     if (!can_follow(loader, kind) || loader->size == 0 || loader->size > CONTENTS_MAX ||
-        (kind == IMAGE_RECORDS && image_records_room(&loader->records, loader->size) == NULL))
+        (kind == IMAGE_RECORDS && !image_records_lack(&loader->records, loader->size)))
         return fail(loader, SNAPSHOT_DAMAGED, "the head of a chunk makes no sense");
     if (kind > IMAGE_REST && loader->kv == NULL && end_rest(loader) != SNAPSHOT_OK)
         return loader->error;
@@ -203,10 +203,14 @@ static size_t add_to_head(struct image_loader *loader, const uint8_t *data, size
  * the chunk claims to have. Returns NULL when out of memory. */
 static uint8_t *contents_room(struct image_loader *loader, size_t coming)
 {
+    struct image_records *records = &loader->records;
     size_t needed = loader->filled + coming;
 
-    if (loader->kind == IMAGE_RECORDS)
-        return loader->records.bytes + loader->records.filled + loader->filled;
+    if (loader->kind == IMAGE_RECORDS) {
+        records->bytes = store_load_room(&records->kv->store, records->filled + (uint32_t)needed,
+                                         records->size);
+        return records->bytes + records->filled + loader->filled;
+    }
     if (needed > loader->capacity) {
         size_t capacity = 2 * loader->capacity > needed ? 2 * loader->capacity : needed;
         uint8_t *contents;

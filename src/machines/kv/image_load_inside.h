@@ -53,12 +53,10 @@ void image_records_release(struct image_records *records);
 const char *image_records_begin_slab(struct image_records *records, const uint8_t *data,
                                      size_t size);
 
-/* Where the next bytes of the slab belong; there is room for so many. */
-static inline uint8_t *image_records_room(const struct image_records *records, size_t size)
+/* Returns true if a slab is being filled, and lacks at least so many bytes. */
+static inline bool image_records_lack(const struct image_records *records, size_t size)
 {
-    return records->bytes != NULL && size <= records->size - records->filled
-               ? records->bytes + records->filled
-               : NULL;
+    return records->bytes != NULL && size <= records->size - records->filled;
 }
 
 /* So many bytes more are there, and their checksum is right. */

@@ -441,10 +441,27 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
  * file: new memory costs more time than all else. */
 uint8_t *store_load_begin(struct store *store, uint32_t size)
 {
-    bool is_usual = size > STORE_SLAB_BYTES_MAX / 2 && size < STORE_SLAB_BYTES_MAX;
+    uint32_t first = size < STORE_SLAB_BYTES_MAX ? size : STORE_SLAB_BYTES_MAX;
 
     assert(size > 0);
-    return add_slab(store, is_usual ? STORE_SLAB_BYTES_MAX : size, size, 0)->bytes;
+    return add_slab(store, size > STORE_SLAB_BYTES_MAX / 2 ? STORE_SLAB_BYTES_MAX : size, first, 0)
+        ->bytes;
+}
+
+/* A larger slab grows as its bytes come, because a failed allocation ends the process, and a few bytes
+ * can claim gigabytes. With steps of eight times, little of it is copied. */
+uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size)
+{
+    struct slab *slab = &store->slabs[store->slab_count - 1];
+    uint32_t grown = needed < size / 8 ? 8 * needed : size;
+
+    assert(slab->used == 0 && needed <= size);
+    if (needed > slab->size) {
+        slab->bytes = allocator_resize(store->allocator, slab->bytes, slab->size, grown);
+        store->memory_bytes += grown - slab->size;
+        slab->size = grown;
+    }
+    return slab->bytes;
 }
 
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,

@@ -162,6 +162,9 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
  * records that are newer than all others. */
 uint8_t *store_load_begin(struct store *store, uint32_t size);
 
+/* Makes room in that slab for the first bytes of its size, and returns its bytes, which may have moved. */
+uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size);
+
 /* The slab has so many bytes and records. Moves older slabs to files, as store_move_slab() does. */
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
                     int64_t first_revision);
