@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front_options.h -- the settings of the client port. */
+/* etcd_front_options.h -- what the client port opens with. */
 #ifndef DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 #define DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 
@@ -9,13 +9,11 @@
 struct page;
 
 struct etcd_front_options {
-    struct etcd_options etcd; /* the front sets its ports, root_hash and room for streams */
-    const struct http2_limits *limits; /* NULL: the defaults */
+    struct etcd_options etcd; /* the front sets its ports, root_hash and stream_unsent_bytes_max */
+    const struct http2_limits *limits; /* copied; NULL: the defaults */
     uint32_t descriptors_taken;        /* at most, by clients of other ports of this process */
-    const char *cors;           /* origins that a page may come from, by commas; NULL or "*": all */
-    const char *host_whitelist; /* names that a client may call this host by; NULL or "*": all */
-    const struct page *console; /* borrowed; NULL: the console is off */
-    const char *data_dir;       /* for the metrics; borrowed, may be NULL */
+    const struct page *console;        /* borrowed; NULL: the console is off */
+    const char *data_dir;              /* for the metrics; borrowed, may be NULL */
     const struct tls_context *client_tls, *peer_tls; /* for the metrics; borrowed, may be NULL */
 };
 

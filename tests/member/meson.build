@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['engine', 'engine_checkpoint', 'lineage', 'lsn_map', 'roster']
+foreach name : ['cluster_spec', 'engine', 'engine_checkpoint', 'lineage', 'lsn_map', 'roster']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '..', dependencies: [host_dep, cmocka_dep]),
     suite: 'member', timeout: 60)
 endforeach

@@ -15,7 +15,6 @@
 #include "data_folder.h"
 #include "embedded_pages.h"
 #include "etcd_urls.h"
-#include "founders_file.h"
 #include "go_values.h"
 #include "memory_budget.h"
 #include "text_number.h"

@@ -125,44 +125,20 @@ static int check_options(const struct host_options *options, char *sentence)
             sentence, DECREE_INVALID,
             "the election timeout of %u ms must be longer than the heartbeat of %u ms",
             options->election_ms, options->heartbeat_ms);
-    for (uint32_t i = 0;
-         needs_addresses && options->cluster.count > 1 && i < options->cluster.count; i++)
-        if (options->cluster.members[i].port == 0)
+    for (uint32_t i = 0; i < options->cluster.count; i++) {
+        const struct cluster_member *member = &options->cluster.members[i];
+
+        if (member->port == 0 && needs_addresses && options->cluster.count > 1)
             return sentence_fail(sentence, DECREE_INVALID,
                                  "the member '%s' has no address; write name=host:port",
-                                 options->cluster.members[i].name);
-    return check_member_options(&options->members, sentence);
-}
-
-static int check_schemes(const struct host_options *options, char *sentence)
-{
-    for (uint32_t i = 0; options->tls.context == NULL && i < options->cluster.count; i++)
-        if (options->cluster.members[i].is_https)
+                                 member->name);
+        if (member->is_https && options->tls.context == NULL)
             return sentence_fail(
                 sentence, DECREE_INVALID,
                 "the address of '%s' begins with https://, but this member has no peer certificate; %s",
-                options->cluster.members[i].name, peer_certificates_advice);
-    return 0;
-}
-
-static int open_parts(struct host *host, uv_loop_t *loop, struct host_start *start, char *sentence)
-{
-    const char *data_dir = start->options.data_dir;
-    int error = host_common_init(&host->common, loop, free_host, host, sentence);
-
-    host->roster = calloc(1, sizeof(*host->roster));
-    host->data_dir = data_dir == NULL ? NULL : strdup(data_dir);
-    if (host->roster == NULL || (data_dir != NULL && host->data_dir == NULL))
-        return sentence_explain(sentence, DECREE_NOMEM);
-    if (error == 0)
-        error = host_open_folder(host, start, sentence);
-    if (error != 0)
-        return error;
-    host_take_standing(host, start);
-    error = host_open_engine(host, start, sentence);
-    if (error == 0)
-        error = host_open_transport(host, start, sentence);
-    return error == 0 ? host_open_journal(host, start, sentence) : error;
+                member->name, peer_certificates_advice);
+    }
+    return check_member_options(&options->members, sentence);
 }
 
 static int start_engine(struct host *host, char *sentence)
@@ -181,7 +157,7 @@ static void on_turn(void *context)
     host_notify(context);
 }
 
-/* NULL without memory. */
+/* Without memory, the host, its roster or its data_dir is NULL. */
 static struct host *new_host(const struct host_options *options)
 {
     struct host *host = calloc(1, sizeof(*host));
@@ -193,6 +169,8 @@ static struct host *new_host(const struct host_options *options)
     host->thread = uv_thread_self();
     host->timer_at_ns = UINT64_MAX;
     host->cluster = options->cluster;
+    host->roster = calloc(1, sizeof(*host->roster));
+    host->data_dir = options->data_dir == NULL ? NULL : strdup(options->data_dir);
     host->is_tls_only = options->tls.context != NULL && !options->tls.allows_plain;
     (void)snprintf(host->name, sizeof(host->name), "%s",
                    options->self == 0 ? options->members.name
@@ -206,8 +184,6 @@ static struct host *new_host(const struct host_options *options)
     if (host->fs == NULL)
         host->fs = fs_system();
     host->logger = options->logger;
-    host->loading = options->loading;
-    host->loading_context = options->loading_context;
     host->after_turn = options->after_turn;
     host->after_turn_context = options->after_turn_context;
     atomic_init(&host->closing, false);
@@ -219,12 +195,16 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
                           char *sentence)
 {
     static const struct loop_part_calls part_calls = {.turn = on_turn, .timer = host_on_timer};
-    struct host *host = new_host(&start->options);
+    struct host *host = start->host = new_host(&start->options);
     int error;
 
     if (host == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
-    error = open_parts(host, loop, start, sentence);
+    error = host_common_init(&host->common, loop, free_host, host, sentence);
+    if (host->roster == NULL || (start->options.data_dir != NULL && host->data_dir == NULL))
+        error = sentence_explain(sentence, DECREE_NOMEM);
+    if (error == 0)
+        error = host_start_parts(host, start, sentence);
     if (error == 0)
         error = start_engine(host, sentence);
     if (error != 0) {
@@ -238,30 +218,19 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     return 0;
 }
 
-int host_open_as(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-                 bool is_offline, char *error_text)
+int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
+              char *sentence)
 {
     struct host_start *start = calloc(1, sizeof(*start));
     int error;
 
     if (start == NULL)
-        return sentence_explain(error_text, DECREE_NOMEM);
+        return sentence_explain(sentence, DECREE_NOMEM);
     start->options = *options;
-    start->is_offline = is_offline;
     complete_options(&start->options);
-    error = check_options(&start->options, error_text);
-    if (error == 0 && !is_offline)
-        error = check_schemes(&start->options, error_text);
+    error = check_options(&start->options, sentence);
     if (error == 0)
-        error = open_and_start(ret_host, loop, start, error_text);
-    if (error != 0)
-        host_reword(&options->members, error_text);
+        error = open_and_start(ret_host, loop, start, sentence);
     free(start);
     return error;
-}
-
-int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-              char *sentence)
-{
-    return host_open_as(ret_host, loop, options, false, sentence);
 }
