@@ -18,6 +18,7 @@
 enum part { STORE, TIDY, LOG, BROADCAST, RANGE, PUT, DELETE, COMPACT, TXN, WATCH, PARTS };
 
 #define ARENA_BYTES (64u << 20)
+#define OPS_MAX 128u
 #define SAME(own, theirs) fuzz_equal((own).data, (own).size, (theirs).data, (theirs).len)
 
 struct bed {
@@ -256,7 +257,7 @@ static bool judge_txn(struct bed *bed, const uint8_t *data, size_t size,
 {
     struct byte_buffer command = {0};
     struct txn_request *own;
-    enum etcd_error error = txn_request_read(&bed->arena, TXN_OPS_DEFAULT, data, size, &own);
+    enum etcd_error error = txn_request_read(&bed->arena, OPS_MAX, data, size, &own);
 
     if (own == NULL)
         return error != ETCD_OK;

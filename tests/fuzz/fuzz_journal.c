@@ -163,7 +163,7 @@ static void assert_journal_goes_on(struct bed *bed, const struct node_folder *fo
     node_release(&again);
 }
 
-/* The steps of engine_members.h after damage. */
+/* As a start does after damage. */
 static int set_aside(struct bed *bed, struct node_folder *folder)
 {
     struct standing standing;

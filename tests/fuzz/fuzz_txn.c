@@ -19,6 +19,7 @@
 #include "txn_request.h"
 
 #define BLOCKS_MAX 65536u
+#define OPS_MAX 128u
 #define SENT 100 /* a status that the command does not have */
 
 static jmp_buf ended;
@@ -86,7 +87,7 @@ enum grpc_status __wrap_client_txn(struct client *client, const Etcdserverpb__Tx
     (void)client;
     (void)ret_response;
     arena_init_small(&arena, 64u << 20);
-    assert(txn_request_read(&arena, TXN_OPS_DEFAULT, packed, size, &txn) != ETCD_OK || txn != NULL);
+    assert(txn_request_read(&arena, OPS_MAX, packed, size, &txn) != ETCD_OK || txn != NULL);
     arena_release(&arena);
     free(packed);
     __wrap_exit(SENT);
