@@ -249,11 +249,27 @@ static bool add_without_roster(void *input, unsigned kind, const uint8_t *data, 
     return true;
 }
 
+/* In a short input, a change hits the standing or a greeting more often. */
+static void seed_beginning(const struct byte_buffer *steps, unsigned part_count)
+{
+    struct byte_buffer beginning = {.data = steps->data};
+
+    for (unsigned i = 0; i < part_count; i++) {
+        const uint8_t *end = memmem(steps->data + beginning.size, steps->size - beginning.size,
+                                    FUZZ_PART_END, strlen(FUZZ_PART_END));
+
+        beginning.size = (size_t)(end - steps->data) + strlen(FUZZ_PART_END);
+    }
+    fuzz_seed(&beginning);
+}
+
 static void seed_node(const struct sample_node *node, const struct byte_buffer *steps)
 {
     struct byte_buffer input = {0};
 
     fuzz_seed(steps);
+    seed_beginning(steps, 1);
+    seed_beginning(steps, 4);
     (void)fuzz_each_part(steps->data, steps->size, seed_message, NULL);
     if (node->self == 1 && node->folder.checkpoint.size == 0) {
         (void)fuzz_each_part(steps->data, steps->size, add_without_roster, &input);

@@ -427,7 +427,8 @@ bool node_start(struct sample_node *node)
     engine_set_now(node->engine, node->now_ns);
     error = node_replay(node, has_roster && standing.doubt != 0);
     if (error == 0 && has_roster)
-        error = engine_prepare(node->engine, &members);
+        error = standing_is_spent(&standing) ? DECREE_CORRUPT
+                                             : engine_prepare(node->engine, &members);
     if (error != 0) {
         node_stop(node);
         return false;

@@ -7,6 +7,7 @@
 #define DIVERGED_SHIFT 6u
 #define SAVES_SUMS 256u
 #define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
+#define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN) /* the registers have 24 bits for it */
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
 
@@ -32,6 +33,11 @@ void standing_doubt(struct standing *standing)
 {
     standing->doubt = standing->start_bound != 0 ? standing->start_bound : STARTS_UNKNOWN;
     standing->start_bound = standing->doubt + STANDING_STARTS;
+}
+
+bool standing_is_spent(const struct standing *standing)
+{
+    return standing->doubt > DOUBT_MAX;
 }
 
 struct decree_value *standing_encode(const struct standing *standing)

@@ -39,6 +39,9 @@ bool standing_can_repair(const struct standing *standing);
 /* The node has lost records. This must be durable before its journal is set aside. */
 void standing_doubt(struct standing *standing);
 
+/* Returns true if the doubt leaves the registers too few incarnations. No engine may start then. */
+bool standing_is_spent(const struct standing *standing);
+
 /* NULL without memory. */
 struct decree_value *standing_encode(const struct standing *standing);
 

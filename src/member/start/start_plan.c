@@ -513,5 +513,5 @@ int start_decide_run(struct start_plan *plan, const struct roster *latest)
     if (standing->doubt != 0 && !standing->recovering && latest->count == 1 &&
         latest->members[0].id == standing->self)
         return start_refuse(&plan->refusal, REFUSAL_ALONE_IN_DOUBT);
-    return 0;
+    return standing_is_spent(standing) ? start_refuse(&plan->refusal, REFUSAL_SPENT) : 0;
 }

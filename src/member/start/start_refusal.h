@@ -58,6 +58,8 @@
       "a quorum is 1: " REFUSAL_RECOVER_ADVICE) \
     X(ALONE_IN_DOUBT, DECREE_CORRUPT, "{folder} has lost records, and the cluster has no other member; " \
       REFUSAL_RECOVER_ADVICE) \
+    X(SPENT, DECREE_CORRUPT, "{folder} counts more starts than a member can have; empty the directory, run " \
+      "`{replace} {name}` against the running members, and start this member again") \
     X(NEVER_RAN, DECREE_CORRUPT, "{folder} has never been part of a running cluster; recover another member") \
     X(TOO_LITTLE, DECREE_CORRUPT, "{folder} has too little of the state for a new cluster: the member has never " \
       "caught up, or has lost the beginning of its data; recover another member, or restore a backup") \

@@ -479,6 +479,14 @@ static int alone_in_doubt(void)
     return start();
 }
 
+static int spent(void)
+{
+    start_well();
+    bed.run.plan.standing.doubt = UINT64_C(1) << 24;
+    keep_standing();
+    return start();
+}
+
 static int never_ran(void)
 {
     make_unused("synod", 1);
@@ -654,6 +662,7 @@ static const struct row {
     {REFUSAL_SALVAGE_FAILED, salvage_failed, NULL},
     {REFUSAL_CANNOT_REPAIR, cannot_repair, NULL},
     {REFUSAL_ALONE_IN_DOUBT, alone_in_doubt, NULL},
+    {REFUSAL_SPENT, spent, NULL},
     {REFUSAL_NEVER_RAN, never_ran, NULL},
     {REFUSAL_TOO_LITTLE, too_little, NULL},
     {REFUSAL_CANNOT_ASK, cannot_ask, NULL},
