@@ -7,7 +7,6 @@
  */
 #include "fuzz.h"
 #include "holdback.h"
-#include "kv_checks.h"
 #include "ordered_log.h"
 #include "protobuf_json.h"
 #include "rpc.pb-c.h"
