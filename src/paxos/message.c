@@ -31,10 +31,6 @@ const char *decree_trace_name(enum decree_trace_type type)
     return trace_names[index < sizeof(trace_names) / sizeof(trace_names[0]) ? index : 0];
 }
 
-/* Slots and rounds count up from one, so larger numbers are never true, and sums of smaller ones
- * never overflow. */
-#define NUMBER_MAX (UINT64_MAX / 2)
-
 /* The limit of the node that took a command decides about its size, not that of this node. */
 static bool message_command_is_sane(const struct decree_command *command)
 {

@@ -10,6 +10,10 @@
 
 #include "outbox.h"
 
+/* Slots and rounds count up from one, so larger numbers are never true, and sums of smaller ones
+ * never overflow. */
+#define NUMBER_MAX (UINT64_MAX / 2)
+
 /* window: the most slots that a message may carry. */
 bool message_is_sane(const struct decree_message *message, uint32_t window,
                      const struct outbox *outbox);

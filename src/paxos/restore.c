@@ -2,6 +2,8 @@
 /* restore.c -- see restore.h. */
 #include "restore.h"
 
+#include "message.h"
+
 static int core_restore_decide(struct decree_paxos *paxos, decree_slot slot)
 {
     struct log *log = &paxos->log;
@@ -28,8 +30,12 @@ int core_restore(struct decree_paxos *paxos, const struct decree_record *record)
         return 0;
     if (outbox->appended != 0 && record->lsn != outbox->appended + 1)
         return DECREE_CORRUPT;
+    if (record->pvalue.ballot.round > NUMBER_MAX || record->pvalue.slot > NUMBER_MAX)
+        return DECREE_CORRUPT;
     switch (record->type) {
     case DECREE_RECORD_BOOT:
+        if (record->pvalue.command.incarnation >= NUMBER_MAX)
+            return DECREE_CORRUPT;
         if (record->pvalue.command.incarnation < paxos->replica.incarnation)
             return DECREE_CORRUPT; /* the same one comes again where the journal was cut */
         paxos->replica.incarnation = record->pvalue.command.incarnation;

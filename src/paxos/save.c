@@ -9,6 +9,7 @@
 #include "checksum.h"
 #include "configuration.h"
 #include "leadership.h"
+#include "message.h"
 #include "reconfigure.h"
 
 #define SAVE_VERSION 1u
@@ -105,7 +106,8 @@ static int saved_read_configuration(struct saved *saved, size_t members_bytes)
         saved->configured_ballot.node = read_u32(&reader);
     }
     size = read_u32(&reader);
-    if (reader.failed || size != reader_left(&reader))
+    if (reader.failed || size != reader_left(&reader) ||
+        saved->configured_ballot.round > NUMBER_MAX)
         return DECREE_CORRUPT;
     return size == 0 ? 0 : configuration_decode(reader.at, size, &saved->configuration);
 }
@@ -120,7 +122,7 @@ static int saved_check(const struct decree_paxos *paxos, const uint8_t *data, si
         return DECREE_CORRUPT;
     if (ret_saved->proposals_max != paxos->config.proposals_max)
         return DECREE_INVALID;
-    if (ret_saved->member_count > DECREE_MEMBERS_MAX)
+    if (ret_saved->member_count > DECREE_MEMBERS_MAX || ret_saved->slot > NUMBER_MAX)
         return DECREE_CORRUPT;
     return saved_read_configuration(ret_saved, ret_saved->member_count * member_bytes);
 }
