@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checkpoint.h"
 #include "disk_journal_inside.h"
 #include "record.h"
 #include "segment_scan.h"
@@ -37,13 +38,6 @@ struct recovery {
     enum frame_state end_state;
     uint64_t junk_end; /* position past the last byte behind the end that is not zero; 0: none */
 };
-
-static int recovery_io(struct recovery *recovery, int result, const char *what, const char *path)
-{
-    assert(result < 0);
-    return store_error_set(recovery->error, DECREE_IO, -result, "cannot %s %s: %s", what, path,
-                           strerror(-result));
-}
 
 static int recovery_corrupt(struct recovery *recovery, uint64_t position, const char *why)
 {
@@ -96,7 +90,7 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
     int result = fs->ops->size(fs, file, &bytes);
 
     if (result != 0)
-        return recovery_io(recovery, result, "stat", path);
+        return fs_fail(recovery->error, result, "stat", path);
     if (bytes > SEGMENT_BYTES_MAX)
         bytes = SEGMENT_BYTES_MAX + FRAME_ALIGNMENT;
     if (bytes > recovery->capacity) {
@@ -113,7 +107,7 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
         return store_error_set(recovery->error, DECREE_CORRUPT, EIO,
                                "%s is damaged: the disk cannot read a part of it", path);
     if (got < 0)
-        return recovery_io(recovery, (int)got, "read", path);
+        return fs_fail(recovery->error, (int)got, "read", path);
     *ret_bytes = (uint64_t)got;
     return 0;
 }
@@ -142,7 +136,7 @@ static int load_segment(struct recovery *recovery, uint64_t number)
         return recovery_corrupt(recovery, position_make(number, 0),
                                 "the file is missing, but later ones exist");
     if (result != 0)
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     result = read_segment(recovery, file, path, &bytes);
     journal->fs->ops->close(journal->fs, file);
     if (result == 0)
@@ -347,7 +341,7 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     if (result == 0)
         return 0;
     disk_journal_path(recovery->journal, recovery->scan.number, path);
-    return recovery_io(recovery, result, "write zeros to", path);
+    return fs_fail(recovery->error, result, "write zeros to", path);
 }
 
 /* A segment after the last used one: it must be all zeros when its turn comes. */
@@ -361,10 +355,10 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
         return result;
     disk_journal_path(recovery->journal, number, path);
     if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &file)) != 0)
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     result = mend_rest(recovery, file, SEGMENT_FRAMES_AT);
     if (result == 0 && (result = fs->ops->sync(fs, file)) != 0)
-        result = recovery_io(recovery, result, "sync", path);
+        result = fs_fail(recovery->error, result, "sync", path);
     fs->ops->close(fs, file);
     return result;
 }
@@ -389,7 +383,7 @@ static int mend_last(struct recovery *recovery)
                               start);
         if (result != 0) {
             disk_journal_path(journal, journal->segment, path);
-            return recovery_io(recovery, result, "write to", path);
+            return fs_fail(recovery->error, result, "write to", path);
         }
     }
     return end < recovery->scan.bytes ? mend_rest(recovery, journal->file, end) : 0;
@@ -409,10 +403,10 @@ static int open_last(struct recovery *recovery)
     result = journal->fs->ops->open(journal->fs, path, FS_OPEN_WRITE, &journal->file);
     if (result != 0) {
         journal->file = FILE_NONE;
-        return recovery_io(recovery, result, "open", path);
+        return fs_fail(recovery->error, result, "open", path);
     }
     result = journal->fs->ops->size(journal->fs, journal->file, &journal->segment_size);
-    return result == 0 ? 0 : recovery_io(recovery, result, "stat", path);
+    return result == 0 ? 0 : fs_fail(recovery->error, result, "stat", path);
 }
 
 static int mend(struct recovery *recovery)
@@ -434,38 +428,77 @@ static int mend(struct recovery *recovery)
                   journal->identity.incarnation);
     result = journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
-        return recovery_io(recovery, result, "sync directory", journal->directory);
+        return fs_fail(recovery->error, result, "sync directory", journal->directory);
     journal->written_lsn = recovery->next_lsn - 1;
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
     end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
     if ((result = disk_journal_write_seal(journal)) != 0)
-        return recovery_io(recovery, result, "write the seal in", journal->directory);
+        return fs_fail(recovery->error, result, "write the seal in", journal->directory);
     return disk_journal_sync_file(journal, recovery->error);
 }
 
-static int note_segment(void *context, const char *name)
+/* Reads the header of a segment's first frame. Returns false if there is none: the segment is not in
+ * use, is damaged or missing. */
+static bool read_first_frame(const struct disk_journal *journal, uint64_t number,
+                             struct frame_header *ret_header)
 {
-    uint64_t *highest = context;
-    uint64_t number = segment_number(name);
+    uint8_t data[FRAME_HEADER_BYTES];
+    char path[FS_PATH_MAX];
+    uint64_t sum;
+    ssize_t got;
+    int file;
 
-    if (number > *highest)
-        *highest = number;
-    return 0;
+    disk_journal_path(journal, number, path);
+    if (journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file) != 0)
+        return false;
+    got = fs_read_all(journal->fs, file, data, sizeof(data), SEGMENT_FRAMES_AT);
+    journal->fs->ops->close(journal->fs, file);
+    return got == (ssize_t)sizeof(data) &&
+           frame_header_decode(data, journal->identity.incarnation,
+                               position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum);
 }
 
-/* The first frame of the first segment says how the chain and the numbers go on from the one before,
- * which may be gone. */
+/* Finds the segment with the first record that is needed. Its first frame says how the chain and the numbers continue
+ * from the one before, which may be gone. */
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
+    const struct disk_journal *journal = recovery->journal;
     struct frame_header header;
-    int result = disk_journal_find_needed(recovery->journal, highest, &recovery->first, &header,
-                                          recovery->error);
 
-    if (result != 0 || recovery->first == 1)
-        return result;
-    recovery->chain = header.previous;
-    recovery->next_lsn = header.first_lsn;
+    recovery->first = 1;
+    if (journal->needed_lsn == 1)
+        return 0;
+    for (uint64_t number = highest; number > 0; number--) {
+        if (!read_first_frame(journal, number, &header) || header.first_lsn > journal->needed_lsn)
+            continue;
+        recovery->first = number;
+        if (number > 1) {
+            recovery->chain = header.previous;
+            recovery->next_lsn = header.first_lsn;
+        }
+        return 0;
+    }
+    return store_error_set(recovery->error, DECREE_CORRUPT, 0,
+                           "%s lacks a part of the journal: no segment has record %" PRIu64
+                           ", which the checkpoint needs",
+                           journal->directory, journal->needed_lsn);
+}
+
+/* Deletes what a crash or an earlier cut has left. The process before may have ended between the checkpoint's rename
+ * and the sync that makes its name durable, so that sync comes first. */
+static int remove_leftovers(const struct recovery *recovery)
+{
+    const char *directory = recovery->journal->directory;
+    struct fs *fs = recovery->journal->fs;
+    int result = recovery->journal->checkpoint != 0 ? fs->ops->sync_directory(fs, directory) : 0;
+
+    if (result != 0)
+        return fs_fail(recovery->error, result, "sync directory", directory);
+    segment_remove_unfinished(fs, directory);
+    checkpoint_remove_unfinished(fs, directory);
+    fs_remove_numbered(fs, directory, CHECKPOINT_ENDING, recovery->journal->checkpoint);
+    fs_remove_numbered(fs, directory, SEGMENT_ENDING, recovery->first);
     return 0;
 }
 
@@ -473,11 +506,10 @@ static int recovery_run(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
     uint64_t highest = 0;
-    int result = journal->fs->ops->list(journal->fs, journal->directory, note_segment, &highest);
+    int result = fs_find_numbered(journal->fs, journal->directory, SEGMENT_ENDING, UINT64_MAX,
+                                  &highest, recovery->error);
 
-    if (result != 0)
-        return recovery_io(recovery, result, "list", journal->directory);
-    if ((result = check_no_salvage(recovery)) != 0)
+    if (result != 0 || (result = check_no_salvage(recovery)) != 0)
         return result;
     if (highest == 0)
         return recovery_corrupt(recovery, position_make(1, 0), "the file is missing");
@@ -492,9 +524,8 @@ static int recovery_run(struct recovery *recovery)
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
         return recovery_corrupt(recovery, recovery->end,
                                 "the records that the checkpoint needs are missing");
-    segment_remove_unfinished(journal->fs, journal->directory);
-    disk_journal_remove_old(journal, recovery->first);
-    return mend(recovery);
+    result = remove_leftovers(recovery);
+    return result != 0 ? result : mend(recovery);
 }
 
 int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,

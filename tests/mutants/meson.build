@@ -13,6 +13,9 @@ test('mutants-engine', import('python').find_installation(), suite: 'mutants', t
 test('mutants-checkpoints', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('checkpoints.txt'), '1..500'],
   depends: [simulate, simulate_main])
+test('mutants-journal', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('journal.txt'), '1..500'],
+  depends: [simulate, simulate_main])
 test('mutants-members', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('members.txt'), '1..500'],
   depends: [simulate, simulate_main])
@@ -35,6 +38,10 @@ test('mutants-leases', import('python').find_installation(), suite: 'mutants', t
 test('mutants-users', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('users.txt'), 'tests/machines/kv/auth_test'],
   depends: auth_stories)
+test('mutants-offers', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('offers.txt'),
+    'tests/member/test_engine_offers'],
+  depends: test_engine_offers)
 test('mutants-synod', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('synod.txt'), 'tests/paxos/test_synod'],
   depends: test_synod)
