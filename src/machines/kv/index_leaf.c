@@ -148,8 +148,9 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
         return memcmp(key.data + leaf->prefix - size, leaf->tail, size);
     }
     prefix = leaf_key(leaf, store, 0);
-    assert(prefix.size >= leaf->prefix);
-    prefix.size = leaf->prefix;
+    if (prefix.size >
+        leaf->prefix) /* it is shorter only in a wrong index, which the scrub searches too */
+        prefix.size = leaf->prefix;
     if (key.size > prefix.size)
         key.size = prefix.size;
     return key_compare(key, prefix);
