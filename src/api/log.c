@@ -17,7 +17,8 @@
 #include <decree/log.h>
 #include <uv.h>
 
-#include "log_board_state.h"
+#include "log_board.h"
+#include "log_state.h"
 #include "log_subscription.h"
 #include "machines.h"
 #include "node_failure.h"
@@ -60,38 +61,84 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return &log->result;
 }
 
+struct board_save { /* one of the board's readers; log_state.h defines the format */
+    struct log_save *log;
+    struct log_reader reader;
+};
+
+static void move_reader(struct log_board *board, struct board_save *save)
+{
+    uv_mutex_lock(&board->lock);
+    log_board_read(board, &save->reader, log_save_lowest(save->log));
+    uv_mutex_unlock(&board->lock);
+}
+
 static void *save_begin(void *context)
 {
     struct decree_log *log = context;
+    struct log_board *board = &log->board;
+    struct board_save *save = log->lacks_item ? NULL : calloc(1, sizeof(*save));
 
-    return log->lacks_item ? NULL : log_board_save_begin(&log->board);
+    if (save == NULL)
+        return NULL;
+    save->log = log_save_new(board->items);
+    if (save->log == NULL) {
+        free(save);
+        return NULL;
+    }
+    move_reader(board, save);
+    return save;
 }
 
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
-    return log_board_save_next(&((struct decree_log *)context)->board, save, data, size, ret_size);
+    struct log_board *board = &((struct decree_log *)context)->board;
+    struct board_save *saving = save;
+    int result;
+
+    if (saving->reader.items != board->items)
+        return DECREE_LOST; /* another state was loaded meanwhile */
+    result = log_save_next(saving->log, data, size, ret_size);
+    move_reader(board, saving);
+    return result;
 }
 
 static void save_end(void *context, void *save)
 {
-    log_board_save_end(&((struct decree_log *)context)->board, save);
+    struct log_board *board = &((struct decree_log *)context)->board;
+    struct board_save *saving = save;
+
+    uv_mutex_lock(&board->lock);
+    log_board_end_read(board, &saving->reader);
+    uv_mutex_unlock(&board->lock);
+    log_save_free(saving->log);
+    free(saving);
 }
 
 static void *load_begin(void *context)
 {
     assert(context != NULL);
-    return log_board_load_begin();
+    return log_load_new();
 }
 
 static int load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
     assert(context != NULL);
-    return log_board_load_next(load, data, size);
+    return log_load_next(load, data, size);
 }
 
 static int load_end(void *context, void *load, bool accept)
 {
-    return log_board_load_end(&((struct decree_log *)context)->board, load, accept);
+    struct log_board *board = &((struct decree_log *)context)->board;
+    struct ordered_log *items = accept ? log_load_take(load) : NULL;
+    int error = accept && items == NULL ? DECREE_CORRUPT : 0;
+
+    if (items != NULL)
+        error = log_board_replace(board, items);
+    if (error != 0)
+        ordered_log_free(items);
+    log_load_free(load);
+    return error;
 }
 
 static void log_on_changed(void *context, const struct decree_member_list *list)

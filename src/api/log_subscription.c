@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "array.h"
+
 #define RUN_ITEMS 64u    /* looked up at a time */
 #define NO_MEMORY_MS 20u /* until the next attempt */
 
@@ -61,21 +63,6 @@ static bool is_ending(struct decree_log_subscription *subscription)
     return ending;
 }
 
-/* Makes room for the values of an item. Returns false if out of memory. */
-static bool make_room(struct decree_log_subscription *subscription, uint32_t value_count)
-{
-    struct decree_log_value *values;
-
-    if (value_count <= subscription->value_capacity)
-        return true;
-    values = realloc(subscription->values, value_count * sizeof(*values));
-    if (values == NULL)
-        return false;
-    subscription->values = values;
-    subscription->value_capacity = value_count;
-    return true;
-}
-
 static bool deliver(struct decree_log_subscription *subscription, struct log_command *command)
 {
     struct decree_log_item item = {.index = subscription->index,
@@ -83,7 +70,9 @@ static bool deliver(struct decree_log_subscription *subscription, struct log_com
                                    .request_id = command->request_id,
                                    .value_count = command->value_count};
 
-    while (!make_room(subscription, command->value_count)) { /* no item may be skipped */
+    /* No item may be skipped. */
+    while (!ARRAY_RESERVE(subscription->values, subscription->value_capacity, command->value_count,
+                          1)) {
         if (is_ending(subscription))
             return false;
         uv_sleep(NO_MEMORY_MS);

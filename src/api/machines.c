@@ -1,10 +1,310 @@
 /* SPDX-License-Identifier: MIT */
-/* machines.c -- from the first byte to the machine. */
+/* machines.c -- from the first byte to the machine, and one state made of several. */
 #include "machines.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
-#include "machines_state.h"
+#include "state_stream.h"
+
+#define MAGIC "DMCH"
+#define VERSION 1u
+#define PORTION_BYTES_MAX (256u * 1024)
+
+static bool has_machine(const struct machines *machines, unsigned byte)
+{
+    return machines->by_byte[byte].apply != NULL;
+}
+
+/* ---- saving ---- */
+
+struct machines_save {
+    void *parts[256];
+    struct state_writer state;
+    unsigned byte; /* of the machine that is being saved; 256: none is left */
+    bool named;    /* its byte is written */
+    bool done;
+    uint8_t portion[PORTION_BYTES_MAX];
+};
+
+static void machines_save_end(void *context, void *save)
+{
+    const struct machines *machines = context;
+    struct machines_save *saving = save;
+
+    for (unsigned byte = 0; byte < 256; byte++)
+        if (saving->parts[byte] != NULL)
+            machines->by_byte[byte].save_end(machines->by_byte[byte].context, saving->parts[byte]);
+    free(saving);
+}
+
+static void *machines_save_begin(void *context)
+{
+    struct machines *machines = context;
+    struct machines_save *save;
+    struct writer head;
+
+    if (machines->unknown > 0)
+        return NULL; /* what these commands do is not in any state here */
+    save = calloc(1, sizeof(*save));
+    if (save == NULL)
+        return NULL;
+    for (unsigned byte = 0; byte < 256; byte++) {
+        const struct decree_machine *machine = &machines->by_byte[byte];
+
+        if (machine->apply == NULL)
+            continue;
+        save->parts[byte] = machine->save_begin(machine->context);
+        if (save->parts[byte] == NULL) {
+            machines_save_end(machines, save);
+            return NULL;
+        }
+    }
+    head = state_head(&save->state);
+    write_bytes(&head, MAGIC, 4);
+    write_u8(&head, VERSION);
+    state_add(&save->state, &head, NULL, 0);
+    return save;
+}
+
+static uint64_t machines_save_size(void *context)
+{
+    const struct machines *machines = context;
+    uint64_t sum = 0;
+
+    for (unsigned byte = 0; byte < 256; byte++) {
+        const struct decree_machine *machine = &machines->by_byte[byte];
+        uint64_t size = machine->save_size != NULL ? machine->save_size(machine->context) : 0;
+
+        if (machine->apply != NULL && size == 0)
+            return 0;
+        sum += size;
+    }
+    return sum;
+}
+
+static void add_byte(struct machines_save *save, unsigned byte)
+{
+    struct writer head = state_head(&save->state);
+
+    write_u8(&head, (uint8_t)byte);
+    state_add(&save->state, &head, NULL, 0);
+}
+
+static void add_portion(struct machines_save *save, size_t size)
+{
+    struct writer head = state_head(&save->state);
+
+    write_u32(&head, (uint32_t)size);
+    state_add(&save->state, &head, save->portion, size);
+}
+
+/* Asks the machine for its next portion. */
+static int save_portion(struct machines *machines, struct machines_save *save, size_t size)
+{
+    const struct decree_machine *machine = &machines->by_byte[save->byte];
+    size_t count = 0;
+    int result = machine->save_next(machine->context, save->parts[save->byte], save->portion,
+                                    size < PORTION_BYTES_MAX ? size : PORTION_BYTES_MAX, &count);
+
+    if (result < 0)
+        return result;
+    if (count > 0)
+        add_portion(save, count);
+    if (result == 0) {
+        machine->save_end(machine->context, save->parts[save->byte]);
+        save->parts[save->byte] = NULL;
+    }
+    return 0;
+}
+
+/* Adds the next element. ret_asked: a machine has worked, which may have taken its time. */
+static int save_element(struct machines *machines, struct machines_save *save, size_t size,
+                        bool *ret_asked)
+{
+    while (save->byte < 256 && !has_machine(machines, save->byte))
+        save->byte++;
+    if (save->byte == 256) {
+        add_byte(save, 0);
+        save->byte++;
+    } else if (save->byte > 256) {
+        save->done = true;
+        state_add_sum(&save->state);
+    } else if (!save->named) {
+        add_byte(save, save->byte);
+        save->named = true;
+    } else if (save->parts[save->byte] != NULL) {
+        *ret_asked = true;
+        return save_portion(machines, save, size);
+    } else {
+        add_portion(save, 0);
+        save->named = false;
+        save->byte++;
+    }
+    return 0;
+}
+
+static int machines_save_next(void *context, void *save, uint8_t *data, size_t size,
+                              size_t *ret_size)
+{
+    struct machines_save *saving = save;
+    struct writer output;
+    bool asked = false;
+    int error = 0;
+
+    writer_init(&output, data, size);
+    while (error == 0 && state_write(&saving->state, &output)) {
+        if (saving->done || asked)
+            break;
+        error = save_element(context, saving, size, &asked);
+    }
+    *ret_size = (size_t)(output.at - data);
+    if (error != 0)
+        return error;
+    return saving->done && state_write(&saving->state, &output) ? 0 : 1;
+}
+
+/* ---- loading ---- */
+
+enum load_phase { LOAD_HEAD = 1, LOAD_BYTE, LOAD_PORTION, LOAD_SUM, LOAD_DONE };
+
+struct machines_load {
+    struct machines *machines;
+    void *parts[256];
+    struct state_reader state;
+    enum load_phase phase;
+    unsigned byte;
+    int error; /* after which nothing more is taken */
+};
+
+static void *machines_load_begin(void *context)
+{
+    struct machines_load *load = calloc(1, sizeof(*load));
+
+    if (load == NULL)
+        return NULL;
+    load->machines = context;
+    load->phase = LOAD_HEAD;
+    return load;
+}
+
+static int load_head(struct machines_load *load, struct reader *input)
+{
+    const uint8_t *head = input->at;
+
+    if (reader_left(input) < 5)
+        return STATE_MORE;
+    if (memcmp(read_bytes(input, 4), MAGIC, 4) != 0)
+        return DECREE_CORRUPT;
+    if (read_u8(input) != VERSION)
+        return DECREE_VERSION;
+    state_sum(&load->state, head, 5);
+    load->phase = LOAD_BYTE;
+    return 0;
+}
+
+static int load_byte(struct machines_load *load, struct reader *input)
+{
+    const uint8_t *head = input->at;
+    unsigned byte = read_u8(input);
+    const struct decree_machine *machine = &load->machines->by_byte[byte];
+
+    state_sum(&load->state, head, 1);
+    if (byte == 0) {
+        load->phase = LOAD_SUM;
+        return 0;
+    }
+    if (machine->apply == NULL)
+        return DECREE_VERSION;
+    if (byte <= load->byte)
+        return DECREE_CORRUPT;
+    load->byte = byte;
+    load->phase = LOAD_PORTION;
+    load->parts[byte] = machine->load_begin(machine->context);
+    return load->parts[byte] == NULL ? DECREE_NOMEM : 0;
+}
+
+static int load_portion(struct machines_load *load, struct reader *input)
+{
+    const struct decree_machine *machine = &load->machines->by_byte[load->byte];
+    const uint8_t *head = input->at, *portion;
+    uint32_t size;
+
+    if (reader_left(input) < 4)
+        return STATE_MORE;
+    size = read_u32(input);
+    if (size > PORTION_BYTES_MAX)
+        return DECREE_CORRUPT;
+    if (reader_left(input) < size) {
+        load->state.wanted = 4 + (size_t)size;
+        return STATE_MORE;
+    }
+    portion = read_bytes(input, size);
+    state_sum(&load->state, head, 4);
+    state_sum(&load->state, portion, size);
+    if (size == 0) {
+        load->phase = LOAD_BYTE;
+        return 0;
+    }
+    return machine->load_next(machine->context, load->parts[load->byte], portion, size);
+}
+
+static int load_element(void *context, struct reader *input)
+{
+    struct machines_load *load = context;
+    int error;
+
+    switch (load->phase) {
+    case LOAD_HEAD:
+        return load_head(load, input);
+    case LOAD_BYTE:
+        return load_byte(load, input);
+    case LOAD_PORTION:
+        return load_portion(load, input);
+    case LOAD_SUM:
+        error = state_take_sum(&load->state, input);
+        if (error == 0)
+            load->phase = LOAD_DONE;
+        return error;
+    case LOAD_DONE:
+        break;
+    }
+    return DECREE_CORRUPT;
+}
+
+static int machines_load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    struct machines_load *loading = load;
+
+    assert(context == loading->machines);
+    if (loading->error == 0)
+        loading->error = state_read(&loading->state, data, size, load_element, loading);
+    return loading->error;
+}
+
+static int machines_load_end(void *context, void *load, bool accept)
+{
+    struct machines *machines = context;
+    struct machines_load *loading = load;
+    bool complete = loading->error == 0 && loading->phase == LOAD_DONE;
+    int error = accept && !complete ? DECREE_CORRUPT : 0;
+
+    for (unsigned byte = 0; byte < 256; byte++) {
+        const struct decree_machine *machine = &machines->by_byte[byte];
+        int result;
+
+        if (loading->parts[byte] == NULL)
+            continue;
+        result = machine->load_end(machine->context, loading->parts[byte], accept && error == 0);
+        if (error == 0)
+            error = result;
+    }
+    state_reader_release(&loading->state);
+    free(loading);
+    return error;
+}
+
+/* ---- commands ---- */
 
 void machines_init(struct machines *machines)
 {

@@ -1,5 +1,5 @@
 base_lib = static_library('base',
-  'ballot.c', 'checksum.c', 'quick_checksum.c', 'error.c', 'logger.c', 'refusal_log.c', 'membership.c', 'sentence.c', 'state_stream.c', 'text_decoder.c', 'value.c',
+  'array.c', 'ballot.c', 'checksum.c', 'quick_checksum.c', 'error.c', 'logger.c', 'refusal_log.c', 'membership.c', 'sentence.c', 'state_stream.c', 'text_decoder.c', 'value.c',
   'base64.c', 'deadline_wheel.c', 'tasks.c', 'version.c',
   include_directories: [public_inc, include_directories('.')],
   dependencies: xxhash_dep.partial_dependency(compile_args: true, includes: true), kwargs: library_rules)

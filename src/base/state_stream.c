@@ -2,13 +2,9 @@
 /* state_stream.c -- elements in portions; state_stream.h defines the bytes. */
 #include "state_stream.h"
 
-#include <stdlib.h>
-
 #include <decree/error.h>
 
 #include "checksum.h"
-
-#define ROOM_FIRST 4096u
 
 /* ---- writing ---- */
 
@@ -70,35 +66,18 @@ bool state_write(struct state_writer *state, struct writer *output)
 
 /* ---- reading ---- */
 
-static int append_bytes(struct state_reader *state, const uint8_t *data, size_t size)
-{
-    size_t room = state->room == 0 ? ROOM_FIRST : state->room;
-    uint8_t *bytes = state->bytes;
-
-    while (room - state->size < size)
-        room *= 2;
-    if (room > state->room) {
-        bytes = realloc(bytes, room);
-        if (bytes == NULL)
-            return DECREE_NOMEM;
-    }
-    state->bytes = bytes;
-    state->room = room;
-    if (size > 0)
-        memcpy(bytes + state->size, data, size);
-    state->size += size;
-    return 0;
-}
-
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context)
 {
     struct reader input;
-    int error = append_bytes(state, data, size);
+    int error = 0;
 
-    if (error != 0 || state->size < state->wanted)
-        return error;
-    reader_init(&input, state->bytes, state->size);
+    byte_buffer_append(&state->bytes, data, size);
+    if (state->bytes.failed)
+        return DECREE_NOMEM;
+    if (state->bytes.size < state->wanted)
+        return 0;
+    reader_init(&input, state->bytes.data, state->bytes.size);
     while (error == 0 && reader_left(&input) > 0) {
         struct reader element = input;
 
@@ -107,8 +86,8 @@ int state_read(struct state_reader *state, const uint8_t *data, size_t size, sta
         if (error == 0)
             input = element;
     }
-    state->size = reader_left(&input);
-    memmove(state->bytes, input.at, state->size);
+    state->bytes.size = reader_left(&input);
+    memmove(state->bytes.data, input.at, state->bytes.size);
     return error == STATE_MORE ? 0 : error;
 }
 
@@ -130,13 +109,8 @@ int state_take_sum(struct state_reader *state, struct reader *input)
     return read_u64(input) == state->sum ? 0 : DECREE_CORRUPT;
 }
 
-bool state_is_empty(const struct state_reader *state)
-{
-    return state->size == 0;
-}
-
 void state_reader_release(struct state_reader *state)
 {
-    free(state->bytes);
+    byte_buffer_release(&state->bytes);
     *state = (struct state_reader){0};
 }

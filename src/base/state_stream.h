@@ -13,6 +13,7 @@
 #ifndef DECREE_BASE_STATE_STREAM_H
 #define DECREE_BASE_STATE_STREAM_H
 
+#include "byte_buffer.h"
 #include "bytes.h"
 
 #define STATE_HEAD_BYTES_MAX 64u
@@ -43,10 +44,9 @@ bool state_write(struct state_writer *state, struct writer *output);
 
 /* ---- reading ---- */
 
-struct state_reader { /* initialise it with zeros */
-    uint8_t *bytes;   /* not yet taken */
-    size_t size, room;
-    size_t wanted; /* bytes that the next element needs, if known */
+struct state_reader {         /* initialise it with zeros */
+    struct byte_buffer bytes; /* not yet taken */
+    size_t wanted;            /* bytes that the next element needs, if known */
     uint64_t sum;
 };
 
@@ -69,9 +69,6 @@ void state_sum(struct state_reader *state, const uint8_t *data, size_t size);
 
 /* For take: reads the sum. Returns 0, STATE_MORE, or CORRUPT if it is wrong. */
 int state_take_sum(struct state_reader *state, struct reader *input);
-
-/* Returns true if all bytes were taken. */
-bool state_is_empty(const struct state_reader *state);
 
 void state_reader_release(struct state_reader *state);
 

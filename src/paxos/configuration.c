@@ -3,18 +3,14 @@
 #include "configuration.h"
 
 #include <assert.h>
+
 #include <decree/error.h>
-#include <stdlib.h>
 
 #include "reads.h"
+#include "value.h"
 
 #define VERSION 1u
 #define HEADER_BYTES 28u
-
-static void configuration_free(struct decree_value *value)
-{
-    free(value);
-}
 
 size_t configuration_size(const struct decree_members *members)
 {
@@ -37,18 +33,14 @@ void configuration_write(const struct decree_members *members, struct writer *wr
 struct decree_value *decree_members_encode(const struct decree_members *members)
 {
     size_t size = configuration_size(members);
-    struct decree_value *value = malloc(sizeof(*value) + size);
+    struct decree_value *value = value_new(size);
     struct writer writer;
 
     if (value == NULL)
         return NULL;
-    writer_init(&writer, (uint8_t *)(value + 1), size);
+    writer_init(&writer, value_room(value), size);
     configuration_write(members, &writer);
     assert(!writer.failed && writer.at == writer.end);
-    *value = (struct decree_value){.refs = 1,
-                                   .size = (uint32_t)size,
-                                   .data = (const uint8_t *)(value + 1),
-                                   .release = configuration_free};
     return value;
 }
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "ballot.h"
 #include "configuration.h"
 
@@ -114,11 +115,6 @@ void log_trim(struct log *log, uint64_t bytes_max)
         log_forget_first(log);
 }
 
-static decree_slot log_later(decree_slot a, decree_slot b)
-{
-    return a > b ? a : b;
-}
-
 void log_load(struct log *log, decree_slot slot)
 {
     assert(slot > log->delivered);
@@ -132,10 +128,10 @@ void log_load(struct log *log, decree_slot slot)
         log->end = 0;
     log->kept_bytes = 0; /* of delivered slots, and none is left */
     log->delivered = slot;
-    log->decided = log_later(log->decided, slot);
-    log->recorded = log_later(log->recorded, slot);
-    log->settled = log_later(log->settled, slot);
-    log->last = log_later(log->last, slot);
+    log->decided = max_u64(log->decided, slot);
+    log->recorded = max_u64(log->recorded, slot);
+    log->settled = max_u64(log->settled, slot);
+    log->last = max_u64(log->last, slot);
 }
 
 decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, uint64_t bytes_max)

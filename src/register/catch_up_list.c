@@ -2,6 +2,7 @@
 /* catch_up_list.c -- the table of peers, and this node as a source of lists; see catch_up.h. */
 #include <assert.h>
 
+#include "arithmetic.h"
 #include "ballot.h"
 #include "registers_core.h"
 
@@ -270,9 +271,8 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
         list_make(registers, out);
     if (out->list == NULL || out->due_ns > registers->now_ns)
         return NULL;
-    out->due_ns = registers->now_ns + (registers->retry_after_ns << out->sendings);
-    if (out->sendings < INTERVAL_DOUBLINGS)
-        out->sendings++;
+    out->due_ns = registers->now_ns +
+                  backoff_next_ns(registers->retry_after_ns, &out->sendings, INTERVAL_DOUBLINGS);
     return decree_value_ref(out->list);
 }
 

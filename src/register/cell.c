@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "ballot.h"
 
 /* About the memory beside keys and values. The numbers are the same on all platforms, because they decide
@@ -127,9 +128,6 @@ const struct cell_version *cell_below(const struct cell *cell, uint64_t version)
 /* Room for one more behind the last. The front is given back when half of the room is unused. */
 static bool cell_make_room(struct cell *cell)
 {
-    struct cell_version *versions;
-    uint32_t room = cell->room == 0 ? 1 : 2 * cell->room;
-
     if (cell->start + cell->count < cell->room)
         return true;
     if (cell->start > cell->count) {
@@ -138,12 +136,7 @@ static bool cell_make_room(struct cell *cell)
         cell->start = 0;
         return true;
     }
-    versions = realloc(cell->versions, room * sizeof(*versions));
-    if (versions == NULL)
-        return false;
-    cell->versions = versions;
-    cell->room = room;
-    return true;
+    return ARRAY_RESERVE(cell->versions, cell->room, cell->start + cell->count + 1, 1);
 }
 
 struct cell_version *cell_make(struct cell *cell, uint64_t version)

@@ -5,6 +5,7 @@
  */
 #include <assert.h>
 
+#include "arithmetic.h"
 #include "floor.h"
 #include "registers_core.h"
 
@@ -43,9 +44,8 @@ static void pull_send(struct decree_registers *registers, struct copy *copy, uin
         pull->number = registers_new_number(registers);
     message.number = pull->number;
     copy_stream_send(&registers->outbox, &message);
-    pull->due_ns = registers->now_ns + (registers->retry_after_ns << pull->sendings);
-    if (pull->sendings < INTERVAL_DOUBLINGS)
-        pull->sendings++;
+    pull->due_ns = registers->now_ns +
+                   backoff_next_ns(registers->retry_after_ns, &pull->sendings, INTERVAL_DOUBLINGS);
 }
 
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy)

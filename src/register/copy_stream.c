@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "array.h"
 #include "bytes.h"
 #include "registers_core.h"
 
@@ -24,15 +25,8 @@ bool copy_stream_put_bytes(struct copy_stream *stream, const uint8_t *data, size
     if (stream->start > 0)
         memmove(stream->data, stream->data + stream->start, stream->size);
     stream->start = 0;
-    if (stream->size + size > stream->room) {
-        size_t room = 2 * (stream->size + size);
-        uint8_t *larger = realloc(stream->data, room);
-
-        if (larger == NULL)
-            return false;
-        stream->data = larger;
-        stream->room = room;
-    }
+    if (!ARRAY_RESERVE(stream->data, stream->room, stream->size + size, 1))
+        return false;
     memcpy(stream->data + stream->size, data, size);
     stream->size += size;
     return true;

@@ -14,8 +14,8 @@
  * its first one.
  */
 #include <assert.h>
-#include <stdlib.h>
 
+#include "array.h"
 #include "operation.h"
 
 /* --- get --- */
@@ -78,20 +78,12 @@ static uint32_t history_limit(const struct operation *operation)
 /* Returns false if there is no room for the version, so that the history ends before it. */
 static bool history_add(struct operation *operation, uint64_t version, struct decree_value *value)
 {
-    uint32_t room = operation->found_room == 0 ? 16 : 2 * operation->found_room;
-
     if (operation->found_count == history_limit(operation) ||
         (operation->found_count > 0 &&
          operation->found_bytes + value->size > DECREE_REGISTER_HISTORY_BYTES_MAX))
         return false;
-    if (operation->found_count == operation->found_room) {
-        struct decree_register_version *found = realloc(operation->found, room * sizeof(*found));
-
-        if (found == NULL)
-            return false;
-        operation->found = found;
-        operation->found_room = room;
-    }
+    if (!ARRAY_RESERVE(operation->found, operation->found_room, operation->found_count + 1, 16))
+        return false;
     operation->found[operation->found_count++] = (struct decree_register_version){
         .version = version, .value = decree_value_ref(value)};
     operation->found_bytes += value->size;

@@ -6,29 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
+
 /* The most that one unit of work adds: an outcome sent to all members, and two new rounds. */
+#define ROOM_MIN 16u
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
 #define UNIT_QUEUED 8u
 #define UNIT_RECORDS 4u
-
-/* array_of: the address of the pointer to the array. */
-static bool register_outbox_grow(void *array_of, uint32_t *room, uint32_t wanted, size_t size)
-{
-    uint32_t larger = *room < 16 ? 16 : *room;
-    void *memory;
-
-    if (wanted <= *room)
-        return true;
-    while (larger < wanted)
-        larger *= 2;
-    memcpy(&memory, array_of, sizeof(memory));
-    memory = realloc(memory, larger * size);
-    if (memory == NULL)
-        return false;
-    memcpy(array_of, &memory, sizeof(memory));
-    *room = larger;
-    return true;
-}
 
 /* --- queues --- */
 
@@ -39,8 +23,7 @@ static bool message_queue_reserve(struct message_queue *queue, uint32_t more)
         memmove(queue->items, queue->items + queue->first, queue->count * sizeof(*queue->items));
         queue->first = 0;
     }
-    return register_outbox_grow(&queue->items, &queue->room, queue->first + queue->count + more,
-                                sizeof(*queue->items));
+    return ARRAY_RESERVE(queue->items, queue->room, queue->first + queue->count + more, ROOM_MIN);
 }
 
 static void message_queue_put(struct message_queue *queue, const struct queued_message *queued)
@@ -125,13 +108,10 @@ bool register_outbox_reserve_versions(struct register_outbox *outbox, uint32_t c
 {
     uint32_t messages = outbox->message_count + UNIT_MESSAGES + count * outbox->members.count;
 
-    return register_outbox_grow(&outbox->records, &outbox->record_room,
-                                outbox->record_count + UNIT_RECORDS + count,
-                                sizeof(*outbox->records)) &&
-           register_outbox_grow(&outbox->messages, &outbox->message_room, messages,
-                                sizeof(*outbox->messages)) &&
-           register_outbox_grow(&outbox->names, &outbox->name_room, messages,
-                                sizeof(struct decree_value *)) &&
+    return ARRAY_RESERVE(outbox->records, outbox->record_room,
+                         outbox->record_count + UNIT_RECORDS + count, ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->messages, outbox->message_room, messages, ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->names, outbox->name_room, messages, ROOM_MIN) &&
            message_queue_reserve(&outbox->to_acceptor, UNIT_QUEUED + count) &&
            message_queue_reserve(&outbox->held, UNIT_QUEUED) &&
            message_queue_reserve(&outbox->to_proposer, UNIT_QUEUED);
@@ -144,10 +124,8 @@ bool register_outbox_reserve(struct register_outbox *outbox)
 
 bool register_outbox_reserve_answers(struct register_outbox *outbox, uint32_t count)
 {
-    return register_outbox_grow(&outbox->answers, &outbox->answer_room, count,
-                                sizeof(*outbox->answers)) &&
-           register_outbox_grow(&outbox->answer_values, &outbox->answer_value_room, count,
-                                sizeof(*outbox->answer_values));
+    return ARRAY_RESERVE(outbox->answers, outbox->answer_room, count, ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->answer_values, outbox->answer_value_room, count, ROOM_MIN);
 }
 
 bool register_outbox_has_room(const struct register_outbox *outbox)

@@ -3,9 +3,9 @@
 #include "register_record.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "bytes.h"
+#include "value.h"
 
 /* kind, size of the key, version, ballot, mark */
 #define FIELDS_BYTES_MAX (1u + 8u * VARINT_BYTES_MAX)
@@ -50,27 +50,18 @@ static void register_record_write_fields(struct writer *writer,
     write_bytes(writer, record->value, record->value_size);
 }
 
-static void register_record_free(struct decree_value *value)
-{
-    free(value);
-}
-
 struct decree_value *register_record_encode(const struct register_record *record)
 {
     size_t room = FIELDS_BYTES_MAX + record->key.size + record->value_size;
-    struct decree_value *value = malloc(sizeof(*value) + room);
-    uint8_t *data = (uint8_t *)(value + 1);
+    struct decree_value *value = value_new(room);
     struct writer writer;
 
     if (value == NULL)
         return NULL;
-    writer_init(&writer, data, room);
+    writer_init(&writer, value_room(value), room);
     register_record_write_fields(&writer, record);
     assert(!writer.failed);
-    *value = (struct decree_value){.refs = 1,
-                                   .size = (uint32_t)(writer.at - data),
-                                   .data = data,
-                                   .release = register_record_free};
+    value->size = (uint32_t)(writer.at - value->data);
     return value;
 }
 

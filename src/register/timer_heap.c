@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "array.h"
+
 void timer_heap_release(struct timer_heap *heap)
 {
     free(heap->nodes);
@@ -13,19 +15,7 @@ void timer_heap_release(struct timer_heap *heap)
 
 bool timer_heap_reserve(struct timer_heap *heap, uint32_t count)
 {
-    uint32_t room = heap->room < 16 ? 16 : heap->room;
-    struct timer_node **nodes;
-
-    if (count <= heap->room)
-        return true;
-    while (room < count)
-        room *= 2;
-    nodes = realloc(heap->nodes, room * sizeof(struct timer_node *));
-    if (nodes == NULL)
-        return false;
-    heap->nodes = nodes;
-    heap->room = room;
-    return true;
+    return ARRAY_RESERVE(heap->nodes, heap->room, count, 16);
 }
 
 static bool timer_is_before(const struct timer_node *a, const struct timer_node *b)

@@ -18,7 +18,6 @@
 #include "sim_wire.h"
 #include "world.h"
 
-#define KNOB_NAME_MAX 32u
 #define KNOB_VALUE_MAX 1e18 /* sums of a few values fit into 64 bits */
 #define MS SIM_MILLISECOND
 #define ETCD_VALUE_BYTES_MIN 1024u /* for the largest txn of the clients */

@@ -2,8 +2,6 @@
 /* sim_run.c -- the phases of a run. */
 #include "sim_run.h"
 
-#include "register_convergence.h"
-
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@ test('node_members', executable('test_node_members', 'test_node_members.c', 'mem
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180, priority: 1)
 # The real log and broadcast, but a node of the test's own.
 test('machine_states', executable('test_machine_states', 'test_machine_states.c', '../../src/api/broadcast.c',
-    '../../src/api/log.c', '../../src/api/log_board.c', '../../src/api/log_board_state.c', '../../src/api/log_subscription.c',
-    '../../src/api/machines.c', '../../src/api/machines_state.c', include_directories: '../../src/api',
+    '../../src/api/log.c', '../../src/api/log_board.c', '../../src/api/log_subscription.c',
+    '../../src/api/machines.c', include_directories: '../../src/api',
     dependencies: [broadcast_dep, log_dep, uv_dep, thread_dep, cmocka_dep]),
   suite: ['api', 'threads'], timeout: 60)
 test('node_failures', executable('test_node_failures', 'test_failures.c', dependencies: [node_dep, cmocka_dep],

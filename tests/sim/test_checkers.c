@@ -8,12 +8,8 @@
 
 #include <cmocka.h>
 
-#include "check_agreement.h"
-#include "check_apply_order.h"
-#include "check_ballots.h"
 #include "check_configurations.h"
-#include "check_durability.h"
-#include "check_exactly_once.h"
+#include "check_log.h"
 #include "sim_machine.h"
 
 static struct decree_command command(decree_node_id origin, uint64_t sequence)

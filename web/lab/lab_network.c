@@ -2,22 +2,13 @@
 /* lab_network.c -- reports messages and links, and performs the player's actions on them. */
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "lab_state.h"
 
 #define LINK_GAP_NS (200 * SIM_MICROSECOND) /* between two arrivals over a calm link */
 #define DELIVERY_NS (500 * SIM_MICROSECOND)
 #define DELIVERY_GAP_NS (10 * SIM_MICROSECOND)
 #define FLIGHTS_MAX 2048u /* a calm run ends when more messages are under way */
-
-static uint64_t later_of(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns > b_ns ? a_ns : b_ns;
-}
-
-static uint64_t earlier_of(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
-}
 
 /* --- messages as events --- */
 
@@ -81,7 +72,7 @@ static uint64_t flight_calm_due_ns(struct lab *lab, const struct packet_flight *
         return NETWORK_NEVER;
     if (flight->copy_of != 0)
         return flight->due_ns;
-    link->last_due_ns = later_of(flight->due_ns, link->last_due_ns + LINK_GAP_NS);
+    link->last_due_ns = max_u64(flight->due_ns, link->last_due_ns + LINK_GAP_NS);
     return link->last_due_ns;
 }
 
@@ -206,10 +197,9 @@ static void flight_schedule(struct lab *lab, struct packet_flight *flight, uint6
 /* Messages arrive one by one, in the order in which the player delivers them. */
 static uint64_t next_delivery_ns(struct lab_pass *pass)
 {
-    uint64_t due_ns = later_of(pass->now_ns + DELIVERY_NS,
-                               pass->last_delivery_ns + DELIVERY_GAP_NS);
+    uint64_t due_ns = max_u64(pass->now_ns + DELIVERY_NS, pass->last_delivery_ns + DELIVERY_GAP_NS);
 
-    pass->last_delivery_ns = earlier_of(due_ns, pass->now_ns + SIM_MILLISECOND);
+    pass->last_delivery_ns = min_u64(due_ns, pass->now_ns + SIM_MILLISECOND);
     return pass->last_delivery_ns;
 }
 
@@ -221,7 +211,7 @@ static uint64_t copy_due_ns(const struct lab_pass *pass, const struct packet_fli
 
     if (flight->due_ns == NETWORK_NEVER)
         return NETWORK_NEVER;
-    return later_of(pass->now_ns + LAB_DELAY_NS, flight->due_ns + LAB_DELAY_SPREAD_NS) + jitter_ns;
+    return max_u64(pass->now_ns + LAB_DELAY_NS, flight->due_ns + LAB_DELAY_SPREAD_NS) + jitter_ns;
 }
 
 const char *lab_network_act(struct lab *lab, const struct lab_action *action)
@@ -236,7 +226,7 @@ const char *lab_network_act(struct lab *lab, const struct lab_action *action)
     case LAB_MEND:
         return link_act(pass->network, action);
     case LAB_DELIVER:
-        flight_schedule(lab, flight, earlier_of(flight->due_ns, next_delivery_ns(pass)));
+        flight_schedule(lab, flight, min_u64(flight->due_ns, next_delivery_ns(pass)));
         break;
     case LAB_HOLD:
         flight_schedule(lab, flight, NETWORK_NEVER);

@@ -3,31 +3,21 @@
 #include "kv_propose.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "kept_call.h"
 #include "memory_budget.h"
 #include "rights.h"
-
-static void free_value(struct decree_value *value)
-{
-    free(value);
-}
+#include "value.h"
 
 /* Value and bytes in one piece of memory. */
 struct decree_value *command_value(const struct command *command)
 {
     size_t size = command_size(command);
-    struct decree_value *value = malloc(sizeof(*value) + size);
-    uint8_t *data;
+    struct decree_value *value = value_new(size);
 
     assert(size <= COMMAND_BYTES_MAX);
-    if (value == NULL)
-        return NULL;
-    data = (uint8_t *)(value + 1);
-    command_encode(command, data, size);
-    *value = (struct decree_value){
-        .refs = 1, .size = (uint32_t)size, .data = data, .release = free_value};
+    if (value != NULL)
+        command_encode(command, value_room(value), size);
     return value;
 }
 

@@ -68,7 +68,6 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .leader_changes = host->leader_changes,
                                          .status = host->status,
                                          .turn_ns = host->turn_ns,
-                                         .repairing = host->repair[0] != '\0',
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
     ret_metrics->comparison = host_comparison(host);

@@ -28,7 +28,6 @@ struct host_metrics {
     uint64_t registers_lost;
     struct histogram turn_ns; /* durations of turns that did something */
     bool receiving;           /* a checkpoint from a peer */
-    bool repairing;           /* it has lost records, and does not vote */
     bool has_journal;         /* else journal is not set */
     struct journal_metrics journal;
     uint32_t member_count;

@@ -8,7 +8,7 @@
 
 #include "host_inside.h"
 #include "roster_fetch.h"
-#include "spilled_value.h"
+#include "spill_heap.h"
 
 #define MS_NS UINT64_C(1000000)
 #define REPORT_EVERY_NS UINT64_C(1000000000)

@@ -4,7 +4,6 @@
 #include "slab_files.h"
 
 #include <assert.h>
-#include <decree/paxos.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -14,6 +13,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <decree/paxos.h>
+
+#include "array.h"
 #include "thread_util.h"
 #include "unnamed_file.h"
 
@@ -61,15 +63,8 @@ struct slab_files {
 
 static bool piece_list_add(struct piece_list *list, struct piece piece)
 {
-    if (list->count == list->capacity) {
-        size_t capacity = list->capacity == 0 ? 64 : 2 * list->capacity;
-        struct piece *items = realloc(list->items, capacity * sizeof(*items));
-
-        if (items == NULL)
-            return false;
-        list->items = items;
-        list->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1, 64))
+        return false;
     list->items[list->count++] = piece;
     return true;
 }

@@ -16,6 +16,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "array.h"
 #include "linked_list.h"
 #include "unnamed_file.h"
 
@@ -85,26 +86,12 @@ static uint8_t *spill_map(const struct spill_heap *heap, size_t size)
     return bytes == MAP_FAILED ? NULL : bytes;
 }
 
-static bool spill_reserve_place(struct spill_heap *heap)
-{
-    size_t capacity = heap->file_capacity == 0 ? 64 : 2 * heap->file_capacity;
-    struct spill_file **files;
-
-    if (heap->file_count < heap->file_capacity)
-        return true;
-    files = realloc(heap->files, capacity * sizeof(struct spill_file *));
-    if (files == NULL)
-        return false;
-    heap->files = files;
-    heap->file_capacity = capacity;
-    return true;
-}
-
 static struct spill_file *spill_add_file(struct spill_heap *heap, uint32_t size_class,
                                          size_t block_bytes)
 {
     size_t size = size_class < CLASSES ? SHARED_FILE_BYTES : block_bytes, at;
-    struct spill_file *file = spill_reserve_place(heap) ? malloc(sizeof(*file)) : NULL;
+    bool has_place = ARRAY_RESERVE(heap->files, heap->file_capacity, heap->file_count + 1, 64);
+    struct spill_file *file = has_place ? malloc(sizeof(*file)) : NULL;
     uint8_t *bytes = file != NULL ? spill_map(heap, size) : NULL;
 
     if (bytes == NULL) {
@@ -313,4 +300,35 @@ uint64_t spill_heap_memory_bytes(const struct spill_heap *heap)
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap)
 {
     return heap->file_bytes;
+}
+
+/* ---- values in files ---- */
+
+struct spilled_value {
+    struct decree_value value; /* first */
+    struct spill_heap *heap;
+    uint8_t bytes[];
+};
+
+static void spilled_value_release(struct decree_value *value)
+{
+    struct spilled_value *spilled = (struct spilled_value *)value;
+
+    assert(value->data == spilled->bytes);
+    (void)spill_heap_resize(spilled->heap, spilled, 0);
+}
+
+struct decree_value *spilled_value(struct spill_heap *heap, struct decree_value *value)
+{
+    struct spilled_value *spilled = heap != NULL && value != NULL && value->size > 0
+                                        ? spill_heap_in_file(heap, sizeof(*spilled) + value->size)
+                                        : NULL;
+
+    if (spilled == NULL)
+        return decree_value_ref(value);
+    spilled->value = (struct decree_value){
+        .refs = 1, .size = value->size, .data = spilled->bytes, .release = spilled_value_release};
+    spilled->heap = heap;
+    memcpy(spilled->bytes, value->data, value->size);
+    return &spilled->value;
 }

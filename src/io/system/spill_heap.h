@@ -14,6 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <decree/paxos.h>
+
 struct spill_heap;
 
 enum spill_last_resort { SPILL_TAKES_MEMORY = 1, SPILL_FAILS }; /* if no file can be made */
@@ -31,5 +33,9 @@ void *spill_heap_in_file(struct spill_heap *heap, size_t size);
 
 uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
+
+/* For values that are kept for long and seldom read. Returns a reference to a copy in a file, or to the value itself
+ * if there is no heap or no file can be made. value may be NULL. The heap must outlive the copy. */
+struct decree_value *spilled_value(struct spill_heap *heap, struct decree_value *value);
 
 #endif

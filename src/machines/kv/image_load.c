@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "array.h"
 #include "image_load_inside.h"
 
 #define CONTENTS_MAX (COMMAND_BYTES_MAX + IMAGE_RECORDS_BYTES) /* a separator may be a large key */
@@ -211,17 +212,8 @@ static uint8_t *contents_room(struct image_loader *loader, size_t coming)
                                          records->size);
         return records->bytes + records->filled + loader->filled;
     }
-    if (needed > loader->capacity) {
-        size_t capacity = 2 * loader->capacity > needed ? 2 * loader->capacity : needed;
-        uint8_t *contents;
-
-        capacity = capacity > ROOM_MIN ? capacity : ROOM_MIN;
-        contents = realloc(loader->contents, capacity);
-        if (contents == NULL)
-            return NULL;
-        loader->contents = contents;
-        loader->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(loader->contents, loader->capacity, needed, ROOM_MIN))
+        return NULL;
     return loader->contents + loader->filled;
 }
 

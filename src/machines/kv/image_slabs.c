@@ -13,6 +13,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "array.h"
 #include "key_index.h"
 
 #define WALK_NS 40u        /* to a record in a slab */
@@ -80,15 +81,8 @@ bool image_slabs_leave_out(struct image_slabs *slabs, uint64_t position)
     struct image_slab *slab = &slabs->all[position >> 32];
 
     assert(position >> 32 < slabs->count && !slab->is_measured);
-    if (slab->obsolete_count == slab->obsolete_capacity) {
-        uint32_t capacity = slab->obsolete_capacity == 0 ? 4 : 2 * slab->obsolete_capacity;
-        uint32_t *obsolete = realloc(slab->obsolete, capacity * sizeof(*obsolete));
-
-        if (obsolete == NULL)
-            return false;
-        slab->obsolete = obsolete;
-        slab->obsolete_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(slab->obsolete, slab->obsolete_capacity, slab->obsolete_count + 1, 4))
+        return false;
     slab->obsolete[slab->obsolete_count++] = (uint32_t)position;
     return true;
 }
@@ -114,14 +108,8 @@ static bool find_lacking(struct image_slabs *slabs)
     const struct image_slab *slab = &slabs->all[slabs->next];
     size_t words = source->used / (64 * UNIT_BYTES) + 1;
 
-    if (words > slabs->lacking_words) {
-        uint64_t *lacking = realloc(slabs->lacking, words * sizeof(*lacking));
-
-        if (lacking == NULL)
-            return false;
-        slabs->lacking = lacking;
-        slabs->lacking_words = words;
-    }
+    if (!ARRAY_RESERVE(slabs->lacking, slabs->lacking_words, words, 1))
+        return false;
     memset(slabs->lacking, 0, words * sizeof(slabs->lacking[0]));
     set_lacking(slabs, source->wasted, source->wasted_count);
     set_lacking(slabs, slab->obsolete, slab->obsolete_count);
@@ -134,17 +122,10 @@ static bool add_gap(struct image_slab *slab, uint32_t *capacity, uint32_t at, ui
 {
     uint32_t removed = slab->gap_count > 0 ? slab->gaps[slab->gap_count - 1].removed : 0;
 
-    if (slab->gap_count > 0 && slab->gaps[slab->gap_count - 1].end == at) {
+    if (slab->gap_count > 0 && slab->gaps[slab->gap_count - 1].end == at)
         slab->gap_count--;
-    } else if (slab->gap_count == *capacity) {
-        uint32_t more = *capacity == 0 ? 16 : 2 * *capacity;
-        struct image_gap *gaps = realloc(slab->gaps, more * sizeof(*gaps));
-
-        if (gaps == NULL)
-            return false;
-        slab->gaps = gaps;
-        *capacity = more;
-    }
+    else if (!ARRAY_RESERVE(slab->gaps, *capacity, slab->gap_count + 1, 16))
+        return false;
     slab->gaps[slab->gap_count++] = (struct image_gap){end, removed + (end - at)};
     return true;
 }

@@ -278,6 +278,21 @@ int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_
     return store_next_large(&kv->store, first_revision, last_revision);
 }
 
+void kv_begin_cluster(struct kv *kv, int64_t bump)
+{
+    enum kv_error error;
+
+    assert(kv->sub == 0);
+    assert(bump >= 0 && bump <= KV_BUMP_MAX);
+    members_release(&kv->members);
+    if (bump == 0)
+        return;
+    kv->revision += bump;
+    error = kv_compact(kv, kv->revision);
+    assert(error == KV_OK);
+    (void)error;
+}
+
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count)
 {
     *ret_count = kv->members.count;

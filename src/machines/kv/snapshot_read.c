@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 
+#include "array.h"
 #include "snapshot_format.h"
 
 #define ROOM_MIN (64u << 10)
@@ -251,18 +252,9 @@ static size_t make_room(struct snapshot_reader *reader, size_t wanted, size_t co
 {
     size_t needed = wanted - reader->size < coming ? wanted : reader->size + coming;
 
-    if (needed > reader->capacity) {
-        size_t capacity = 2 * reader->capacity > needed ? 2 * reader->capacity : needed;
-        uint8_t *data;
-
-        capacity = capacity > ROOM_MIN ? capacity : ROOM_MIN;
-        data = realloc(reader->data, capacity);
-        if (data == NULL) {
-            (void)fail(reader, SNAPSHOT_NO_MEMORY, "out of memory");
-            return 0;
-        }
-        reader->data = data;
-        reader->capacity = capacity;
+    if (!ARRAY_RESERVE(reader->data, reader->capacity, needed, ROOM_MIN)) {
+        (void)fail(reader, SNAPSHOT_NO_MEMORY, "out of memory");
+        return 0;
     }
     return needed - reader->size;
 }

@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "array.h"
 #include "kv_inside.h"
 #include "snapshot_format.h"
 
@@ -23,7 +24,8 @@ struct chunk {
 
 struct answers { /* of records up to the compaction: is it needed? */
     uint8_t *bits;
-    uint64_t count, capacity, at;
+    uint64_t count, at;
+    size_t capacity;
 };
 
 struct snapshot_writer {
@@ -264,18 +266,12 @@ static void note_answer(struct snapshot_writer *writer, bool needed)
 {
     struct answers *answers = &writer->answers;
 
-    if (answers->count == 8 * answers->capacity) {
-        uint64_t capacity = answers->capacity == 0 ? 1024 : 2 * answers->capacity;
-        uint8_t *bits = realloc(answers->bits, (size_t)capacity);
-
-        if (bits == NULL) {
-            writer->failed = true;
-            return;
-        }
-        memset(bits + answers->capacity, 0, (size_t)(capacity - answers->capacity));
-        answers->bits = bits;
-        answers->capacity = capacity;
+    if (!ARRAY_RESERVE(answers->bits, answers->capacity, (size_t)(answers->count / 8) + 1, 1024)) {
+        writer->failed = true;
+        return;
     }
+    if (answers->count % 8 == 0)
+        answers->bits[answers->count / 8] = 0;
     answers->bits[answers->count / 8] |= (uint8_t)(needed ? 1u << answers->count % 8 : 0);
     answers->count++;
 }

@@ -2,11 +2,6 @@
 /* span.c -- the keys of a range, as two places in the index. */
 #include "kv_inside.h"
 
-static bool from_key_on(struct kv_bytes range_end)
-{
-    return range_end.size == 1 && range_end.data[0] == 0;
-}
-
 bool span_find(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end,
                struct span *ret_span)
 {
@@ -17,7 +12,7 @@ bool span_find(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_e
         ret_span->to = ret_span->from;
         if (found)
             index_next(&ret_span->to);
-    } else if (from_key_on(range_end)) {
+    } else if (range_end_is_open(range_end)) {
         index_end(&kv->index, &ret_span->to);
     } else {
         if (key_compare(key, range_end) >= 0)

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "arithmetic.h"
 #include "slab_sums.h"
 
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
@@ -158,17 +159,12 @@ void store_release(struct store *store)
 
 /* ---- records ---- */
 
-static uint64_t at_most(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static uint32_t next_slab_size(const struct store *store, uint64_t needed)
 {
-    uint64_t size = at_most(store->record_bytes, STORE_SLAB_BYTES_MAX);
+    uint64_t size = min_u64(store->record_bytes, STORE_SLAB_BYTES_MAX);
 
     if (store->record_count > 0)
-        size = at_most(size, store->record_bytes / store->record_count * SLAB_RECORDS);
+        size = min_u64(size, store->record_bytes / store->record_count * SLAB_RECORDS);
     if (size < SLAB_BYTES_MIN)
         size = SLAB_BYTES_MIN;
     if (size < needed)

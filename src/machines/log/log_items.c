@@ -15,6 +15,7 @@
 
 #include <stdlib.h>
 
+#include "array.h"
 #include "checksum.h"
 #include "quick_checksum.h"
 
@@ -58,15 +59,8 @@ static bool add_block(struct log_items *items)
 {
     struct log_block *block;
 
-    if (items->block_count == items->block_room) {
-        size_t room = items->block_room == 0 ? BLOCKS_FIRST : 2 * items->block_room;
-        struct log_block **blocks = realloc(items->blocks, room * sizeof(struct log_block *));
-
-        if (blocks == NULL)
-            return false;
-        items->blocks = blocks;
-        items->block_room = room;
-    }
+    if (!ARRAY_RESERVE(items->blocks, items->block_room, items->block_count + 1, BLOCKS_FIRST))
+        return false;
     block = calloc(1, sizeof(*block));
     if (block == NULL)
         return false;
@@ -261,4 +255,27 @@ void log_items_release(struct log_items *items)
     free(items->blocks);
     items->blocks = NULL;
     items->block_count = 0;
+}
+
+/* Holds the kept items against the sum of their checksums. A pass begins with the sum, and subtracts each item that
+ * it visits, or that is dropped before its turn. Nothing may be left at the end. */
+struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work)
+{
+    struct log_scrub *scrub = &items->scrub;
+    struct scrub_slice slice = {.done = 0};
+
+    if (scrub->end == 0)
+        *scrub = (struct log_scrub){items->first, items->last + 1, items->sum};
+    for (; slice.done < work && scrub->next < scrub->end; scrub->next++) {
+        scrub->rest -= log_items_checksum(items, scrub->next);
+        slice.done += log_items_at(items, scrub->next)->size + SCRUB_RECORD_WORK;
+    }
+    if (scrub->next < scrub->end)
+        slice.left = (scrub->end - scrub->next) *
+                     (SCRUB_RECORD_WORK + items->kept_bytes / (items->last - items->first + 1));
+    else if (scrub->rest != 0)
+        slice.rot = "items of the log in memory have a wrong checksum";
+    else
+        scrub->end = 0;
+    return slice;
 }

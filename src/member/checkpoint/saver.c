@@ -2,8 +2,9 @@
 /* saver.c -- see saver.h. */
 #include "saver.h"
 
-#include <stdlib.h>
 #include <string.h>
+
+#include "value.h"
 
 #define PAUSE_NS UINT64_C(200000)
 #define RETRY_NS UINT64_C(1000000000)
@@ -11,22 +12,16 @@
 #define REFUSALS_MAX 60u /* one each second */
 #define SMALLER_BYTES (UINT64_C(32) << 20) /* less is not worth a checkpoint */
 
-static void piece_free(struct decree_value *piece)
-{
-    free(piece);
-}
-
 /* It has room for two pieces, so that the machine always finds room for one. */
 static bool saving_new_piece(struct saving *saving)
 {
-    struct decree_value *piece = malloc(sizeof(*piece) + 2 * (size_t)PIECE_BYTES);
+    struct decree_value *piece = value_new(2 * (size_t)PIECE_BYTES);
 
     if (piece == NULL)
         return false;
-    saving->room = (uint8_t *)(piece + 1);
+    saving->room = value_room(piece);
     saving->piece = piece;
     saving->filled = 0;
-    *piece = (struct decree_value){.refs = 1, .data = saving->room, .release = piece_free};
     return true;
 }
 

@@ -54,8 +54,8 @@ struct engine_comparison {
     bool is_repaired_next; /* after ENGINE_FATE_DIVERGED; false with a quorum of 1 */
     /* The first comparison of this run has succeeded, or cannot be expected any more. */
     bool is_checked;
-    uint64_t agreements, differences; /* slots with a majority; events and fates */
-    uint64_t scrubs;                  /* complete passes */
+    uint64_t differences; /* events and fates */
+    uint64_t scrubs;      /* complete passes */
 };
 
 /* At any time outside of turns. checks is copied. */

@@ -268,7 +268,6 @@ static bool engine_send_foreign(struct engine *engine,
         }
         sent += message.u.reg->to != 0 && engine_send(engine, &message);
     }
-    engine->counters.messages_out += sent;
     return sent > 0;
 }
 
@@ -355,7 +354,6 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
         engine_send_own(engine, effects->messages[i]);
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
-    engine->counters.messages_out += effects->message_count;
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
         members_check_twin(engine);
@@ -422,12 +420,12 @@ uint64_t engine_wake_at(const struct engine *engine)
 
     if (engine->log.stepped || engine->view.persisted > engine->persisted_seen)
         return engine->view.now_ns;
-    wake_ns = engine_earliest(wake_ns, members_wake_at(engine));
-    wake_ns = engine_earliest(wake_ns, register_core_wake_at(&engine->registers));
+    wake_ns = min_u64(wake_ns, members_wake_at(engine));
+    wake_ns = min_u64(wake_ns, register_core_wake_at(&engine->registers));
     if (engine->saver.saving.state != SAVER_NONE)
-        wake_ns = engine_earliest(wake_ns, saver_wake_at(&engine->saver));
+        wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
     if (engine->transfer.from != 0)
-        wake_ns = engine_earliest(wake_ns, transfer_wake_at(&engine->transfer));
+        wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
     return wake_ns;
 }
 
@@ -449,7 +447,6 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
 {
     uint32_t seat = roster_seat(message->from);
 
-    engine->counters.messages_in++;
     if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
         return;
     engine->counters.received[message->type]++;
@@ -492,7 +489,6 @@ static void engine_on_register_message(struct engine *engine,
                                           .u.message = *message};
     int error = register_core_step(&engine->registers, &event);
 
-    engine->counters.messages_in++;
     if (error == DECREE_FULL) {
         engine_turn(engine);
         error = register_core_step(&engine->registers, &event);
@@ -571,8 +567,6 @@ static void engine_on_other_message(struct engine *engine, const struct peer_mes
         marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
     if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
         engine_on_register_message(engine, message->u.reg);
-    else
-        engine->counters.messages_foreign++;
 }
 
 static void engine_on_peer_message(void *context, const struct peer_message *message)

@@ -85,9 +85,7 @@ struct engine_config {
 
 struct engine_counters {
     uint64_t turns, takes;
-    uint64_t messages_in, messages_out,
-        messages_refused;      /* refused: dropped, because the core was full */
-    uint64_t messages_foreign; /* dropped: this engine does not serve their protocol */
+    uint64_t messages_refused; /* dropped, because the core was full */
     uint64_t records, decisions, proposals, reads, register_requests;
     uint64_t checkpoints, transfers; /* written; loaded from a peer */
     uint64_t sent[DECREE_MESSAGE_TYPES], received[DECREE_MESSAGE_TYPES]; /* of the log, by type */

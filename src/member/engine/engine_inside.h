@@ -11,6 +11,7 @@
 #define DECREE_MEMBER_ENGINE_INSIDE_H
 
 #include "abilities.h"
+#include "arithmetic.h"
 #include "compare.h"
 #include "engine_members.h"
 #include "follow.h"
@@ -68,11 +69,6 @@ struct engine {
     struct roster scratch;
 };
 
-static inline uint64_t engine_earliest(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
-}
-
 static inline bool engine_is_silent(const struct engine *engine)
 {
     return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering;
@@ -129,9 +125,8 @@ static inline uint64_t members_wake_at(const struct engine *engine)
 {
     if (engine->view.fate != ENGINE_FATE_NONE)
         return UINT64_MAX;
-    return (engine->out.wants & WANT_TURN) != 0
-               ? engine->view.now_ns
-               : engine_earliest(engine->tick_ns, engine->marks.wake_ns);
+    return (engine->out.wants & WANT_TURN) != 0 ? engine->view.now_ns
+                                                : min_u64(engine->tick_ns, engine->marks.wake_ns);
 }
 
 static inline bool members_await(const struct engine *engine)

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "arithmetic.h"
+#include "array.h"
 #include "ballot.h"
 #include "configuration.h"
 #include "register_members.h"
@@ -13,11 +15,6 @@
 #define RENEWAL_ELECTIONS 2u /* a survey is cheaper for the others, so it has this head start */
 #define REPORT_ELECTIONS 5u
 #define ERAS_UNSEEN 1024u /* a peer may have fenced the registers with an era beyond the roster's */
-
-static decree_slot survey_later(decree_slot a, decree_slot b)
-{
-    return a > b ? a : b;
-}
 
 /* A LEARN or an ADOPT. Returns false if there is no room now. */
 static bool survey_step(struct repair *repair, enum decree_event_type type,
@@ -33,21 +30,6 @@ static bool repair_needs_base(const struct repair *repair, decree_slot slot)
 
 /* ---- salvaged votes ---- */
 
-static bool salvaged_votes_reserve(struct salvaged_votes *salvaged)
-{
-    size_t room = salvaged->room == 0 ? 64 : 2 * salvaged->room;
-    struct decree_pvalue *votes;
-
-    if (salvaged->count < salvaged->room)
-        return true;
-    votes = realloc(salvaged->votes, room * sizeof(*votes));
-    if (votes == NULL)
-        return false;
-    salvaged->votes = votes;
-    salvaged->room = room;
-    return true;
-}
-
 static int salvaged_votes_add(struct salvaged_votes *salvaged, const struct decree_record *record)
 {
     const struct decree_pvalue *pvalue = &record->pvalue;
@@ -60,7 +42,7 @@ static int salvaged_votes_add(struct salvaged_votes *salvaged, const struct decr
         salvaged->decided = pvalue->slot;
     if (record->type != DECREE_RECORD_ACCEPT)
         return 0;
-    if (!salvaged_votes_reserve(salvaged))
+    if (!ARRAY_RESERVE(salvaged->votes, salvaged->room, salvaged->count + 1, 64))
         return DECREE_NOMEM;
     decree_value_ref(pvalue->command.value);
     salvaged->votes[salvaged->count++] = *pvalue;
@@ -278,9 +260,9 @@ static struct survey_answer survey_bounds(const struct repair *repair, struct su
     if (ballot_compare(salvaged->promised, status.promised) > 0)
         status.promised = salvaged->promised;
     return (struct survey_answer){.ask = ask,
-                                  .decided = survey_later(status.decided, salvaged->decided),
+                                  .decided = max_u64(status.decided, salvaged->decided),
                                   .promised = status.promised,
-                                  .last = survey_later(status.accepted, salvaged->last),
+                                  .last = max_u64(status.accepted, salvaged->last),
                                   .is_damaged = repair->view->is_repairing};
 }
 
@@ -316,16 +298,16 @@ static void survey_merge_bounds(struct repair *repair, const struct survey_answe
 
     if (ballot_compare(answer->promised, survey->promised) > 0)
         survey->promised = answer->promised;
-    survey->decided = survey_later(survey->decided, answer->decided);
+    survey->decided = max_u64(survey->decided, answer->decided);
     if (answer->last > window)
-        survey->decided = survey_later(survey->decided, answer->last - window);
-    survey->last = survey_later(survey->last, survey_later(answer->last, answer->decided));
+        survey->decided = max_u64(survey->decided, answer->last - window);
+    survey->last = max_u64(survey->last, max_u64(answer->last, answer->decided));
     survey->damaged_last[member] = answer->is_damaged ? answer->last : 0;
 }
 
 static void survey_merge_votes(struct survey *survey, const struct survey_answer *answer)
 {
-    survey->ahead = survey_later(survey->ahead, answer->decided);
+    survey->ahead = max_u64(survey->ahead, answer->decided);
     if (survey->first + answer->slot_count < survey->end)
         survey->end = survey->first + answer->slot_count;
     for (uint32_t i = 0; i < answer->vote_count; i++) {
@@ -388,9 +370,8 @@ static void survey_send(struct repair *repair, struct survey *survey)
         if ((survey->waiting >> i & 1) != 0 && peer != NULL && peer->state == PEER_RECOGNISED)
             effects_send(repair->out, survey_ask_pack(peer->id, ask));
     }
-    survey->again_ns = repair->view->now_ns + (repair->view->heartbeat_ns << survey->sendings);
-    if (survey->sendings < DOUBLINGS_MAX)
-        survey->sendings++;
+    survey->again_ns = repair->view->now_ns + backoff_next_ns(repair->view->heartbeat_ns,
+                                                              &survey->sendings, DOUBLINGS_MAX);
 }
 
 /* first: 0 for the bounds. */
@@ -489,7 +470,7 @@ static void survey_turn(struct repair *repair)
         survey->next = 0;
         survey_put_question(repair, survey, 0);
     }
-    survey->next = survey_later(survey->next, repair->view->applied + 1);
+    survey->next = max_u64(survey->next, repair->view->applied + 1);
     if (survey->waiting != 0) {
         if (repair->view->now_ns >= survey->again_ns)
             survey_send(repair, survey);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* roster_bytes.c -- writes and reads rosters; roster.h defines the bytes. */
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "roster.h"
+#include "value.h"
 
 #define ROSTER_VERSION 1u
 #define HEADER_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX)
@@ -15,20 +15,12 @@ _Static_assert(HEADER_BYTES_MAX + DECREE_MEMBERS_MAX * MEMBER_BYTES_MAX <= DECRE
 
 /* ---- writing ---- */
 
-static void roster_value_free(struct decree_value *value)
-{
-    free(value);
-}
-
 struct decree_value *roster_value_begin(size_t size, struct writer *ret_writer)
 {
-    struct decree_value *value = malloc(sizeof(*value) + size);
+    struct decree_value *value = value_new(size);
 
-    if (value == NULL)
-        return NULL;
-    *value = (struct decree_value){
-        .refs = 1, .data = (const uint8_t *)(value + 1), .release = roster_value_free};
-    writer_init(ret_writer, (uint8_t *)(value + 1), size);
+    if (value != NULL)
+        writer_init(ret_writer, value_room(value), size);
     return value;
 }
 

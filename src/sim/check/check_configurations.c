@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "array.h"
 #include "bytes.h"
 
 struct configurations_vote {
@@ -22,7 +23,6 @@ void configurations_init(struct configurations *checker, struct verdict *verdict
                                        .members = {.count = count, .vote_quorum = vote_quorum}};
     for (uint32_t i = 0; i < count; i++)
         checker->members.ids[i] = i + 1;
-    message_table_init(&checker->incarnations);
 }
 
 void configurations_release(struct configurations *checker)
@@ -36,11 +36,7 @@ void configurations_on_vote(struct configurations *checker, decree_node_id membe
 {
     if (slot <= checker->decided)
         return;
-    if (checker->vote_count == checker->vote_room) {
-        checker->vote_room = checker->vote_room == 0 ? 64 : 2 * checker->vote_room;
-        checker->votes = realloc(checker->votes, checker->vote_room * sizeof(*checker->votes));
-        assert(checker->votes != NULL);
-    }
+    ARRAY_EXTEND(checker->votes, checker->vote_room, checker->vote_count + 1);
     checker->votes[checker->vote_count++] = (struct configurations_vote){slot, ballot, member};
 }
 

@@ -9,17 +9,13 @@
 
 #include <decree/register.h>
 
+#include "message_table.h"
 #include "verdict.h"
-
-struct proposal_fact {
-    uint64_t name;  /* of key and ballot, or of key, version and ballot; 0: free */
-    uint64_t value; /* the run, or the value */
-};
 
 struct proposals { /* all zero, but for verdict: nothing said yet */
     struct verdict *verdict;
-    struct proposal_fact *facts;
-    size_t count, room;
+    struct message_table
+        facts; /* the run of a key and ballot; the value of a key, version and ballot */
     uint64_t ballots;
     uint64_t runs, runs_completed; /* of a node's own values; of another node's, after a prepare */
 };

@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
+
+#include "array.h"
 
 void register_history_init(struct register_history *history, struct verdict *verdict, uint64_t key,
                            bool numbered)
@@ -21,17 +22,7 @@ void register_history_release(struct register_history *history)
 
 static struct register_moments *moments_of(struct register_history *history, uint64_t version)
 {
-    size_t room = history->room == 0 ? 64 : history->room;
-
-    while (room <= version)
-        room *= 2;
-    if (room > history->room) {
-        history->versions = realloc(history->versions, room * sizeof(*history->versions));
-        assert(history->versions != NULL);
-        memset(history->versions + history->room, 0,
-               (room - history->room) * sizeof(*history->versions));
-        history->room = room;
-    }
+    ARRAY_EXTEND(history->versions, history->room, version + 1);
     return &history->versions[version];
 }
 
@@ -112,9 +103,7 @@ void register_history_latest(struct register_history *history, uint64_t now_ns, 
 
 void register_history_deletes(struct register_history *history, uint64_t called)
 {
-    history->deletions = realloc(history->deletions,
-                                 (history->deletion_count + 1) * sizeof(*history->deletions));
-    assert(history->deletions != NULL);
+    ARRAY_EXTEND(history->deletions, history->deletion_room, history->deletion_count + 1);
     history->deletions[history->deletion_count++] = (struct register_deletion){called, UINT64_MAX};
     history->deletes_open++;
 }

@@ -46,7 +46,7 @@ struct register_history { /* of one key */
         uint64_t called;
         uint64_t version; /* UINT64_MAX: unknown; 0: it has had no effect */
     } * deletions;
-    size_t deletion_count;
+    size_t deletion_count, deletion_room;
 };
 
 void register_history_init(struct register_history *history, struct verdict *verdict, uint64_t key,

@@ -17,16 +17,10 @@ struct message_entry {
     uint64_t number;
 };
 
-void message_table_init(struct message_table *table)
-{
-    assert(table != NULL);
-    *table = (struct message_table){.entries = NULL};
-}
-
 void message_table_release(struct message_table *table)
 {
     free(table->entries);
-    message_table_init(table);
+    *table = (struct message_table){.entries = NULL};
 }
 
 static bool key_same(const struct message_key *a, const struct message_key *b)

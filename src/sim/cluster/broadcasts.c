@@ -16,29 +16,20 @@
 
 void broadcasts_init(struct broadcasts *broadcasts, struct sim_cluster *cluster)
 {
-    struct verdict *verdict = cluster->verdict;
-
     memset(broadcasts, 0, sizeof(*broadcasts));
     broadcasts->cluster = cluster;
     broadcasts->limit = cluster->options->operations * BROADCASTS_PERCENT / 100;
     prng_init(&broadcasts->prng, world_seed(cluster->world, "broadcasts", 0));
     for (unsigned node = 0; node <= SIM_NODES_MAX; node++)
         holdback_init(&broadcasts->holdbacks[node]);
-    total_order_init(&broadcasts->total_order, verdict);
-    no_duplication_init(&broadcasts->no_duplication, verdict);
-    no_creation_init(&broadcasts->no_creation, verdict);
-    fifo_init(&broadcasts->fifo, verdict);
-    uniform_agreement_init(&broadcasts->uniform_agreement, verdict);
+    broadcasts->checks.verdict = cluster->verdict;
 }
 
 void broadcasts_release(struct broadcasts *broadcasts)
 {
     for (unsigned node = 0; node <= SIM_NODES_MAX; node++)
         holdback_release(&broadcasts->holdbacks[node]);
-    total_order_release(&broadcasts->total_order);
-    no_duplication_release(&broadcasts->no_duplication);
-    no_creation_release(&broadcasts->no_creation);
-    uniform_agreement_release(&broadcasts->uniform_agreement);
+    broadcast_checks_release(&broadcasts->checks);
 }
 
 static struct message_name name_of(const struct envelope *message)
@@ -100,8 +91,8 @@ static bool broadcast_one(struct broadcasts *broadcasts, struct sim_node *node)
         if (taken) {
             name = name_of(&message);
             sender_sent(sender, message.size);
-            no_creation_on_broadcast(&broadcasts->no_creation, broadcasts->cluster->world->now_ns,
-                                     &name, command + head, message.size);
+            no_creation_on_broadcast(&broadcasts->checks, broadcasts->cluster->world->now_ns, &name,
+                                     command + head, message.size);
         }
     }
     free(command);
@@ -175,10 +166,7 @@ void broadcasts_on_load(struct broadcasts *broadcasts, unsigned node)
 {
     assert(node >= 1 && node <= SIM_NODES_MAX);
     holdback_release(&broadcasts->holdbacks[node]);
-    total_order_on_boot(&broadcasts->total_order, node);
-    no_duplication_on_boot(&broadcasts->no_duplication, node);
-    fifo_on_boot(&broadcasts->fifo, node);
-    uniform_agreement_on_boot(&broadcasts->uniform_agreement, node);
+    broadcast_checks_on_boot(&broadcasts->checks, node);
 }
 
 bool broadcasts_owns(const uint8_t *data, uint32_t size)
@@ -207,12 +195,12 @@ static void on_deliver(struct broadcasts *broadcasts, unsigned node, const struc
     uint64_t now_ns = cluster->world->now_ns;
     struct message_name name = name_of(message);
 
-    no_duplication_on_deliver(&broadcasts->no_duplication, now_ns, node, &name);
-    no_creation_on_deliver(&broadcasts->no_creation, now_ns, node, &name, message->message,
+    no_duplication_on_deliver(&broadcasts->checks, now_ns, node, &name);
+    no_creation_on_deliver(&broadcasts->checks, now_ns, node, &name, message->message,
                            message->size);
-    fifo_on_deliver(&broadcasts->fifo, now_ns, node, &name);
-    total_order_on_deliver(&broadcasts->total_order, now_ns, node, &name);
-    uniform_agreement_on_deliver(&broadcasts->uniform_agreement, node, &name);
+    fifo_on_deliver(&broadcasts->checks, now_ns, node, &name);
+    total_order_on_deliver(&broadcasts->checks, now_ns, node, &name);
+    uniform_agreement_on_deliver(&broadcasts->checks, node, &name);
     (void)sender_delivered(&broadcasts->senders[node], message);
     sim_trace_put(cluster->trace, now_ns, node, "deliver n%u #%" PRIu64, message->origin,
                   message->sequence);
@@ -257,5 +245,5 @@ void broadcasts_finish(struct broadcasts *broadcasts)
     struct sim_cluster *cluster = broadcasts->cluster;
 
     for (unsigned node = 1; node <= cluster->node_count && !cluster->verdict->failed; node++)
-        uniform_agreement_finish(&broadcasts->uniform_agreement, cluster->world->now_ns, node);
+        uniform_agreement_finish(&broadcasts->checks, cluster->world->now_ns, node);
 }

@@ -12,11 +12,7 @@
 #ifndef DECREE_SIM_BROADCASTS_H
 #define DECREE_SIM_BROADCASTS_H
 
-#include "check_fifo.h"
-#include "check_no_creation.h"
-#include "check_no_duplication.h"
-#include "check_total_order.h"
-#include "check_uniform_agreement.h"
+#include "check_broadcast.h"
 #include "holdback.h"
 #include "prng.h"
 #include "sender.h"
@@ -36,11 +32,7 @@ struct broadcasts {
     uint64_t held;    /* messages that had to wait at a node */
     struct holdback holdbacks[SIM_NODES_MAX + 1];
     struct sender senders[SIM_NODES_MAX + 1];
-    struct total_order total_order;
-    struct no_duplication no_duplication;
-    struct no_creation no_creation;
-    struct fifo fifo;
-    struct uniform_agreement uniform_agreement;
+    struct broadcast_checks checks;
 };
 
 /* cluster is borrowed. */

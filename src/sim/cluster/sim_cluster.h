@@ -13,12 +13,8 @@
 #define DECREE_SIM_CLUSTER_H
 
 #include "broadcasts.h"
-#include "check_agreement.h"
-#include "check_apply_order.h"
-#include "check_ballots.h"
 #include "check_configurations.h"
-#include "check_durability.h"
-#include "check_exactly_once.h"
+#include "check_log.h"
 #include "check_proposals.h"
 #include "engine.h"
 #include "sim_guest.h"

@@ -32,7 +32,7 @@ struct sim_journal {
     struct disk_journal *journal;
     struct sim_journal_owner owner;
     const struct sim_options *options;
-    uint64_t checkpoint_bytes, tail_bytes; /* as the knobs; see sim_settings.h */
+    uint64_t checkpoint_bytes, tail_bytes; /* as the knobs; see sim_node_open.c */
     struct prng prng;                      /* the lab's lessons depend on the order of its draws */
     struct prng luck;                      /* for all other choices */
     uint64_t life; /* grows with every opening and closing: events of before are void */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "bytes.h"
 
 #define SIM_MACHINE_MACHINE 0x4bu
@@ -73,25 +74,10 @@ bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *
     return true;
 }
 
-static void sim_machine_grow(struct sim_machine *machine, uint32_t key)
-{
-    uint32_t count = machine->count == 0 ? 64 : machine->count;
-
-    while (key >= count)
-        count *= 2;
-    if (count == machine->count)
-        return;
-    machine->values = realloc(machine->values, count * sizeof(*machine->values));
-    assert(machine->values != NULL);
-    memset(machine->values + machine->count, 0,
-           (count - machine->count) * sizeof(*machine->values));
-    machine->count = count;
-}
-
 uint64_t *sim_machine_apply(struct sim_machine *machine, const struct sim_machine_command *command)
 {
     assert(command->key < SIM_MACHINE_KEY_MAX);
-    sim_machine_grow(machine, command->key);
+    ARRAY_EXTEND(machine->values, machine->count, command->key + 1);
     machine->previous = machine->values[command->key];
     machine->values[command->key] = command->value;
     return &machine->previous;

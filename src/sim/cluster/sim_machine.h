@@ -19,7 +19,7 @@
 
 struct sim_machine {
     uint64_t *values;
-    uint32_t count;
+    size_t count;
     uint64_t previous; /* before the last command */
 };
 

@@ -5,14 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "bytes.h"
 #include "random_range.h"
-#include "sim_node_inside.h"
+#include "sim_cluster.h"
 #include "sim_witness.h"
 
 #define ENTRY_BYTES 24u /* without the value */
 
-struct sim_bytes {
+struct sim_bytes { /* of a save */
     uint8_t *data;
     size_t size, at;
 };
@@ -27,11 +28,7 @@ void sim_state_release(struct sim_state *state)
 
 void sim_state_add(struct sim_state *state, const struct decree_command *command)
 {
-    if (state->count == state->capacity) {
-        state->capacity = state->capacity == 0 ? 256 : 2 * state->capacity;
-        state->decisions = realloc(state->decisions, state->capacity * sizeof(*state->decisions));
-        assert(state->decisions != NULL);
-    }
+    ARRAY_EXTEND(state->decisions, state->capacity, state->count + 1);
     decree_value_ref(command->value);
     state->decisions[state->count++] = *command;
 }
@@ -87,7 +84,7 @@ static int save_next(void *context, void *save, uint8_t *data, size_t size, size
     return bytes->at < bytes->size;
 }
 
-static void bytes_free(void *context, void *save)
+static void save_end(void *context, void *save)
 {
     struct sim_bytes *bytes = save;
 
@@ -101,18 +98,16 @@ static void bytes_free(void *context, void *save)
 static void *load_begin(void *context)
 {
     (void)context;
-    return calloc(1, sizeof(struct sim_bytes));
+    return calloc(1, sizeof(struct byte_buffer));
 }
 
 static int load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
-    struct sim_bytes *bytes = load;
+    struct byte_buffer *bytes = load;
 
     (void)context;
-    bytes->data = realloc(bytes->data, bytes->size + size);
-    assert(bytes->data != NULL);
-    memcpy(bytes->data + bytes->size, data, size);
-    bytes->size += size;
+    byte_buffer_append(bytes, data, size);
+    assert(!bytes->failed);
     return 0;
 }
 
@@ -140,7 +135,7 @@ static bool read_decision(struct reader *reader, struct decree_command *ret_comm
 static int load_end(void *context, void *load, bool accept)
 {
     struct sim_node *node = context;
-    const struct sim_bytes *bytes = load;
+    struct byte_buffer *bytes = load;
     struct reader reader;
     decree_slot slot = 0;
     int error = 0;
@@ -165,7 +160,8 @@ static int load_end(void *context, void *load, bool accept)
             (void)sim_witness_apply(node, slot, command.value->data, command.value->size);
         decree_value_unref(command.value);
     }
-    bytes_free(context, load);
+    byte_buffer_release(bytes);
+    free(bytes);
     return error;
 }
 
@@ -175,7 +171,7 @@ struct decree_machine sim_state_machine(struct sim_node *node)
                                    .apply = sim_witness_apply,
                                    .save_begin = save_begin,
                                    .save_next = save_next,
-                                   .save_end = bytes_free,
+                                   .save_end = save_end,
                                    .load_begin = load_begin,
                                    .load_next = load_next,
                                    .load_end = load_end};

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "random_range.h"
 
 #define WORKLOAD_KEY_UNKNOWN_MAX 12u
@@ -82,12 +83,8 @@ static struct workload_operation *workload_add(struct workload *workload)
 {
     struct workload_operation *operation = calloc(1, sizeof(*operation));
 
-    if (workload->count == workload->capacity) {
-        workload->capacity = workload->capacity == 0 ? 256 : 2 * workload->capacity;
-        workload->operations = realloc(workload->operations,
-                                       workload->capacity * sizeof(struct workload_operation *));
-    }
-    assert(operation != NULL && workload->operations != NULL);
+    ARRAY_EXTEND(workload->operations, workload->capacity, workload->count + 1);
+    assert(operation != NULL);
     workload->operations[workload->count++] = operation;
     operation->workload = workload;
     operation->operation.number = workload->count;

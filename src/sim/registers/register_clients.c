@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "random_range.h"
 
 #define RETRY_NS (4 * SIM_MILLISECOND)
@@ -284,11 +285,8 @@ static struct register_call *add_call(struct register_clients *clients)
 {
     struct register_call *call = calloc(1, sizeof(*call));
 
-    if (clients->count + 1 >= clients->room) {
-        clients->room = clients->room == 0 ? 256 : 2 * clients->room;
-        clients->calls = realloc(clients->calls, clients->room * sizeof(struct register_call *));
-    }
-    assert(call != NULL && clients->calls != NULL);
+    ARRAY_EXTEND(clients->calls, clients->room, clients->count + 2);
+    assert(call != NULL);
     clients->calls[++clients->count] = call;
     call->clients = clients;
     call->request.name = clients->count;

@@ -59,7 +59,8 @@ struct register_clients {
     struct register_client client[SIM_CLIENTS_MAX + 1]; /* by id, from 1 */
     unsigned client_count;
     struct register_call **calls; /* by name, from 1 */
-    uint64_t count, room;
+    uint64_t count;
+    size_t room;
     uint64_t moments, acknowledged;
     struct register_history histories[REGISTER_KEYS_MAX];
     uint64_t key_count;

@@ -2,6 +2,12 @@
 /* register_liveness.c -- checks a condition once in each retransmission interval. */
 #include "register_liveness.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine_cores.h"
+#include "engine_members.h"
+
 #define RETRIES_MAX 100u
 #define SERVED 3u /* operations of each client */
 
@@ -64,4 +70,91 @@ void register_liveness_sweep(struct register_clients *clients, unsigned node)
         return;
     register_clients_sweep(clients, node);
     run_until(clients, register_clients_swept, "every register can be read");
+}
+
+/* ---- convergence ---- */
+
+#define CONVERGENCE_RETRIES_MAX 400u
+
+static bool nobody_is_behind(struct sim_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        const struct sim_node *node = sim_cluster_node(cluster, id);
+        const struct roster *roster;
+
+        if (node->state != SIM_NODE_UP)
+            return false;
+        roster = engine_roster(node->engine);
+        for (uint32_t i = 0; i < roster->count; i++) {
+            struct engine_progress progress = engine_progress(node->engine, roster->members[i].id);
+
+            if (!progress.heard || progress.registers_behind != 0)
+                return false;
+        }
+    }
+    return true;
+}
+
+/* No client need have seen the latest version. */
+static bool keeps_unseen_version(const struct register_clients *clients,
+                                 const struct engine *engine, struct decree_register_key key,
+                                 uint64_t highest)
+{
+    for (uint64_t version = highest + 1; version <= highest + clients->count; version++)
+        if (engine_register_keeps(engine, key, version))
+            return true;
+    return false;
+}
+
+static void check_key(const struct register_clients *clients, unsigned id,
+                      const struct register_history *history)
+{
+    struct sim_cluster *cluster = clients->cluster;
+    char name[16];
+    struct decree_register_key key = {
+        (const uint8_t *)name, (uint32_t)snprintf(name, sizeof(name), "k%" PRIu64, history->key)};
+    const struct engine *engine = sim_cluster_node(cluster, id)->engine;
+    uint64_t first = engine_register_first(engine, key);
+
+    for (uint64_t version = first; version <= history->highest; version++) {
+        bool may_be_gone = (version < history->may_forget || history->deletes_open > 0) &&
+                           (version < history->highest ||
+                            keeps_unseen_version(clients, engine, key, version));
+
+        if (history->versions[version].token != 0 && !may_be_gone &&
+            !engine_register_keeps(engine, key, version))
+            verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
+                         "node %u is not shown as behind, but lacks version %" PRIu64
+                         " of key %" PRIu64,
+                         id, version, history->key);
+    }
+    if (first + 1 < history->forgotten)
+        verdict_fail(cluster->verdict, "register-convergence", cluster->world->now_ns,
+                     "node %u keeps version %" PRIu64 " of key %" PRIu64
+                     ", which is deleted or forgotten",
+                     id, first, history->key);
+}
+
+void register_convergence_await(struct register_clients *clients)
+{
+    struct sim_cluster *cluster = clients->cluster;
+    struct world *world = cluster->world;
+
+    if (cluster->options->roster == 0 || clients->count == 0)
+        return;
+    for (unsigned i = 0; !world->stopped && !nobody_is_behind(cluster); i++) {
+        if (i == CONVERGENCE_RETRIES_MAX) {
+            verdict_fail(cluster->verdict, "register-convergence", world->now_ns,
+                         "expected within %u retransmission intervals that no member is behind",
+                         CONVERGENCE_RETRIES_MAX);
+            world_stop(world);
+            return;
+        }
+        world_run_until(world, world->now_ns + sim_cluster_retry_ns(cluster));
+    }
+    for (unsigned id = 1; id <= cluster->node_count && !world->stopped; id++)
+        for (uint64_t key = 0; key < clients->key_count; key++)
+            check_key(clients, id, &clients->histories[key]);
+    if (cluster->verdict->failed)
+        world_stop(world);
 }

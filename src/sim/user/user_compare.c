@@ -2,6 +2,7 @@
 /* user_compare.c -- the reference machine, and comparisons of other machines with it. */
 #include "user_run.h"
 
+#include "array.h"
 #include "checksum.h"
 
 #define REPLAYS 4u /* a machine that uses random numbers may match by chance */
@@ -46,14 +47,7 @@ static bool fingerprints_differ(struct user_fingerprint a, struct user_fingerpri
 
 static struct user_step *reference_add_step(struct decree_sim *sim)
 {
-    if (sim->step_count == sim->step_capacity) {
-        size_t capacity = sim->step_capacity == 0 ? 256 : 2 * sim->step_capacity;
-        struct user_step *steps = realloc(sim->steps, capacity * sizeof(*steps));
-
-        assert(steps != NULL);
-        sim->steps = steps;
-        sim->step_capacity = capacity;
-    }
+    ARRAY_EXTEND(sim->steps, sim->step_capacity, sim->step_count + 1);
     sim->steps[sim->step_count] = (struct user_step){.slot = 0};
     return &sim->steps[sim->step_count++];
 }

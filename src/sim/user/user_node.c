@@ -1,8 +1,265 @@
 /* SPDX-License-Identifier: MIT */
-/* user_node.c -- the user's machine as the guest of a simulated node: start, apply, stop. */
+/* user_node.c -- the user's machine as the guest of a simulated node: save, load, start, apply, stop.
+ *
+ *     state    step u64 | size of the host's part u64 | the host's part | the user's part
+ *
+ * The host's part is that of sim_state.h. A small state would be saved before the next command comes,
+ * so a save lets turns of the engine pass until the machine has applied one. */
 #include "user_run.h"
 
 #include <inttypes.h>
+
+#include "bytes.h"
+
+#define HEADER_BYTES 16u
+#define IDLE_TURNS_MAX 200u /* of one save */
+#define SINGLE_CALLS 16u /* of save_next; later turns make more calls, so that a long save ends */
+
+struct guest_save {
+    struct byte_buffer head, user; /* head: the header and the host's part */
+    size_t given;                  /* of both, to the engine */
+    size_t step, awaited_step;
+    uint64_t idle_turns; /* that are left */
+    bool complete;
+};
+
+/* ---- saving ---- */
+
+static void guest_save_head(const struct user_node *guest, struct byte_buffer *head)
+{
+    const struct decree_machine *host = &guest->host;
+    void *save = host->save_begin(host->context);
+    struct writer writer;
+
+    byte_buffer_append(head, (uint8_t[HEADER_BYTES]){0}, HEADER_BYTES);
+    for (int more = 1; more == 1;) {
+        uint8_t *room = byte_buffer_reserve(head, USER_PORTION_BYTES);
+        size_t size = 0;
+
+        assert(room != NULL);
+        more = host->save_next(host->context, save, room, USER_PORTION_BYTES, &size);
+        byte_buffer_grew(head, size);
+    }
+    host->save_end(host->context, save);
+    writer_init(&writer, head->data, HEADER_BYTES);
+    write_u64(&writer, guest->machine.step);
+    write_u64(&writer, head->size - HEADER_BYTES);
+}
+
+static void *guest_save_begin(void *context)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+    struct decree_sim *sim = machine->sim;
+    struct guest_save *save;
+
+    user_machine_enter(machine);
+    user_try_state(machine);
+    user_trace(sim, machine->node, "save_begin at slot %" PRIu64, sim->steps[machine->step].slot);
+    machine->has_saved = true;
+    guest->refuses = !user_machine_save_begin(machine);
+    if (guest->refuses) {
+        user_trace(sim, machine->node, "the machine refuses to save");
+        return NULL;
+    }
+    save = malloc(sizeof(*save));
+    assert(save != NULL);
+    *save = (struct guest_save){.step = machine->step, .idle_turns = IDLE_TURNS_MAX};
+    save->awaited_step = machine->step + (size_t)prng_below(&sim->prng, 3);
+    guest_save_head(guest, &save->head);
+    return save;
+}
+
+/* Returns as save_next. */
+static int guest_save_turn(struct user_machine *machine, struct guest_save *save)
+{
+    int more = 1;
+
+    if (machine->step < save->awaited_step && save->idle_turns > 0) {
+        save->idle_turns--;
+        return 1;
+    }
+    user_machine_enter(machine);
+    user_trace(machine->sim, machine->node, "save_next from byte %zu", save->user.size);
+    for (uint32_t calls = 1 + machine->save_calls / SINGLE_CALLS; calls > 0 && more == 1; calls--)
+        more = user_machine_save_next(machine, &save->user);
+    save->awaited_step = machine->step + (size_t)prng_below(&machine->sim->prng, 2);
+    return more;
+}
+
+static size_t guest_save_give(struct guest_save *save, uint8_t *data, size_t size)
+{
+    bool in_head = save->given < save->head.size;
+    const struct byte_buffer *bytes = in_head ? &save->head : &save->user;
+    size_t at = in_head ? save->given : save->given - save->head.size;
+    size_t part = bytes->size - at < size ? bytes->size - at : size;
+
+    if (part > 0)
+        memcpy(data, bytes->data + at, part);
+    save->given += part;
+    return part;
+}
+
+static int guest_save_next(void *context, void *saving, uint8_t *data, size_t size,
+                           size_t *ret_size)
+{
+    struct user_node *guest = context;
+    struct guest_save *save = saving;
+    int more = save->complete ? 0 : guest_save_turn(&guest->machine, save);
+
+    guest->refuses = more < 0;
+    if (more < 0)
+        return more;
+    save->complete = more == 0;
+    *ret_size = guest_save_give(save, data, size);
+    return !save->complete || save->given < save->head.size + save->user.size;
+}
+
+static void guest_save_end(void *context, void *saving)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+    struct decree_sim *sim = machine->sim;
+    struct guest_save *save = saving;
+
+    user_machine_enter(machine);
+    user_trace(sim, machine->node, "save_end, %s with %zu bytes",
+               save->complete ? "complete" : "abandoned", save->user.size);
+    user_machine_save_end(machine);
+    user_compare(
+        machine, "after save_end",
+        machine->has_loaded
+            ? "applies during a save are lost, or use a field that the last load has not set"
+            : "applies during a save are lost, work differently, or use the node's number");
+    sim->result->saves += save->complete;
+    if (save->complete && machine->step != save->step)
+        user_try_slow_save(sim, &save->user, save->step);
+    byte_buffer_release(&save->head);
+    byte_buffer_release(&save->user);
+    free(save);
+}
+
+static uint64_t guest_save_size(void *context)
+{
+    const struct user_machine *machine = &((struct user_node *)context)->machine;
+
+    if (machine->calls.save_size == NULL || user_failed(machine->sim))
+        return 0;
+    user_machine_enter(machine);
+    return machine->calls.save_size(machine->calls.context);
+}
+
+/* ---- loading; the pointer of a load is a struct byte_buffer for the header and the host's part ---- */
+
+#define LOAD_CAUSE \
+    "the load depends on the present state, on applies between its calls, or on the sizes of portions"
+
+static void guest_load_judge(struct decree_sim *sim, const char *function, int error)
+{
+    if (error != 0)
+        user_fail(sim, LOAD_CAUSE, "%s returns %d (%s) for bytes that save_next wrote", function,
+                  error, decree_error_name(error));
+}
+
+static void *guest_load_begin(void *context)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+    struct byte_buffer *head = calloc(1, sizeof(*head));
+
+    assert(head != NULL);
+    user_machine_enter(machine);
+    user_trace(machine->sim, machine->node, "load_begin");
+    user_machine_load_begin(machine);
+    return head;
+}
+
+static size_t guest_head_missing(const struct byte_buffer *head)
+{
+    struct reader reader;
+
+    if (head->size < HEADER_BYTES)
+        return HEADER_BYTES - head->size;
+    reader_init(&reader, head->data, head->size);
+    (void)read_u64(&reader);
+    return HEADER_BYTES + (size_t)read_u64(&reader) - head->size;
+}
+
+/* An error of the user's machine has failed the run, so the engine need not see it. */
+static int guest_load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+    struct byte_buffer *head = load;
+
+    while (size > 0 && guest_head_missing(head) > 0) {
+        size_t missing = guest_head_missing(head), part = missing < size ? missing : size;
+
+        byte_buffer_append(head, data, part);
+        assert(!head->failed);
+        data += part;
+        size -= part;
+    }
+    user_machine_enter(machine);
+    guest_load_judge(machine->sim, "load_next", user_machine_load_next(machine, data, size, true));
+    return 0;
+}
+
+static int guest_load_accept(struct user_node *guest, const struct byte_buffer *head)
+{
+    const struct decree_machine *host = &guest->host;
+    struct user_machine *machine = &guest->machine;
+    struct decree_sim *sim = machine->sim;
+    void *load = host->load_begin(host->context);
+    struct reader reader;
+    size_t step;
+
+    reader_init(&reader, head->data, head->size);
+    step = (size_t)read_u64(&reader);
+    assert(load != NULL && guest_head_missing(head) == 0 && step < sim->step_count);
+    sim->place.step = step;
+    user_trace(sim, machine->node, "load_end with the state of slot %" PRIu64,
+               sim->steps[step].slot);
+    guest_load_judge(sim, "load_end", user_machine_load_end(machine, true, step));
+    sim->result->loads++;
+    user_compare(machine, "after a load", LOAD_CAUSE);
+    user_machine_check(machine);
+    if (head->size > HEADER_BYTES)
+        (void)host->load_next(host->context, load, head->data + HEADER_BYTES,
+                              head->size - HEADER_BYTES);
+    return host->load_end(host->context, load, true);
+}
+
+static int guest_load_end(void *context, void *load, bool accept)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+    int error = 0;
+
+    user_machine_enter(machine);
+    if (accept) {
+        error = guest_load_accept(guest, load);
+    } else {
+        user_trace(machine->sim, machine->node, "load_end, dropped");
+        (void)user_machine_load_end(machine, false, 0);
+        user_compare(machine, "after a dropped load",
+                     "the load changes the present state, or loses applies between its calls");
+    }
+    byte_buffer_release(load);
+    free(load);
+    return error;
+}
+
+/* Sets the functions that save and load; the context is a struct user_node. */
+static void user_node_add_saving(struct decree_machine *machine)
+{
+    machine->save_begin = guest_save_begin;
+    machine->save_next = guest_save_next;
+    machine->save_end = guest_save_end;
+    machine->save_size = guest_save_size;
+    machine->load_begin = guest_load_begin;
+    machine->load_next = guest_load_next;
+    machine->load_end = guest_load_end;
+}
+
+/* ---- start, apply, stop ---- */
 
 void user_node_start(void *context, struct sim_node *node)
 {

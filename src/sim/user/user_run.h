@@ -6,7 +6,6 @@
  *     user_report.c       failures, the summary and the trace
  *     user_clients.c      requests and their outcomes
  *     user_node.c         the user's machine as the guest of a node
- *     user_node_state.c   its saves and loads for the engine
  *     user_machine.c      all calls of a user's machine; their answers are untrusted
  *     user_compare.c      the reference machine, and comparisons with it
  *     user_trials.c       loads into spare machines, each of which isolates one mistake
@@ -117,11 +116,6 @@ void user_client_outcome(void *context, unsigned client, unsigned node, int erro
 void user_node_start(void *context, struct sim_node *node);
 void user_node_stop(void *context, struct sim_node *node);
 struct decree_machine user_node_machine(void *context, struct sim_node *node);
-
-/* ---- user_node_state.c ---- */
-
-/* Sets the functions that save and load; the context is a struct user_node. */
-void user_node_add_saving(struct decree_machine *machine);
 
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
+
 static int control_compare(const void *key, const void *element)
 {
     const uint64_t *id = key;
@@ -65,11 +67,7 @@ static void control_start(struct packet_control *control, struct packet_flight s
 {
     struct packet_flight *flight;
 
-    if (control->count == control->capacity) {
-        control->capacity = control->capacity == 0 ? 64 : 2 * control->capacity;
-        control->flights = realloc(control->flights, control->capacity * sizeof(*flight));
-        assert(control->flights != NULL);
-    }
+    ARRAY_EXTEND(control->flights, control->capacity, control->count + 1);
     flight = &control->flights[control->count++];
     *flight = start;
     flight->id = ++control->last_id;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "checksum.h"
 
 struct world_event {
@@ -91,11 +92,7 @@ void world_at(struct world *world, uint64_t at_ns, world_action *action, void *c
         heap_down(world->events, world->count, &event);
         return;
     }
-    if (world->count == world->capacity) {
-        world->capacity = world->capacity == 0 ? 256 : 2 * world->capacity;
-        world->events = realloc(world->events, world->capacity * sizeof(*world->events));
-        assert(world->events != NULL);
-    }
+    ARRAY_EXTEND(world->events, world->capacity, world->count + 1);
     heap_up(world->events, world->count++, &event);
 }
 

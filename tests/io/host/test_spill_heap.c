@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "prng.h"
-#include "spilled_value.h"
+#include "spill_heap.h"
 
 #define BLOCKS 400u
 #define BOUND_BYTES (UINT64_C(256) << 10)

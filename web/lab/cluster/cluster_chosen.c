@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "ballot.h"
 #include "checksum.h"
 #include "configuration.h"
@@ -34,7 +35,6 @@ struct cluster_tally { /* the votes for one value of an instance in one ballot *
 
 void cluster_chosen_init(struct lab_cluster *cluster)
 {
-    message_table_init(&cluster->chosen.instances);
     roster_membership(&cluster->run.cluster.roster, 0, &cluster->chosen.members);
 }
 
@@ -75,11 +75,7 @@ static size_t chosen_tally(struct cluster_chosen *chosen, const struct lab_vote 
             tally->vote.identity == vote->identity && strcmp(tally->vote.value, vote->value) == 0)
             return number;
     }
-    if (chosen->tally_count == chosen->tally_room) {
-        chosen->tally_room = chosen->tally_room == 0 ? 64 : 2 * chosen->tally_room;
-        chosen->tallies = realloc(chosen->tallies, chosen->tally_room * sizeof(*chosen->tallies));
-        assert(chosen->tallies != NULL);
-    }
+    ARRAY_EXTEND(chosen->tallies, chosen->tally_room, chosen->tally_count + 1);
     chosen->tallies[chosen->tally_count++] = (struct cluster_tally){.vote = *vote,
                                                                     .previous = (size_t)*last};
     *last = chosen->tally_count;

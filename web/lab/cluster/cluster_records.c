@@ -3,10 +3,9 @@
  *
  * A synced vote counts towards a chosen value. A node that is down shows its synced records.
  */
-#include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
 #include "ballot.h"
 #include "lab_cluster.h"
 #include "mark.h"
@@ -91,11 +90,7 @@ static struct cluster_node *records_of(struct lab_cluster *cluster, const struct
 
 static void records_push(struct cluster_node *shown, const struct cluster_record *record)
 {
-    if (shown->record_count == shown->record_room) {
-        shown->record_room = shown->record_room == 0 ? 16 : 2 * shown->record_room;
-        shown->records = realloc(shown->records, shown->record_room * sizeof(*record));
-        assert(shown->records != NULL);
-    }
+    ARRAY_EXTEND(shown->records, shown->record_room, shown->record_count + 1);
     shown->records[shown->record_count++] = *record;
 }
 

@@ -19,7 +19,6 @@ static struct lab_cluster *cluster_new(struct lab *lab, const struct lab_setup *
     assert(cluster != NULL);
     cluster->lab = lab;
     cluster->setup = setup;
-    message_table_init(&cluster->homes);
     sim_wire_init(&cluster->wire, 0, NULL);
     sim_trace_init(&cluster->trace, NULL, SIM_TRACE_NOTHING, (unsigned)options->nodes);
     sim_run_open(&cluster->run, options, &cluster->trace);

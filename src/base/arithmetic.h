@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* arithmetic.h -- the smaller and the larger of two numbers, and waits that double. */
+#ifndef DECREE_BASE_ARITHMETIC_H
+#define DECREE_BASE_ARITHMETIC_H
+
+#include <stdint.h>
+
+static inline uint64_t min_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t max_u64(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Returns the wait before a question is sent again, and doubles the next wait. doublings is 0 for a new question. */
+static inline uint64_t backoff_next_ns(uint64_t first_ns, uint32_t *doublings,
+                                       uint32_t doublings_max)
+{
+    uint64_t wait_ns = first_ns << *doublings;
+
+    if (*doublings < doublings_max)
+        ++*doublings;
+    return wait_ns;
+}
+
+#endif
