@@ -99,6 +99,15 @@ static inline void write_u64(struct writer *writer, uint64_t number)
     write_little(writer, number, 8);
 }
 
+static inline size_t varint_bytes(uint64_t number)
+{
+    size_t size = 1;
+
+    for (; number >= 0x80; number >>= 7)
+        size++;
+    return size;
+}
+
 /* Far from the end, one look at it serves all bytes. */
 static inline void write_varint(struct writer *writer, uint64_t number)
 {

@@ -46,7 +46,7 @@ static void test_agreement(void **state)
                         bad = {.refs = 1, .size = 3, .data = wrong};
 
     (void)state;
-    agreement_init(&agreement, &verdict);
+    agreement = (struct agreement){.verdict = &verdict};
     first.value = &value;
     agreement_on_decision(&agreement, 1, 1, 1, &first);
     agreement_on_decision(&agreement, 2, 2, 1, &first);
@@ -73,7 +73,7 @@ static void test_apply_order_finds_gaps_and_repeats(void **state)
         struct verdict verdict = {.failed = false};
         struct apply_order order;
 
-        apply_order_init(&order, &verdict);
+        order = (struct apply_order){.verdict = &verdict};
         apply_order_on_boot(&order, 1);
         for (decree_slot slot = 1; slot <= 2; slot++) {
             apply_order_on_decision(&order, 1, 1, slot, &one);
@@ -92,7 +92,7 @@ static void test_apply_order_begins_again_with_each_run(void **state)
     struct decree_command one = command(1, 1), noop = {.origin = 0};
 
     (void)state;
-    apply_order_init(&order, &verdict);
+    order = (struct apply_order){.verdict = &verdict};
     apply_order_on_boot(&order, 1);
     apply_order_on_decision(&order, 1, 1, 1, &noop);
     apply_order_on_boot(&order, 1);
@@ -110,7 +110,7 @@ static void test_apply_order_finds_what_was_not_handed_out(void **state)
     struct decree_command noop = {.origin = 0};
 
     (void)state;
-    apply_order_init(&order, &verdict);
+    order = (struct apply_order){.verdict = &verdict};
     apply_order_on_boot(&order, 1);
     apply_order_on_decision(&order, 1, 1, 1, &noop);
     apply_order_on_apply(&order, 1, 1, 1);
@@ -124,7 +124,7 @@ static void test_exactly_once(void **state)
     struct decree_command one = command(1, 1), two = command(1, 2), three = command(1, 3);
 
     (void)state;
-    exactly_once_init(&once, &verdict);
+    once = (struct exactly_once){.verdict = &verdict};
     exactly_once_on_decision(&once, 1, 1, 1, &one, 100);
     exactly_once_on_decision(&once, 1, 2, 1, &one, 100);
     for (uint64_t i = 10; i < 3000; i++) {
@@ -148,7 +148,7 @@ static void test_durability(void **state)
     struct durability durability;
 
     (void)state;
-    durability_init(&durability, &verdict);
+    durability = (struct durability){.verdict = &verdict};
     durability_on_decision(&durability, 1, 1, 50);
     durability_on_acknowledged(&durability, 1, 50, 1);
     durability_on_decision(&durability, 1, 2000, 51);

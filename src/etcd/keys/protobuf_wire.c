@@ -4,17 +4,6 @@
 
 enum { KIND_VARINT = 0, KIND_64 = 1, KIND_BYTES = 2, KIND_32 = 5 };
 
-static struct kv_bytes read_sized(struct reader *reader)
-{
-    uint64_t size = read_varint(reader);
-
-    if (size > reader_left(reader))
-        reader->failed = true;
-    if (reader->failed)
-        return (struct kv_bytes){NULL, 0};
-    return (struct kv_bytes){read_bytes(reader, (size_t)size), (size_t)size};
-}
-
 static void skip(struct reader *reader, unsigned kind)
 {
     if (kind == KIND_VARINT)
@@ -22,7 +11,7 @@ static void skip(struct reader *reader, unsigned kind)
     else if (kind == KIND_64)
         read_bytes(reader, 8);
     else if (kind == KIND_BYTES)
-        read_sized(reader);
+        read_sized_bytes(reader);
     else if (kind == KIND_32)
         read_bytes(reader, 4);
     else
@@ -40,7 +29,7 @@ static void read_field(struct reader *reader, const struct wire_field *field, un
     }
     switch (field->kind) {
     case WIRE_BYTES:
-        *(struct kv_bytes *)place = read_sized(reader);
+        *(struct kv_bytes *)place = read_sized_bytes(reader);
         break;
     case WIRE_INT64:
         *(int64_t *)place = (int64_t)read_varint(reader);
@@ -86,7 +75,7 @@ bool wire_next(struct reader *reader, struct wire_item *ret_item)
     *ret_item = (struct wire_item){.field = (uint32_t)(tag >> 3),
                                    .is_bytes = (tag & 7) == KIND_BYTES};
     if (ret_item->is_bytes)
-        ret_item->bytes = read_sized(reader);
+        ret_item->bytes = read_sized_bytes(reader);
     else if ((tag & 7) == KIND_VARINT)
         ret_item->number = read_varint(reader);
     else

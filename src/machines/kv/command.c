@@ -9,19 +9,9 @@
 
 /* ---- sizes ---- */
 
-static size_t varint_size(uint64_t number)
-{
-    size_t size = 1;
-
-    for (; number >= 0x80; number >>= 7)
-        size++;
-    assert(size <= VARINT_BYTES_MAX);
-    return size;
-}
-
 static size_t sized_bytes_size(struct kv_bytes bytes)
 {
-    return varint_size(bytes.size) + bytes.size;
+    return varint_bytes(bytes.size) + bytes.size;
 }
 
 static size_t span_size(struct kv_bytes key, struct kv_bytes range_end)
@@ -39,8 +29,8 @@ static size_t op_size(const struct command *op);
 
 static size_t txn_size(const struct command_txn *txn)
 {
-    size_t size = varint_size(txn->compare_count) + varint_size(txn->success_count) +
-                  varint_size(txn->failure_count);
+    size_t size = varint_bytes(txn->compare_count) + varint_bytes(txn->success_count) +
+                  varint_bytes(txn->failure_count);
 
     for (size_t i = 0; i < txn->compare_count; i++)
         size += compare_size(&txn->compares[i]);
@@ -53,16 +43,16 @@ static size_t txn_size(const struct command_txn *txn)
 
 static size_t checkpoint_size(const struct command_checkpoint *checkpoint)
 {
-    size_t size = varint_size(checkpoint->stamp) + varint_size(checkpoint->lease_count);
+    size_t size = varint_bytes(checkpoint->stamp) + varint_bytes(checkpoint->lease_count);
 
     for (size_t i = 0; i < checkpoint->lease_count; i++)
-        size += NUMBER_BYTES + varint_size(checkpoint->leases[i].seconds);
+        size += NUMBER_BYTES + varint_bytes(checkpoint->leases[i].seconds);
     return size;
 }
 
 static size_t member_size(const struct command_member *member)
 {
-    size_t size = NUMBER_BYTES + sized_bytes_size(member->name) + varint_size(member->url_count);
+    size_t size = NUMBER_BYTES + sized_bytes_size(member->name) + varint_bytes(member->url_count);
 
     for (size_t i = 0; i < member->url_count; i++)
         size += sized_bytes_size(member->urls[i]);
@@ -79,7 +69,7 @@ static size_t auth_size(const struct command_auth *auth)
 static size_t caller_size(const struct command_caller *caller)
 {
     if (caller->kind == CALLER_USER)
-        return 1 + sized_bytes_size(caller->user) + varint_size(caller->revision);
+        return 1 + sized_bytes_size(caller->user) + varint_bytes(caller->revision);
     return caller->kind == CALLER_NOBODY ? 0 : 1;
 }
 
@@ -94,14 +84,14 @@ static size_t body_size(const struct command *op)
     case COMMAND_DELETE_RANGE:
         return span_size(op->u.delete_range.key, op->u.delete_range.range_end);
     case COMMAND_RANGE:
-        return span_size(range->key, range->range_end) + varint_size(range->limit) +
-               varint_size(range->revision);
+        return span_size(range->key, range->range_end) + varint_bytes(range->limit) +
+               varint_bytes(range->revision);
     case COMMAND_TXN:
         return txn_size(&op->u.txn);
     case COMMAND_COMPACT:
-        return varint_size(op->u.compact);
+        return varint_bytes(op->u.compact);
     case COMMAND_LEASE_GRANT:
-        return NUMBER_BYTES + varint_size(op->u.lease_grant.seconds);
+        return NUMBER_BYTES + varint_bytes(op->u.lease_grant.seconds);
     case COMMAND_LEASE_REVOKE:
         return NUMBER_BYTES;
     case COMMAND_LEASE_CHECKPOINT:
@@ -111,12 +101,12 @@ static size_t body_size(const struct command *op)
     case COMMAND_LEASE_RENEW:
         return NUMBER_BYTES;
     case COMMAND_LEASE_EXPIRE:
-        return NUMBER_BYTES + varint_size(op->u.lease_expire.stamp);
+        return NUMBER_BYTES + varint_bytes(op->u.lease_expire.stamp);
     case COMMAND_MEMBER:
         return member_size(&op->u.member);
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
-        return varint_size(op->u.lease_ids.id_count) + op->u.lease_ids.id_count * NUMBER_BYTES;
+        return varint_bytes(op->u.lease_ids.id_count) + op->u.lease_ids.id_count * NUMBER_BYTES;
     case COMMAND_AUTH:
         return auth_size(&op->u.auth);
     }
@@ -135,12 +125,6 @@ size_t command_size(const struct command *command)
 }
 
 /* ---- bytes ---- */
-
-static void write_sized_bytes(struct writer *writer, struct kv_bytes bytes)
-{
-    write_varint(writer, bytes.size);
-    write_bytes(writer, bytes.data, bytes.size);
-}
 
 static void write_span(struct writer *writer, struct kv_bytes key, struct kv_bytes range_end)
 {

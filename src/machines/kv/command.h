@@ -98,6 +98,24 @@ struct kv_bytes {
     size_t size;
 };
 
+/* A varint with the size, and then the bytes. */
+static inline void write_sized_bytes(struct writer *writer, struct kv_bytes bytes)
+{
+    write_varint(writer, bytes.size);
+    write_bytes(writer, bytes.data, bytes.size);
+}
+
+static inline struct kv_bytes read_sized_bytes(struct reader *reader)
+{
+    uint64_t size = read_varint(reader);
+
+    if (size > reader_left(reader))
+        reader->failed = true;
+    if (reader->failed)
+        return (struct kv_bytes){NULL, 0};
+    return (struct kv_bytes){read_bytes(reader, (size_t)size), (size_t)size};
+}
+
 struct command_put {
     struct kv_bytes key, value;
     int64_t lease; /* 0: none */

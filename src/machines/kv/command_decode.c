@@ -9,17 +9,6 @@
 /* The smallest item: two bytes, a key of one byte, an empty end. */
 #define ITEM_BYTES_MIN 4u
 
-static struct kv_bytes read_sized_bytes(struct reader *reader)
-{
-    uint64_t size = read_varint(reader);
-
-    if (size > reader_left(reader))
-        reader->failed = true;
-    if (reader->failed)
-        return (struct kv_bytes){NULL, 0};
-    return (struct kv_bytes){read_bytes(reader, (size_t)size), (size_t)size};
-}
-
 static struct kv_bytes read_key(struct reader *reader)
 {
     struct kv_bytes key = read_sized_bytes(reader);

@@ -162,36 +162,21 @@ static unsigned flags_of(const struct record *record)
     return flags | (record->lease != 0 ? HAS_LEASE : 0u);
 }
 
-static size_t varint_size(uint64_t number)
-{
-    size_t size = 1;
-
-    for (; number >= 0x80; number >>= 7)
-        size++;
-    return size;
-}
-
 size_t snapshot_record_size(const struct record *record, int64_t last_main)
 {
     unsigned flags = flags_of(record);
-    size_t size = 1 + varint_size((uint64_t)(record->revision.main - last_main)) +
-                  varint_size(record->key.size) + record->key.size;
+    size_t size = 1 + varint_bytes((uint64_t)(record->revision.main - last_main)) +
+                  varint_bytes(record->key.size) + record->key.size;
 
     if ((flags & HAS_SUB) != 0)
-        size += varint_size((uint64_t)record->revision.sub);
+        size += varint_bytes((uint64_t)record->revision.sub);
     if ((flags & OVERWRITES) != 0)
-        size += varint_size((uint64_t)(record->revision.main - record->create_revision)) +
-                varint_size((uint64_t)record->version);
+        size += varint_bytes((uint64_t)(record->revision.main - record->create_revision)) +
+                varint_bytes((uint64_t)record->version);
     if ((flags & HAS_LEASE) != 0)
         size += 8;
     return (flags & TOMBSTONE) != 0 ? size
-                                    : size + varint_size(record->value.size) + record->value.size;
-}
-
-static void write_sized(struct writer *writer, struct kv_bytes bytes)
-{
-    write_varint(writer, bytes.size);
-    write_bytes(writer, bytes.data, bytes.size);
+                                    : size + varint_bytes(record->value.size) + record->value.size;
 }
 
 void snapshot_record_write(struct writer *writer, const struct record *record, int64_t last_main)
@@ -203,7 +188,7 @@ void snapshot_record_write(struct writer *writer, const struct record *record, i
     write_varint(writer, (uint64_t)(record->revision.main - last_main));
     if ((flags & HAS_SUB) != 0)
         write_varint(writer, (uint64_t)record->revision.sub);
-    write_sized(writer, record->key);
+    write_sized_bytes(writer, record->key);
     if ((flags & OVERWRITES) != 0) {
         write_varint(writer, (uint64_t)(record->revision.main - record->create_revision));
         write_varint(writer, (uint64_t)record->version);
@@ -211,7 +196,7 @@ void snapshot_record_write(struct writer *writer, const struct record *record, i
     if ((flags & HAS_LEASE) != 0)
         write_u64(writer, (uint64_t)record->lease);
     if ((flags & TOMBSTONE) == 0)
-        write_sized(writer, record->value);
+        write_sized_bytes(writer, record->value);
 }
 
 /* A number from least to most; anything else is a failure. */

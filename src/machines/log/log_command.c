@@ -6,26 +6,17 @@
 #define OP_LIMIT 2u
 #define OP_USER 3u
 
-static size_t varint_size(uint64_t number)
-{
-    size_t size = 1;
-
-    for (; number >= 0x80; number >>= 7)
-        size++;
-    return size;
-}
-
 size_t log_command_size(const struct log_command *command, const struct decree_log_value *values)
 {
-    size_t size = 2 + varint_size(command->origin) + varint_size(command->request_id) +
-                  varint_size(command->value_count);
+    size_t size = 2 + varint_bytes(command->origin) + varint_bytes(command->request_id) +
+                  varint_bytes(command->value_count);
 
     assert(command->value_count >= 1);
     assert(command->value_count <= DECREE_LOG_VALUES_MAX);
     for (uint32_t i = 0; i < command->value_count; i++) {
         if (values[i].size > LOG_COMMAND_BYTES_MAX || size > LOG_COMMAND_BYTES_MAX)
             return (size_t)LOG_COMMAND_BYTES_MAX + 1;
-        size += varint_size(values[i].size) + values[i].size;
+        size += varint_bytes(values[i].size) + values[i].size;
     }
     return size;
 }

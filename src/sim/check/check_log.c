@@ -18,12 +18,6 @@ struct agreement_slot {
     uint64_t incarnation, sequence, sum;
 };
 
-void agreement_init(struct agreement *agreement, struct verdict *verdict)
-{
-    assert(verdict != NULL);
-    *agreement = (struct agreement){.verdict = verdict};
-}
-
 void agreement_release(struct agreement *agreement)
 {
     free(agreement->slots);
@@ -71,12 +65,6 @@ void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigne
 
 /* ---- apply_order: one counter per node ---- */
 
-void apply_order_init(struct apply_order *order, struct verdict *verdict)
-{
-    assert(verdict != NULL);
-    *order = (struct apply_order){.verdict = verdict};
-}
-
 void apply_order_on_boot(struct apply_order *order, unsigned node)
 {
     assert(node >= 1 && node <= SIM_NODES_MAX);
@@ -115,12 +103,6 @@ void apply_order_on_apply(struct apply_order *order, uint64_t now_ns, unsigned n
 
 /* ---- exactly_once: a table from both names of a command to the one slot that may hold it ---- */
 
-void exactly_once_init(struct exactly_once *once, struct verdict *verdict)
-{
-    assert(verdict != NULL);
-    *once = (struct exactly_once){.verdict = verdict};
-}
-
 void exactly_once_release(struct exactly_once *once)
 {
     message_table_release(&once->slots);
@@ -155,12 +137,6 @@ void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsign
 }
 
 /* ---- durability: what was promised and what each node shows, both by slot ---- */
-
-void durability_init(struct durability *durability, struct verdict *verdict)
-{
-    assert(verdict != NULL);
-    *durability = (struct durability){.verdict = verdict};
-}
 
 void durability_release(struct durability *durability)
 {

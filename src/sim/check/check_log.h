@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_log.h -- the checkers of the decided log, one for each property. */
+/* check_log.h -- the checkers of the decided log, one for each property. Unless it has a
+ * function init, a checker begins all zero, but for its verdict. */
 #ifndef DECREE_SIM_CHECK_LOG_H
 #define DECREE_SIM_CHECK_LOG_H
 
@@ -24,7 +25,6 @@ struct agreement {
     decree_slot highest;
 };
 
-void agreement_init(struct agreement *agreement, struct verdict *verdict);
 void agreement_release(struct agreement *agreement);
 
 /* node hands out what was decided in slot. */
@@ -43,8 +43,6 @@ struct apply_order {
     decree_slot decided[SIM_NODES_MAX + 1]; /* in this run of the node */
     bool to_apply[SIM_NODES_MAX + 1]; /* the last decision is a command that was not applied yet */
 };
-
-void apply_order_init(struct apply_order *order, struct verdict *verdict);
 
 /* A run of the node begins. */
 void apply_order_on_boot(struct apply_order *order, unsigned node);
@@ -68,7 +66,6 @@ struct exactly_once {
     struct message_table slots; /* by the name of a command, and by <0, 0, operation> */
 };
 
-void exactly_once_init(struct exactly_once *once, struct verdict *verdict);
 void exactly_once_release(struct exactly_once *once);
 
 /* A command, not a no-op, is handed out. operation: the client's number inside it, from 1. */
@@ -93,7 +90,6 @@ struct durability {
     uint64_t count;      /* acknowledged */
 };
 
-void durability_init(struct durability *durability, struct verdict *verdict);
 void durability_release(struct durability *durability);
 
 /* A client is told that its operation, from 1, was applied at slot. */

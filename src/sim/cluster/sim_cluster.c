@@ -34,10 +34,10 @@ void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
     network_init(&cluster->network, world, cluster->node_count, cluster_deliver, cluster);
     sim_svg_watch(trace->svg, &cluster->network);
     sim_wire_init(&cluster->wire, options->wire, options->wire_ops);
-    agreement_init(&cluster->agreement, verdict);
-    apply_order_init(&cluster->apply_order, verdict);
-    exactly_once_init(&cluster->exactly_once, verdict);
-    durability_init(&cluster->durability, verdict);
+    cluster->agreement.verdict = verdict;
+    cluster->apply_order.verdict = verdict;
+    cluster->exactly_once.verdict = verdict;
+    cluster->durability.verdict = verdict;
     ballots_init(&cluster->ballots, verdict);
     sim_member_founders(cluster, &cluster->roster);
     configurations_init(&cluster->configurations, verdict, cluster->roster.count,
