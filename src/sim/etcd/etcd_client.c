@@ -8,6 +8,7 @@
 #include "checksum.h"
 
 #define ANSWER_NS SIM_SECOND
+#define CROWDED_ELECTIONS 40u
 #define VALUE_SHARE 16u /* of the largest command: a txn has several values */
 
 void client_trace(const struct etcd_client *client, unsigned node, const char *format, ...)
@@ -418,13 +419,25 @@ void client_close(struct etcd_client *client)
     client_forget_stream(client);
 }
 
+/* With room for a few reads, the reads of several members crowd each other out, and each is repeated only after a
+ * timeout. */
+static uint64_t client_patience_ns(const struct etcd_client *client)
+{
+    const struct etcd_clients *clients = client->clients;
+
+    return ANSWER_NS + 4 * clients->checks->slack_ns +
+           (clients->options->reads_max < clients->count
+                ? CROWDED_ELECTIONS * clients->options->election
+                : 0);
+}
+
 /* A steady cluster must answer, so the client goes on waiting then. Returns false in that case. */
 static bool client_give_up(struct etcd_client *client)
 {
     struct etcd_checks *checks = client->clients->checks;
 
     if (checks->steady_ns <= client->call.sent_ns) {
-        if (client_now(client) > client->call.sent_ns + ANSWER_NS + 4 * checks->slack_ns)
+        if (client_now(client) > client->call.sent_ns + client_patience_ns(client))
             etcd_checks_fail(
                 checks, "liveness",
                 "node %u leaves a call of client %u open; expected that a steady cluster answers",
