@@ -339,7 +339,7 @@ static uint64_t keeper_act(struct etcd_client *client)
     struct session *session = session_of(client);
     const struct sim_options *options = client->clients->options;
     uint64_t now_ns = client_now(client), look_ns = 2 * options->heartbeat;
-    uint64_t limit_ns = 3 * client->clients->checks->slack_ns;
+    uint64_t limit_ns = client_patience_ns(client);
     uint64_t due_ns = session->renewed_ns +
                       (uint64_t)session->seconds * SIM_SECOND * keeper->percent / 100;
 

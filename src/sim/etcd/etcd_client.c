@@ -421,7 +421,7 @@ void client_close(struct etcd_client *client)
 
 /* With room for a few reads, the reads of several members crowd each other out, and each is repeated only after a
  * timeout. */
-static uint64_t client_patience_ns(const struct etcd_client *client)
+uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
 

@@ -114,6 +114,9 @@ uint64_t client_pause(struct etcd_client *client, uint64_t mean_ns);
 /* The client acts after this time, and not when it would have. */
 void client_rest(struct etcd_client *client, uint64_t pause_ns);
 
+/* The time in which a steady cluster must answer. */
+uint64_t client_patience_ns(const struct etcd_client *client);
+
 /* Chooses a member anew, often the leader. */
 void client_move(struct etcd_client *client);
 
