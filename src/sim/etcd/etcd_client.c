@@ -420,12 +420,13 @@ void client_close(struct etcd_client *client)
 }
 
 /* With room for a few reads, the reads of several members crowd each other out, and each is repeated only after a
- * timeout. */
+ * timeout. A follower's disk may still be in its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
 
     return ANSWER_NS + 4 * clients->checks->slack_ns +
+           (clients->options->stall != 0 ? 2 * clients->options->stall_time : 0) +
            (clients->options->reads_max < clients->count
                 ? CROWDED_ELECTIONS * clients->options->election
                 : 0);
