@@ -8,7 +8,7 @@
 #include "checksum.h"
 
 #define ANSWER_NS SIM_SECOND
-#define CROWDED_ELECTIONS 40u
+#define SLOW_ELECTIONS 40u
 #define VALUE_SHARE 16u /* of the largest command: a txn has several values */
 
 void client_trace(const struct etcd_client *client, unsigned node, const char *format, ...)
@@ -420,16 +420,18 @@ void client_close(struct etcd_client *client)
 }
 
 /* With room for a few reads, the reads of several members crowd each other out, and each is repeated only after a
- * timeout. A follower's disk may still be in its last slow sync. */
+ * timeout. A member may also have lagged since the faults: it waits for a checkpoint, or for its last slow sync. */
 uint64_t client_patience_ns(const struct etcd_client *client)
 {
     const struct etcd_clients *clients = client->clients;
+    const struct etcd_member *member = member_of(
+        client, client->local != NULL ? client->call.node : client->stream_call.node);
+    bool may_be_slow = clients->options->reads_max < clients->count ||
+                       client_model(client)->steps[member->step].at_ns < clients->checks->steady_ns;
 
     return ANSWER_NS + 4 * clients->checks->slack_ns +
            (clients->options->stall != 0 ? 2 * clients->options->stall_time : 0) +
-           (clients->options->reads_max < clients->count
-                ? CROWDED_ELECTIONS * clients->options->election
-                : 0);
+           (may_be_slow ? SLOW_ELECTIONS * clients->options->election : 0);
 }
 
 /* A steady cluster must answer, so the client goes on waiting then. Returns false in that case. */
