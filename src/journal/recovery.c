@@ -459,6 +459,8 @@ static bool read_first_frame(const struct disk_journal *journal, uint64_t number
                                position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum);
 }
 
+#define FIND_TRIES 1024u /* of numbers, before the directory is asked for the next one */
+
 /* Finds the segment with the first record that is needed. Its first frame says how the chain and the numbers continue
  * from the one before, which may be gone. */
 static int find_first(struct recovery *recovery, uint64_t highest)
@@ -469,7 +471,17 @@ static int find_first(struct recovery *recovery, uint64_t highest)
     recovery->first = 1;
     if (journal->needed_lsn == 1)
         return 0;
-    for (uint64_t number = highest; number > 0; number--) {
+    for (uint64_t number = highest, tries = 1; number > 0; number--, tries++) {
+        /* A stray file can have a number that is billions above the others. */
+        int result = tries % FIND_TRIES != 0
+                         ? 0
+                         : fs_find_numbered(journal->fs, journal->directory, SEGMENT_ENDING,
+                                            number + 1, &number, recovery->error);
+
+        if (result != 0)
+            return result;
+        if (number == 0)
+            break;
         if (!read_first_frame(journal, number, &header) || header.first_lsn > journal->needed_lsn)
             continue;
         recovery->first = number;

@@ -105,6 +105,8 @@ static void register_record_read_fields(struct reader *reader, struct register_r
         return;
     register_record_read_key(reader, &record->key);
     record->version = read_varint(reader);
+    if (record->version > INT64_MAX) /* no request leads there, and the next one may not exist */
+        reader->failed = true;
     if (register_record_has_ballot(record->kind)) {
         record->ballot.round = read_varint(reader);
         record->ballot.node = register_record_read_node(reader);

@@ -10,6 +10,7 @@
 #define FRAME_BYTES_MAX (1u << 20)
 #define FETCH_MAX 8u
 #define TURNS_MAX 8u
+#define RECORDS_MAX 30000u /* only an endless loop appends so many for a small input */
 
 void record_list_add(struct record_list *list, const struct decree_record *record)
 {
@@ -101,7 +102,7 @@ static void on_append(struct journal *journal, const struct decree_record *recor
         record.lsn = ++folder->last_lsn;
         record_list_add(&folder->journal, &record);
     }
-    assert(sync_lsn <= folder->last_lsn);
+    assert(sync_lsn <= folder->last_lsn && folder->journal.count < RECORDS_MAX);
     sink->persisted(sink->context, folder->last_lsn);
 }
 
