@@ -112,6 +112,24 @@ static int saved_read_configuration(struct saved *saved, size_t members_bytes)
     return size == 0 ? 0 : configuration_decode(reader.at, size, &saved->configuration);
 }
 
+/* A start goes on from the incarnation that the state has of its node, so higher ones must be left. */
+static bool saved_leaves_incarnations(const struct saved *saved, decree_node_id self,
+                                      size_t member_bytes)
+{
+    struct reader members = saved->members;
+
+    for (uint32_t i = 0; i < saved->member_count; i++) {
+        struct reader member = members;
+        decree_node_id origin = read_u32(&member);
+
+        (void)read_u32(&member);
+        if (origin == self && read_u64(&member) > NUMBER_MAX / 2)
+            return false;
+        (void)read_bytes(&members, member_bytes);
+    }
+    return true;
+}
+
 /* Errors: CORRUPT; INVALID: the core that saved has another limit. */
 static int saved_check(const struct decree_paxos *paxos, const uint8_t *data, size_t size,
                        struct saved *ret_saved)
@@ -122,7 +140,8 @@ static int saved_check(const struct decree_paxos *paxos, const uint8_t *data, si
         return DECREE_CORRUPT;
     if (ret_saved->proposals_max != paxos->config.proposals_max)
         return DECREE_INVALID;
-    if (ret_saved->member_count > DECREE_MEMBERS_MAX || ret_saved->slot > NUMBER_MAX)
+    if (ret_saved->member_count > DECREE_MEMBERS_MAX || ret_saved->slot > NUMBER_MAX ||
+        !saved_leaves_incarnations(ret_saved, paxos->config.self, member_bytes))
         return DECREE_CORRUPT;
     return saved_read_configuration(ret_saved, ret_saved->member_count * member_bytes);
 }
