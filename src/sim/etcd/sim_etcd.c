@@ -19,7 +19,8 @@ struct etcd_run {
     struct etcd_members members;
     struct etcd_clients clients;
     unsigned leader;
-    bool is_probing, decides;
+    bool is_probing;
+    decree_slot probed;                 /* 0: no probe has passed */
     uint64_t adopted;                   /* changes of leader so far */
     uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
     char expected[80];                  /* what a phase waits for */
@@ -37,10 +38,9 @@ static void run_on_probe(void *argument, int error, decree_slot slot, void *resu
 {
     struct etcd_run *etcd = argument;
 
-    (void)slot;
     (void)result;
     etcd->is_probing = false;
-    etcd->decides = error == 0;
+    etcd->probed = error == 0 ? slot : 0;
 }
 
 /* A disk that has stalled may still be in its last slow sync. So a command without an effect has to pass first. */
@@ -55,16 +55,31 @@ static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
     etcd_member_wake(leader);
 }
 
+/* A node that still waits for a checkpoint soon has no room for further votes. */
+static bool run_has_caught_up(struct etcd_run *etcd)
+{
+    for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {
+        const struct sim_node *node = sim_cluster_node(&etcd->run.cluster, id);
+
+        if ((etcd->clients.nodes >> id & 1) != 0 &&
+            (node->state != SIM_NODE_UP || engine_applied(node->engine) < etcd->probed))
+            return false;
+    }
+    return true;
+}
+
 /* The cluster is steady for as long as the clients' nodes have the same leader, in one ballot. */
 static void run_follow_leader(struct etcd_run *etcd)
 {
     const struct sim_cluster *cluster = &etcd->run.cluster;
     unsigned leader = sim_cluster_leader(cluster, etcd->clients.nodes);
 
-    if (leader != 0 && !etcd->decides) {
+    if (leader != 0 && etcd->probed == 0) {
         run_probe(etcd, &etcd->members.all[leader]);
         leader = 0;
     }
+    if (!run_has_caught_up(etcd))
+        leader = 0;
     if (leader == 0)
         etcd->checks.steady_ns = UINT64_MAX;
     else if (leader != etcd->leader || etcd->adopted != cluster->ballots.adopted)
