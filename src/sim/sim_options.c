@@ -513,7 +513,7 @@ void sim_options_override(struct sim_options *options, const struct sim_override
 {
     struct sim_overrides copy = *overrides;
 
-    assert(KNOB_COUNT <= sizeof(copy.set) / sizeof(copy.set[0]));
+    static_assert(KNOB_COUNT <= sizeof(copy.set) / sizeof(copy.set[0]), "each knob has a flag");
     for (size_t knob = 0; knob < KNOB_COUNT; knob++)
         if (copy.set[knob])
             *knob_value(options, knob) = *knob_value(&copy.values, knob);

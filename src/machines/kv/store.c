@@ -184,6 +184,7 @@ struct slab *store_push_slab(struct store *store, const struct slab *slab)
                                         capacity * sizeof(struct slab));
         store->slab_capacity = capacity;
     }
+    assert(store->slabs != NULL);
     store->slabs[store->slab_count] = *slab;
     return &store->slabs[store->slab_count++];
 }
