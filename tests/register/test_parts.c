@@ -108,7 +108,7 @@ static void test_equal_times_come_as_they_were_set(void **state)
 static const struct register_record full_record = {
     .kind = REGISTER_VOTE,
     .key = {.data = (const uint8_t *)"key", .size = 3},
-    .version = UINT64_MAX,
+    .version = INT64_MAX, /* the largest that a record may have */
     .ballot = {.round = UINT64_MAX, .node = UINT32_MAX},
     .mark = {.node = UINT32_MAX, .incarnation = UINT64_MAX, .sequence = UINT64_MAX},
     .value = (const uint8_t *)"value",
