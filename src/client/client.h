@@ -16,8 +16,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "decree.pb-c.h"
 #include "grpc_status.h"
+#include "members.pb-c.h"
+#include "register.pb-c.h"
 #include "rpc.pb-c.h"
 #include "tls_context.h"
 
@@ -51,34 +55,69 @@ int client_new_probe(struct client **ret_client, const struct client *model, uin
 /* NULL is fine. */
 void client_free(struct client *client);
 
-/* The calls. GRPC_OK, with a response to be freed by its _free_unpacked(response, NULL); or
- * another code, and client_error_text() says more. */
-enum grpc_status client_range(struct client *client, const Etcdserverpb__RangeRequest *request,
-                              Etcdserverpb__RangeResponse **ret_response);
-enum grpc_status client_put(struct client *client, const Etcdserverpb__PutRequest *request,
-                            Etcdserverpb__PutResponse **ret_response);
-enum grpc_status client_delete_range(struct client *client,
-                                     const Etcdserverpb__DeleteRangeRequest *request,
-                                     Etcdserverpb__DeleteRangeResponse **ret_response);
+/* Calls the method that takes this type of request; client_calls.c has the table. Returns GRPC_OK, with a response to be
+ * freed by its _free_unpacked(response, NULL); or another code, and client_error_text() says more. */
+enum grpc_status client_request(struct client *client, const ProtobufCMessage *request,
+                                ProtobufCMessage **ret_response);
+
+/* The same for a caller that does not read the response. */
+enum grpc_status client_request_only(struct client *client, const ProtobufCMessage *request);
+
+/* The same with checked types, such as client_put(client, &request, &response). */
+#define CLIENT_CALL(name, request_type, response_type)                                      \
+    static inline enum grpc_status name(struct client *client, const request_type *request, \
+                                        response_type(**ret_response))                      \
+    {                                                                                       \
+        return client_request(client, &request->base, (ProtobufCMessage **)ret_response);   \
+    }
+
+CLIENT_CALL(client_range, Etcdserverpb__RangeRequest, Etcdserverpb__RangeResponse)
+CLIENT_CALL(client_put, Etcdserverpb__PutRequest, Etcdserverpb__PutResponse)
+CLIENT_CALL(client_delete_range, Etcdserverpb__DeleteRangeRequest,
+            Etcdserverpb__DeleteRangeResponse)
+CLIENT_CALL(client_grant, Etcdserverpb__LeaseGrantRequest, Etcdserverpb__LeaseGrantResponse)
+CLIENT_CALL(client_member_list, Etcdserverpb__MemberListRequest, Etcdserverpb__MemberListResponse)
+CLIENT_CALL(client_member_add, Etcdserverpb__MemberAddRequest, Etcdserverpb__MemberAddResponse)
+CLIENT_CALL(client_member_remove, Etcdserverpb__MemberRemoveRequest,
+            Etcdserverpb__MemberRemoveResponse)
+CLIENT_CALL(client_member_update, Etcdserverpb__MemberUpdateRequest,
+            Etcdserverpb__MemberUpdateResponse)
+CLIENT_CALL(client_member_promote, Etcdserverpb__MemberPromoteRequest,
+            Etcdserverpb__MemberPromoteResponse)
+CLIENT_CALL(client_alarm, Etcdserverpb__AlarmRequest, Etcdserverpb__AlarmResponse)
+CLIENT_CALL(client_hash_kv, Etcdserverpb__HashKVRequest, Etcdserverpb__HashKVResponse)
+CLIENT_CALL(client_register_get, Decree__V1__RegisterGetRequest, Decree__V1__RegisterGetResponse)
+CLIENT_CALL(client_register_compare_and_set, Decree__V1__RegisterCompareAndSetRequest,
+            Decree__V1__RegisterCompareAndSetResponse)
+CLIENT_CALL(client_register_history, Decree__V1__RegisterHistoryRequest,
+            Decree__V1__RegisterHistoryResponse)
+CLIENT_CALL(client_register_delete, Decree__V1__RegisterDeleteRequest,
+            Decree__V1__RegisterDeleteResponse)
+CLIENT_CALL(client_members_add, Decree__V1__MembersAddRequest, Decree__V1__MembersReport)
+CLIENT_CALL(client_members_replace, Decree__V1__MembersReplaceRequest, Decree__V1__MembersReport)
+CLIENT_CALL(client_members_set, Decree__V1__MembersSetRequest, Decree__V1__MembersReport)
+CLIENT_CALL(client_members_settle, Decree__V1__MembersSettleRequest, Decree__V1__MembersReport)
+
+/* UNAVAILABLE also while the node of `decree synod` knows of no chosen value; see client_was_answered(). */
+CLIENT_CALL(client_synod_value, Decree__V1__Empty, Decree__V1__ChosenValue)
+
 enum grpc_status client_status(struct client *client, Etcdserverpb__StatusResponse **ret_response);
-enum grpc_status client_member_list(struct client *client,
-                                    const Etcdserverpb__MemberListRequest *request,
-                                    Etcdserverpb__MemberListResponse **ret_response);
-enum grpc_status client_compact(struct client *client,
-                                const Etcdserverpb__CompactionRequest *request,
-                                Etcdserverpb__CompactionResponse **ret_response);
-enum grpc_status client_txn(struct client *client, const Etcdserverpb__TxnRequest *request,
-                            Etcdserverpb__TxnResponse **ret_response);
-enum grpc_status client_alarm(struct client *client, const Etcdserverpb__AlarmRequest *request,
-                              Etcdserverpb__AlarmResponse **ret_response);
-enum grpc_status client_hash_kv(struct client *client, const Etcdserverpb__HashKVRequest *request,
-                                Etcdserverpb__HashKVResponse **ret_response);
-enum grpc_status client_move_leader(struct client *client,
-                                    const Etcdserverpb__MoveLeaderRequest *request,
-                                    Etcdserverpb__MoveLeaderResponse **ret_response);
+enum grpc_status client_members_status(struct client *client, bool linearizable,
+                                       Decree__V1__MembersReport **ret_report);
+enum grpc_status client_register_set(struct client *client,
+                                     const Decree__V1__RegisterSetRequest *request,
+                                     Decree__V1__RegisterSetResponse **ret_response);
 
 /* Its response has no contents. */
 enum grpc_status client_defragment(struct client *client);
+
+/* Takes over the report. Returns false to end the stream. */
+typedef bool client_members_take(void *context, Decree__V1__MembersReport *report);
+
+/* Receives the reports of one server, until it fails or is silent for silence_ms. CANCELLED: take has ended
+ * the stream. */
+enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
+                                        client_members_take *take, void *context);
 
 /* A blob of a snapshot, borrowed, and how many bytes are to come before the sum, which is the last blob.
  * False: no more of it. */
@@ -113,5 +152,11 @@ const struct endpoint *client_first_endpoint(const struct client *client);
 
 /* How many servers there are to try. */
 size_t client_endpoint_count(const struct client *client);
+
+/* A text as the bytes of a request, which borrow it. */
+static inline ProtobufCBinaryData client_bytes(const char *text)
+{
+    return (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
+}
 
 #endif

@@ -1,106 +1,110 @@
 /* SPDX-License-Identifier: MIT */
-/* client_calls.c -- the calls with one request and one answer, a line each. To repeat is said of those
- * where twice is the same as once. */
-#include "client_inside.h"
-#include "client_lease.h"
-#include "client_members.h"
-#include "client_register.h"
-#include "client_synod.h"
+/* client_calls.c -- the methods with one request and one answer, a row each, and the streams of reports and snapshots. */
+#include <assert.h>
 
-#define REPEAT true
+#include "client_inside.h"
+
+#define REPEAT true /* twice is the same as once */
 #define ONCE false
 
-/* X(name, path, type of request and response without these words, name of the response, repeatable) */
-#define CLIENT_CALLS(X)                                                                            \
-    X(range, "/etcdserverpb.KV/Range", Etcdserverpb__Range, etcdserverpb__range_response, REPEAT)  \
-    X(put, "/etcdserverpb.KV/Put", Etcdserverpb__Put, etcdserverpb__put_response, ONCE)            \
-    X(delete_range, "/etcdserverpb.KV/DeleteRange", Etcdserverpb__DeleteRange,                     \
-      etcdserverpb__delete_range_response, ONCE)                                                   \
-    X(txn, "/etcdserverpb.KV/Txn", Etcdserverpb__Txn, etcdserverpb__txn_response, ONCE)            \
-    X(compact, "/etcdserverpb.KV/Compact", Etcdserverpb__Compaction,                               \
-      etcdserverpb__compaction_response, ONCE)                                                     \
-    X(grant, "/etcdserverpb.Lease/LeaseGrant", Etcdserverpb__LeaseGrant,                           \
-      etcdserverpb__lease_grant_response, ONCE)                                                    \
-    X(revoke, "/etcdserverpb.Lease/LeaseRevoke", Etcdserverpb__LeaseRevoke,                        \
-      etcdserverpb__lease_revoke_response, ONCE)                                                   \
-    X(time_to_live, "/etcdserverpb.Lease/LeaseTimeToLive", Etcdserverpb__LeaseTimeToLive,          \
-      etcdserverpb__lease_time_to_live_response, REPEAT)                                           \
-    X(member_list, "/etcdserverpb.Cluster/MemberList", Etcdserverpb__MemberList,                   \
-      etcdserverpb__member_list_response, REPEAT)                                                  \
-    X(member_add, "/etcdserverpb.Cluster/MemberAdd", Etcdserverpb__MemberAdd,                      \
-      etcdserverpb__member_add_response, ONCE)                                                     \
-    X(member_remove, "/etcdserverpb.Cluster/MemberRemove", Etcdserverpb__MemberRemove,             \
-      etcdserverpb__member_remove_response, ONCE)                                                  \
-    X(member_update, "/etcdserverpb.Cluster/MemberUpdate", Etcdserverpb__MemberUpdate,             \
-      etcdserverpb__member_update_response, ONCE)                                                  \
-    X(member_promote, "/etcdserverpb.Cluster/MemberPromote", Etcdserverpb__MemberPromote,          \
-      etcdserverpb__member_promote_response, ONCE)                                                 \
-    X(alarm, "/etcdserverpb.Maintenance/Alarm", Etcdserverpb__Alarm, etcdserverpb__alarm_response, \
-      REPEAT)                                                                                      \
-    X(hash_kv, "/etcdserverpb.Maintenance/HashKV", Etcdserverpb__HashKV,                           \
-      etcdserverpb__hash_kvresponse, REPEAT)                                                       \
-    X(move_leader, "/etcdserverpb.Maintenance/MoveLeader", Etcdserverpb__MoveLeader,               \
-      etcdserverpb__move_leader_response, ONCE)                                                    \
-    X(register_get, "/decree.v1.Register/Get", Decree__V1__RegisterGet,                            \
-      decree__v1__register_get_response, REPEAT)                                                   \
-    X(register_compare_and_set, "/decree.v1.Register/CompareAndSet",                               \
-      Decree__V1__RegisterCompareAndSet, decree__v1__register_compare_and_set_response, ONCE)      \
-    X(register_history, "/decree.v1.Register/History", Decree__V1__RegisterHistory,                \
-      decree__v1__register_history_response, REPEAT)                                               \
-    X(register_compact, "/decree.v1.Register/Compact", Decree__V1__RegisterCompact,                \
-      decree__v1__register_compact_response, REPEAT)                                               \
-    X(register_delete, "/decree.v1.Register/Delete", Decree__V1__RegisterDelete,                   \
-      decree__v1__register_delete_response, ONCE)
+/* clang-format off */
+#define ROW(path, request, response, repeatable) \
+    {&request##__descriptor, {path, &response##__descriptor, repeatable}}
+/* clang-format on */
+#define METHOD(path, type, repeatable) ROW(path, type##_request, type##_response, repeatable)
+#define AUTH_METHOD(name, type, repeatable) \
+    METHOD("/etcdserverpb.Auth/" name, etcdserverpb__##type, repeatable)
+#define MEMBERS_METHOD(name, type, repeatable)                            \
+    ROW("/decree.v1.Members/" name, decree__v1__members_##type##_request, \
+        decree__v1__members_report, repeatable)
 
-#define CLIENT_CALL(name, path, type, response, repeatable)                                     \
-    enum grpc_status client_##name(struct client *client, const type##Request *request,         \
-                                   type##Response **ret_response)                               \
-    {                                                                                           \
-        static const struct method method = {path, &response##__descriptor, repeatable};        \
-                                                                                                \
-        return client_call(client, &method, &request->base, (ProtobufCMessage **)ret_response); \
-    }
+static const struct {
+    const ProtobufCMessageDescriptor *request;
+    struct method method;
+} methods[] = {
+    METHOD("/etcdserverpb.KV/Range", etcdserverpb__range, REPEAT),
+    METHOD("/etcdserverpb.KV/Put", etcdserverpb__put, ONCE),
+    METHOD("/etcdserverpb.KV/DeleteRange", etcdserverpb__delete_range, ONCE),
+    METHOD("/etcdserverpb.KV/Txn", etcdserverpb__txn, ONCE),
+    METHOD("/etcdserverpb.KV/Compact", etcdserverpb__compaction, ONCE),
+    METHOD("/etcdserverpb.Lease/LeaseGrant", etcdserverpb__lease_grant, ONCE),
+    METHOD("/etcdserverpb.Lease/LeaseRevoke", etcdserverpb__lease_revoke, ONCE),
+    METHOD("/etcdserverpb.Lease/LeaseTimeToLive", etcdserverpb__lease_time_to_live, REPEAT),
+    METHOD("/etcdserverpb.Lease/LeaseLeases", etcdserverpb__lease_leases, REPEAT),
+    METHOD("/etcdserverpb.Cluster/MemberList", etcdserverpb__member_list, REPEAT),
+    METHOD("/etcdserverpb.Cluster/MemberAdd", etcdserverpb__member_add, ONCE),
+    METHOD("/etcdserverpb.Cluster/MemberRemove", etcdserverpb__member_remove, ONCE),
+    METHOD("/etcdserverpb.Cluster/MemberUpdate", etcdserverpb__member_update, ONCE),
+    METHOD("/etcdserverpb.Cluster/MemberPromote", etcdserverpb__member_promote, ONCE),
+    METHOD("/etcdserverpb.Maintenance/Alarm", etcdserverpb__alarm, REPEAT),
+    ROW("/etcdserverpb.Maintenance/HashKV", etcdserverpb__hash_kvrequest,
+        etcdserverpb__hash_kvresponse, REPEAT),
+    METHOD("/etcdserverpb.Maintenance/Status", etcdserverpb__status, REPEAT),
+    METHOD("/etcdserverpb.Maintenance/Defragment", etcdserverpb__defragment, REPEAT),
+    METHOD("/etcdserverpb.Maintenance/MoveLeader", etcdserverpb__move_leader, ONCE),
+    METHOD("/decree.v1.Register/Get", decree__v1__register_get, REPEAT),
+    METHOD("/decree.v1.Register/CompareAndSet", decree__v1__register_compare_and_set, ONCE),
+    METHOD("/decree.v1.Register/History", decree__v1__register_history, REPEAT),
+    METHOD("/decree.v1.Register/Compact", decree__v1__register_compact, REPEAT),
+    METHOD("/decree.v1.Register/Delete", decree__v1__register_delete, ONCE),
+    AUTH_METHOD("AuthEnable", auth_enable, ONCE),
+    AUTH_METHOD("AuthDisable", auth_disable, ONCE),
+    AUTH_METHOD("AuthStatus", auth_status, REPEAT),
+    AUTH_METHOD("Authenticate", authenticate, REPEAT),
+    AUTH_METHOD("UserAdd", auth_user_add, ONCE),
+    AUTH_METHOD("UserGet", auth_user_get, REPEAT),
+    AUTH_METHOD("UserList", auth_user_list, REPEAT),
+    AUTH_METHOD("UserDelete", auth_user_delete, ONCE),
+    AUTH_METHOD("UserChangePassword", auth_user_change_password, ONCE),
+    AUTH_METHOD("UserGrantRole", auth_user_grant_role, ONCE),
+    AUTH_METHOD("UserRevokeRole", auth_user_revoke_role, ONCE),
+    AUTH_METHOD("RoleAdd", auth_role_add, ONCE),
+    AUTH_METHOD("RoleGet", auth_role_get, REPEAT),
+    AUTH_METHOD("RoleList", auth_role_list, REPEAT),
+    AUTH_METHOD("RoleDelete", auth_role_delete, ONCE),
+    AUTH_METHOD("RoleGrantPermission", auth_role_grant_permission, ONCE),
+    AUTH_METHOD("RoleRevokePermission", auth_role_revoke_permission, ONCE),
+    MEMBERS_METHOD("Status", status, REPEAT),
+    MEMBERS_METHOD("Add", add, ONCE),
+    MEMBERS_METHOD("Replace", replace, ONCE),
+    MEMBERS_METHOD("Set", set, ONCE),
+    MEMBERS_METHOD("Settle", settle, ONCE),
+    ROW("/decree.v1.Synod/GetValue", decree__v1__empty, decree__v1__chosen_value, REPEAT),
+};
 
-CLIENT_CALLS(CLIENT_CALL)
-
-enum grpc_status client_status(struct client *client, Etcdserverpb__StatusResponse **ret_response)
+enum grpc_status client_request(struct client *client, const ProtobufCMessage *request,
+                                ProtobufCMessage **ret_response)
 {
-    static const struct method method = {"/etcdserverpb.Maintenance/Status",
-                                         &etcdserverpb__status_response__descriptor, REPEAT};
-    Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    const struct method *method = NULL;
 
-    return client_call(client, &method, &request.base, (ProtobufCMessage **)ret_response);
+    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]) && method == NULL; i++)
+        if (methods[i].request == request->descriptor)
+            method = &methods[i].method;
+    assert(method != NULL);
+    return client_call(client, method, request, ret_response);
 }
 
-enum grpc_status client_defragment(struct client *client)
+enum grpc_status client_request_only(struct client *client, const ProtobufCMessage *request)
 {
-    static const struct method method = {"/etcdserverpb.Maintenance/Defragment",
-                                         &etcdserverpb__defragment_response__descriptor, REPEAT};
-    Etcdserverpb__DefragmentRequest request = ETCDSERVERPB__DEFRAGMENT_REQUEST__INIT;
     ProtobufCMessage *response = NULL;
-    enum grpc_status code = client_call(client, &method, &request.base, &response);
+    enum grpc_status code = client_request(client, request, &response);
 
     protobuf_c_message_free_unpacked(response, NULL);
     return code;
 }
 
-enum grpc_status client_leases(struct client *client,
-                               Etcdserverpb__LeaseLeasesResponse **ret_response)
+enum grpc_status client_status(struct client *client, Etcdserverpb__StatusResponse **ret_response)
 {
-    static const struct method method = {"/etcdserverpb.Lease/LeaseLeases",
-                                         &etcdserverpb__lease_leases_response__descriptor, REPEAT};
-    Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
+    Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
 
-    return client_call(client, &method, &request.base, (ProtobufCMessage **)ret_response);
+    return client_request(client, &request.base, (ProtobufCMessage **)ret_response);
 }
 
-enum grpc_status client_synod_value(struct client *client, Decree__V1__ChosenValue **ret_chosen)
+enum grpc_status client_defragment(struct client *client)
 {
-    static const struct method method = {"/decree.v1.Synod/GetValue",
-                                         &decree__v1__chosen_value__descriptor, REPEAT};
-    Decree__V1__Empty request = DECREE__V1__EMPTY__INIT;
+    Etcdserverpb__DefragmentRequest request = ETCDSERVERPB__DEFRAGMENT_REQUEST__INIT;
 
-    return client_call(client, &method, &request.base, (ProtobufCMessage **)ret_chosen);
+    return client_request_only(client, &request.base);
 }
 
 /* One that names its version does no harm when done twice. */
@@ -113,4 +117,74 @@ enum grpc_status client_register_set(struct client *client,
         request->named_case == DECREE__V1__REGISTER_SET_REQUEST__NAMED_VERSION};
 
     return client_call(client, &method, &request->base, (ProtobufCMessage **)ret_response);
+}
+
+enum grpc_status client_members_status(struct client *client, bool linearizable,
+                                       Decree__V1__MembersReport **ret_report)
+{
+    Decree__V1__MembersStatusRequest request = DECREE__V1__MEMBERS_STATUS_REQUEST__INIT;
+
+    request.linearizable = linearizable;
+    return client_request(client, &request.base, (ProtobufCMessage **)ret_report);
+}
+
+/* ---- streams ---- */
+
+struct report_taker {
+    client_members_take *take;
+    void *context;
+    bool is_malformed;
+};
+
+static bool take_report(void *context, const uint8_t *message, size_t size)
+{
+    struct report_taker *taker = context;
+    Decree__V1__MembersReport *report = decree__v1__members_report__unpack(NULL, size, message);
+
+    taker->is_malformed = report == NULL;
+    return report != NULL && taker->take(taker->context, report);
+}
+
+enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
+                                        client_members_take *take, void *context)
+{
+    Decree__V1__MembersObserveRequest request = DECREE__V1__MEMBERS_OBSERVE_REQUEST__INIT;
+    struct report_taker taker = {.take = take, .context = context};
+    enum grpc_status code = client_stream(client, "/decree.v1.Members/Observe", &request.base,
+                                          silence_ms, take_report, &taker);
+
+    return taker.is_malformed ? GRPC_INTERNAL : code;
+}
+
+struct snapshot_taker {
+    client_blob *take;
+    void *context;
+    bool is_malformed;
+};
+
+static bool take_blob(void *context, const uint8_t *message, size_t size)
+{
+    struct snapshot_taker *taker = context;
+    Etcdserverpb__SnapshotResponse *response = etcdserverpb__snapshot_response__unpack(NULL, size,
+                                                                                       message);
+    bool more;
+
+    taker->is_malformed = response == NULL;
+    if (response == NULL)
+        return false;
+    more = taker->take(taker->context, response->remaining_bytes, response->blob.data,
+                       response->blob.len);
+    etcdserverpb__snapshot_response__free_unpacked(response, NULL);
+    return more;
+}
+
+enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
+                                 void *context)
+{
+    Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
+    struct snapshot_taker taker = {.take = take, .context = context};
+    enum grpc_status code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot",
+                                          &request.base, timeout_ms, take_blob, &taker);
+
+    return taker.is_malformed ? GRPC_INTERNAL : code;
 }

@@ -144,16 +144,10 @@ static enum grpc_status contend_run(struct contention *contention)
     return GRPC_OK;
 }
 
-static ProtobufCBinaryData contend_bytes_of(const char *text)
-{
-    return (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
-}
-
 enum grpc_status client_contend(struct client *client, const char *name, const char *value,
                                 int64_t lease, struct client_claim *ret_claim)
 {
-    struct contention contention = {
-        .client = client, .value = contend_bytes_of(value), .lease = lease};
+    struct contention contention = {.client = client, .value = client_bytes(value), .lease = lease};
     size_t size = strlen(name) + sizeof("/ffffffffffffffff");
     char *key = calloc(2, size); /* the end of the prefix follows it */
     enum grpc_status code;
@@ -162,9 +156,9 @@ enum grpc_status client_contend(struct client *client, const char *name, const c
         return contend_fail(client, GRPC_RESOURCE_EXHAUSTED, "out of memory for the request");
     snprintf(key, size, "%s/%" PRIx64, name, (uint64_t)lease);
     snprintf(key + size, size, "%s%c", name, '/' + 1);
-    contention.key = contend_bytes_of(key);
+    contention.key = client_bytes(key);
     contention.prefix = (ProtobufCBinaryData){strlen(name) + 1, contention.key.data};
-    contention.prefix_end = contend_bytes_of(key + size);
+    contention.prefix_end = client_bytes(key + size);
     code = contend_run(&contention);
     if (code == GRPC_OK)
         *ret_claim = (struct client_claim){key, contention.won};

@@ -90,7 +90,6 @@ uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms);
 /* Runs the loop until *flag is set, the connection has closed, or the time is up. */
 void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_ms);
 
-void client_keepalive_start(struct client *client);
 void client_on_wakeup(uv_async_t *wakeup);
 
 /* See client_options.await_ms. */

@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "client_inside.h"
-#include "client_lease.h"
 
 #define PAUSE_MS 200u /* between rounds through the servers */
 
@@ -38,6 +37,35 @@ enum grpc_status client_lease_revoke(struct client *client, int64_t lease)
     if (code == GRPC_OK)
         etcdserverpb__lease_revoke_response__free_unpacked(response, NULL);
     return code == GRPC_NOT_FOUND ? GRPC_OK : code;
+}
+
+static bool take_renewal(void *context, const uint8_t *message, size_t size)
+{
+    Etcdserverpb__LeaseKeepAliveResponse **response = context;
+
+    if (*response == NULL)
+        *response = etcdserverpb__lease_keep_alive_response__unpack(NULL, size, message);
+    return *response != NULL;
+}
+
+enum grpc_status client_renew(struct client *client, int64_t lease, uint64_t timeout_ms,
+                              Etcdserverpb__LeaseKeepAliveResponse **ret_response)
+{
+    Etcdserverpb__LeaseKeepAliveRequest request = ETCDSERVERPB__LEASE_KEEP_ALIVE_REQUEST__INIT;
+    Etcdserverpb__LeaseKeepAliveResponse *response = NULL;
+    enum grpc_status code;
+
+    assert(timeout_ms > 0);
+    request.id = lease;
+    code = client_stream(client, "/etcdserverpb.Lease/LeaseKeepAlive", &request.base, timeout_ms,
+                         take_renewal, &response);
+    if (response != NULL) {
+        *ret_response = response;
+        return GRPC_OK;
+    }
+    if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
+        client_next(client);
+    return code == GRPC_OK ? GRPC_INTERNAL : code;
 }
 
 enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, uint64_t timeout_ms,

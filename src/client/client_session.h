@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_session.h -- the client's calls for a contender's lease, and for observers of elections.
+/* client_session.h -- the client's calls for leases, and for observers of elections.
  *
  * As those of client.h: GRPC_OK, with a response to be freed by its _free_unpacked(response, NULL); or
  * another code.
@@ -13,7 +13,12 @@
 enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int64_t *ret_lease);
 enum grpc_status client_lease_revoke(struct client *client, int64_t lease);
 
-/* One renewal. ret_seconds: what is left, 0 if there is no such lease any more. */
+/* One renewal, by one server; a TTL of 0 says that there is no such lease any more. If that server
+ * does not answer within the time, the next call goes to the next. */
+enum grpc_status client_renew(struct client *client, int64_t lease, uint64_t timeout_ms,
+                              Etcdserverpb__LeaseKeepAliveResponse **ret_response);
+
+/* The same. ret_seconds: what is left, 0 if there is no such lease any more. */
 enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, uint64_t timeout_ms,
                                          int64_t *ret_seconds);
 

@@ -12,7 +12,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "client_inside.h"
 
@@ -199,13 +198,6 @@ static bool is_left(enum grpc_status code)
     return code == GRPC_OK || code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED;
 }
 
-static void rest(void)
-{
-    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
-
-    nanosleep(&pause, NULL);
-}
-
 static void move(struct client *client, struct watch *watch, enum grpc_status code)
 {
     if (code == GRPC_DEADLINE_EXCEEDED && watch->silence_ms < SILENCE_MS_MAX)
@@ -242,6 +234,6 @@ enum grpc_status client_watch(struct client *client,
             return code == GRPC_OK ? GRPC_UNAVAILABLE : code;
         move(client, &watch, code);
         if (tried % client_endpoint_count(client) == 0)
-            rest();
+            uv_sleep(PAUSE_MS);
     }
 }

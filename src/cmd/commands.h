@@ -5,10 +5,7 @@
 
 #include <stdbool.h>
 
-#define EXIT_OK 0
-#define EXIT_FAILED 1       /* the request failed, and the sentence on stderr says why */
-#define EXIT_USAGE 64       /* the command line makes no sense */
-#define EXIT_UNAVAILABLE 69 /* no server could be reached, or none answered in time */
+#include "exit_status.h"
 
 /* X(word, name of the function without cmd_, help) in the order of `decree help` */
 #define COMMAND_TABLE(X)                                                                   \

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* exit_status.c -- from errors to statuses. */
+/* exit_status.c -- see exit_status.h. */
 #include "exit_status.h"
 
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sysexits.h>
 
 #include <decree/error.h>
-
-#include "commands.h"
 
 int exit_status(int error)
 {
@@ -36,4 +38,26 @@ int exit_status(int error)
         return EX_IOERR;
     }
     return EX_IOERR;
+}
+
+int command_fail(int status, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
+static void end_with_success(int number)
+{
+    (void)number;
+    _Exit(EXIT_OK);
+}
+
+void command_end_on_signal(void)
+{
+    signal(SIGINT, end_with_success);
+    signal(SIGTERM, end_with_success);
 }

@@ -11,8 +11,8 @@ server_lib = static_library('server',
   'lines/log_member.c', 'lines/log_protocol.c', 'lines/log_rights.c', 'lines/log_roster.c', 'lines/log_service.c',
   'lines/log_session.c',
   'web/console.c', 'web/gateway.c', 'web/gateway_large.c', 'web/gateway_pieces.c', 'web/gateway_stream.c', 'web/gateway_wait.c',
-  'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_auth.c', 'web/metrics_grpc.c', 'web/metrics_members.c',
-  'web/metrics_memory.c', 'web/metrics_node.c', 'web/metrics_process.c', 'web/metrics_space.c', 'web/metrics_text.c',
-  'web/metrics_tls.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
+  'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c',
+  'web/metrics_node.c', 'web/metrics_process.c', 'web/metrics_space.c', 'web/metrics_text.c',
+  'web/page.c', 'web/web.c', 'web/web_access.c',
   include_directories: server_rooms, dependencies: server_needs, pic: true)
 server_dep = declare_dependency(link_with: server_lib, include_directories: server_rooms, dependencies: server_needs)

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "auth_print.h"
-#include "client_auth.h"
 #include "client_connection.h"
 #include "command_line.h"
+#include "command_words.h"
 #include "commands.h"
 #include "output_finish.h"
 
@@ -55,7 +55,7 @@ static error_t auth_part_parse_option(int key, char *argument, struct argp_state
     }
 }
 
-int auth_part_run(const struct auth_part *part, int argc, char **argv)
+static int auth_part_run(const struct auth_part *part, int argc, char **argv)
 {
     const struct argp_child children[] = {
         {&client_options_argp, 0, NULL, 0}, {part->child, 0, NULL, 0}, {0}};
@@ -78,11 +78,24 @@ int auth_part_run(const struct auth_part *part, int argc, char **argv)
     return task.status != EXIT_OK ? task.status : output_finish();
 }
 
+int auth_parts_run(const char *command, const struct auth_part *parts, const char *help, int argc,
+                   char **argv)
+{
+    const char *words[COMMAND_PARTS_MAX + 1] = {NULL};
+
+    for (size_t i = 0; parts[i].command != NULL; i++) {
+        assert(i < COMMAND_PARTS_MAX);
+        words[i] = strrchr(parts[i].command, ' ') + 1;
+    }
+    return auth_part_run(&parts[command_choose_part(command, words, help, argc, argv)], argc - 1,
+                         argv + 1);
+}
+
 enum grpc_status auth_task_try(struct auth_task *task, const ProtobufCMessage *request)
 {
     protobuf_c_message_free_unpacked(task->response, NULL);
     task->response = NULL;
-    return client_auth_call(task->client, request, &task->response);
+    return client_request(task->client, request, &task->response);
 }
 
 bool auth_task_check(struct auth_task *task, enum grpc_status code)

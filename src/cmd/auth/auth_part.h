@@ -36,16 +36,9 @@ struct auth_part {
     void (*run)(struct auth_task *task);
 };
 
-/* For lists of parts, X(word, name), where NAME_part is a struct auth_part. */
-#define AUTH_PART_FUNCTION(word, name)                  \
-    static int name##_main(int argc, char **argv)       \
-    {                                                   \
-        return auth_part_run(&name##_part, argc, argv); \
-    }
-#define AUTH_PART_ROW(word, name) {word, name##_main},
-
-/* Returns the exit status. */
-int auth_part_run(const struct auth_part *part, int argc, char **argv);
+/* Runs the part that the line names; the last has a NULL command. Returns the exit status. */
+int auth_parts_run(const char *command, const struct auth_part *parts, const char *help, int argc,
+                   char **argv);
 
 /* Makes a call, and keeps its response in the task. */
 enum grpc_status auth_task_try(struct auth_task *task, const ProtobufCMessage *request);

@@ -6,7 +6,6 @@
 
 #include "auth_part.h"
 #include "auth_print.h"
-#include "command_words.h"
 #include "commands.h"
 
 static bool auth_has_failed_with(const struct auth_task *task, enum grpc_status code,
@@ -85,47 +84,39 @@ static void auth_token(struct auth_task *task)
 
 /* ---- the parts ---- */
 
-static const struct auth_part auth_enable_part = {
-    .command = "decree auth enable",
-    .run = auth_enable,
-    .doc =
-        "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
-        "if it lacks it. Clients without a user are refused from then on, so give them their users first.\v"
-        "Examples:\n"
-        "  decree user add root\n"
-        "  decree auth enable",
-};
-
-static const struct auth_part auth_disable_part = {
-    .command = "decree auth disable",
-    .run = auth_disable,
-    .doc =
-        "Switches authentication off: every client may then do everything. Users and roles are kept.\v"
-        "Examples:\n"
-        "  decree auth disable --user root",
-};
-
-static const struct auth_part auth_status_part = {
-    .command = "decree auth status",
-    .run = auth_status,
-    .doc =
-        "Prints whether authentication is on, and a revision that grows with each change of users and "
-        "roles.\v"
-        "Examples:\n"
-        "  decree auth status",
-};
-
-static const struct auth_part auth_token_part = {
-    .command = "decree auth token",
-    .logs_in_itself = true,
-    .run = auth_token,
-    .doc =
-        "Logs in as --user and prints the token, for curl and for the port of the ordered log. Keep it as "
-        "secret as the password. By default, a token expires after 5 minutes without use.\v"
-        "Examples:\n"
-        "  decree auth token --user alice\n"
-        "  token=$(decree auth token --user alice)\n"
-        "  curl -H \"Authorization: $token\" -d '{\"key\":\"YQ==\"}' $url/v3/kv/range",
+static const struct auth_part parts[] = {
+    {.command = "decree auth enable",
+     .run = auth_enable,
+     .doc =
+         "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
+         "if it lacks it. Clients without a user are refused from then on, so give them their users first.\v"
+         "Examples:\n"
+         "  decree user add root\n"
+         "  decree auth enable"},
+    {.command = "decree auth disable",
+     .run = auth_disable,
+     .doc =
+         "Switches authentication off: every client may then do everything. Users and roles are kept.\v"
+         "Examples:\n"
+         "  decree auth disable --user root"},
+    {.command = "decree auth status",
+     .run = auth_status,
+     .doc =
+         "Prints whether authentication is on, and a revision that grows with each change of users and "
+         "roles.\v"
+         "Examples:\n"
+         "  decree auth status"},
+    {.command = "decree auth token",
+     .logs_in_itself = true,
+     .run = auth_token,
+     .doc =
+         "Logs in as --user and prints the token, for curl and for the port of the ordered log. Keep it as "
+         "secret as the password. By default, a token expires after 5 minutes without use.\v"
+         "Examples:\n"
+         "  decree auth token --user alice\n"
+         "  token=$(decree auth token --user alice)\n"
+         "  curl -H \"Authorization: $token\" -d '{\"key\":\"YQ==\"}' $url/v3/kv/range"},
+    {0},
 };
 
 static const char help[] =
@@ -145,17 +136,7 @@ static const char help[] =
     "`decree auth enable --help` lists the options of that part.\n"
     "\n" AUTH_EXIT_HELP;
 
-#define AUTH_PARTS(X)          \
-    X("enable", auth_enable)   \
-    X("disable", auth_disable) \
-    X("status", auth_status)   \
-    X("token", auth_token)
-
-AUTH_PARTS(AUTH_PART_FUNCTION)
-
 int cmd_auth(int argc, char **argv)
 {
-    static const struct command_part parts[] = {AUTH_PARTS(AUTH_PART_ROW){NULL, NULL}};
-
-    return command_run_part("auth", parts, help, argc, argv);
+    return auth_parts_run("auth", parts, help, argc, argv);
 }

@@ -6,7 +6,6 @@
 
 #include "auth_part.h"
 #include "auth_print.h"
-#include "command_words.h"
 #include "commands.h"
 
 static void role_add(struct auth_task *task)
@@ -106,72 +105,58 @@ static void role_revoke_permission(struct auth_task *task)
 
 /* ---- the parts ---- */
 
-static const struct auth_part role_add_part = {
-    .command = "decree role add",
-    .usage = "ROLE",
-    .word_count = 1,
-    .run = role_add,
-    .doc = "Adds a role without permissions.\v"
-           "Examples:\n"
-           "  decree role add app",
-};
-
-static const struct auth_part role_delete_part = {
-    .command = "decree role delete",
-    .usage = "ROLE",
-    .word_count = 1,
-    .run = role_delete,
-    .doc = "Deletes a role, and takes it from all users.\v"
-           "Examples:\n"
-           "  decree role delete app",
-};
-
-static const struct auth_part role_get_part = {
-    .command = "decree role get",
-    .usage = "ROLE",
-    .word_count = 1,
-    .run = role_get,
-    .doc =
-        "Prints the keys that a role may read and write. [a, b) means the keys from a up to b, without b.\v"
-        "Examples:\n"
-        "  decree role get app",
-};
-
-static const struct auth_part role_list_part = {
-    .command = "decree role list",
-    .run = role_list,
-    .doc = "Prints the names of all roles.\v"
-           "Examples:\n"
-           "  decree role list --user root",
-};
-
-static const struct auth_part role_grant_permission_part = {
-    .command = "decree role grant-permission",
-    .usage = "ROLE read|write|readwrite KEY [RANGE_END]",
-    .word_count = 2,
-    .child = &range_with_values_argp,
-    .run = role_grant_permission,
-    .doc =
-        "Lets a role read or write a key, or the keys from KEY up to RANGE_END, without RANGE_END. A second "
-        "grant for the same keys replaces the first. A lock or an election NAME needs readwrite on the prefix "
-        "NAME/.\v"
-        "Examples:\n"
-        "  decree role grant-permission app readwrite app/ --prefix\n"
-        "  decree role grant-permission app read motd\n"
-        "  decree role grant-permission auditor read '' --prefix        all keys",
-};
-
-static const struct auth_part role_revoke_permission_part = {
-    .command = "decree role revoke-permission",
-    .usage = "ROLE KEY [RANGE_END]",
-    .word_count = 1,
-    .child = &range_with_values_argp,
-    .run = role_revoke_permission,
-    .doc =
-        "Takes a permission from a role. Name the keys exactly as they were granted: a part of a range cannot "
-        "be revoked.\v"
-        "Examples:\n"
-        "  decree role revoke-permission app app/ --prefix",
+static const struct auth_part parts[] = {
+    {.command = "decree role add",
+     .usage = "ROLE",
+     .word_count = 1,
+     .run = role_add,
+     .doc = "Adds a role without permissions.\v"
+            "Examples:\n"
+            "  decree role add app"},
+    {.command = "decree role delete",
+     .usage = "ROLE",
+     .word_count = 1,
+     .run = role_delete,
+     .doc = "Deletes a role, and takes it from all users.\v"
+            "Examples:\n"
+            "  decree role delete app"},
+    {.command = "decree role get",
+     .usage = "ROLE",
+     .word_count = 1,
+     .run = role_get,
+     .doc =
+         "Prints the keys that a role may read and write. [a, b) means the keys from a up to b, without b.\v"
+         "Examples:\n"
+         "  decree role get app"},
+    {.command = "decree role list",
+     .run = role_list,
+     .doc = "Prints the names of all roles.\v"
+            "Examples:\n"
+            "  decree role list --user root"},
+    {.command = "decree role grant-permission",
+     .usage = "ROLE read|write|readwrite KEY [RANGE_END]",
+     .word_count = 2,
+     .child = &range_with_values_argp,
+     .run = role_grant_permission,
+     .doc =
+         "Lets a role read or write a key, or the keys from KEY up to RANGE_END, without RANGE_END. A second "
+         "grant for the same keys replaces the first. A lock or an election NAME needs readwrite on the prefix "
+         "NAME/.\v"
+         "Examples:\n"
+         "  decree role grant-permission app readwrite app/ --prefix\n"
+         "  decree role grant-permission app read motd\n"
+         "  decree role grant-permission auditor read '' --prefix        all keys"},
+    {.command = "decree role revoke-permission",
+     .usage = "ROLE KEY [RANGE_END]",
+     .word_count = 1,
+     .child = &range_with_values_argp,
+     .run = role_revoke_permission,
+     .doc =
+         "Takes a permission from a role. Name the keys exactly as they were granted: a part of a range cannot "
+         "be revoked.\v"
+         "Examples:\n"
+         "  decree role revoke-permission app app/ --prefix"},
+    {0},
 };
 
 static const char help[] =
@@ -192,19 +177,7 @@ static const char help[] =
     "`decree role add --help` lists the options of that part.\n"
     "\n" AUTH_EXIT_HELP;
 
-#define ROLE_PARTS(X)                            \
-    X("add", role_add)                           \
-    X("delete", role_delete)                     \
-    X("get", role_get)                           \
-    X("list", role_list)                         \
-    X("grant-permission", role_grant_permission) \
-    X("revoke-permission", role_revoke_permission)
-
-ROLE_PARTS(AUTH_PART_FUNCTION)
-
 int cmd_role(int argc, char **argv)
 {
-    static const struct command_part parts[] = {ROLE_PARTS(AUTH_PART_ROW){NULL, NULL}};
-
-    return command_run_part("role", parts, help, argc, argv);
+    return auth_parts_run("role", parts, help, argc, argv);
 }

@@ -5,8 +5,6 @@
 
 #include "auth_part.h"
 #include "auth_print.h"
-#include "client_members.h"
-#include "command_words.h"
 #include "commands.h"
 
 /* etcd ignores the hash of a new user, and sets an empty password instead. Only decree has the Members service. */
@@ -158,85 +156,68 @@ static const struct argp_option user_get_options[] = {
     {0},
 };
 
-static const struct auth_part user_add_part = {
-    .command = "decree user add",
-    .usage = "NAME[:PASSWORD]",
-    .word_count = 1,
-    .child = &new_user_password_argp,
-    .run = user_add,
-    .doc =
-        "Adds a user, who has no rights until `decree user grant-role` gives it a role. The terminal asks for "
-        "the password twice. If standard input is a file or a pipe, its first line is the password.\v"
-        "Examples:\n"
-        "  decree user add alice\n"
-        "  decree user add alice < password.txt\n"
-        "  decree user add backup --no-password\n"
-        "  decree user add bob --password-hash '$2a$10$...'",
-};
-
-static const struct auth_part user_delete_part = {
-    .command = "decree user delete",
-    .usage = "NAME",
-    .word_count = 1,
-    .run = user_delete,
-    .doc = "Deletes a user. The user root cannot be deleted while authentication is on.\v"
-           "Examples:\n"
-           "  decree user delete alice",
-};
-
-static const struct auth_part user_get_part = {
-    .command = "decree user get",
-    .usage = "NAME",
-    .word_count = 1,
-    .options = user_get_options,
-    .run = user_get,
-    .doc = "Prints a user's roles. Users may ask about themselves without the role root.\v"
-           "Examples:\n"
-           "  decree user get alice\n"
-           "  decree user get alice --detail --user alice",
-};
-
-static const struct auth_part user_list_part = {
-    .command = "decree user list",
-    .run = user_list,
-    .doc = "Prints the names of all users.\v"
-           "Examples:\n"
-           "  decree user list --user root",
-};
-
-static const struct auth_part user_passwd_part = {
-    .command = "decree user passwd",
-    .usage = "NAME",
-    .word_count = 1,
-    .child = &new_password_argp,
-    .run = user_passwd,
-    .doc =
-        "Changes a user's password. This needs the role root, also for one's own password. The terminal asks "
-        "for the new password twice. If standard input is a file or a pipe, its first line is the password.\v"
-        "Examples:\n"
-        "  decree user passwd alice --user root\n"
-        "  decree user passwd alice < password.txt",
-};
-
-static const struct auth_part user_grant_role_part = {
-    .command = "decree user grant-role",
-    .usage = "NAME ROLE",
-    .word_count = 2,
-    .run = user_grant_role,
-    .doc = "Gives a role to a user. A user has the rights of all of its roles together.\v"
-           "Examples:\n"
-           "  decree user grant-role alice app\n"
-           "  decree user grant-role bob root        bob may then do everything",
-};
-
-static const struct auth_part user_revoke_role_part = {
-    .command = "decree user revoke-role",
-    .usage = "NAME ROLE",
-    .word_count = 2,
-    .run = user_revoke_role,
-    .doc = "Takes a role from a user.\v"
-           "Examples:\n"
-           "  decree user revoke-role alice app",
+static const struct auth_part parts[] = {
+    {.command = "decree user add",
+     .usage = "NAME[:PASSWORD]",
+     .word_count = 1,
+     .child = &new_user_password_argp,
+     .run = user_add,
+     .doc =
+         "Adds a user, who has no rights until `decree user grant-role` gives it a role. The terminal asks for "
+         "the password twice. If standard input is a file or a pipe, its first line is the password.\v"
+         "Examples:\n"
+         "  decree user add alice\n"
+         "  decree user add alice < password.txt\n"
+         "  decree user add backup --no-password\n"
+         "  decree user add bob --password-hash '$2a$10$...'"},
+    {.command = "decree user delete",
+     .usage = "NAME",
+     .word_count = 1,
+     .run = user_delete,
+     .doc = "Deletes a user. The user root cannot be deleted while authentication is on.\v"
+            "Examples:\n"
+            "  decree user delete alice"},
+    {.command = "decree user get",
+     .usage = "NAME",
+     .word_count = 1,
+     .options = user_get_options,
+     .run = user_get,
+     .doc = "Prints a user's roles. Users may ask about themselves without the role root.\v"
+            "Examples:\n"
+            "  decree user get alice\n"
+            "  decree user get alice --detail --user alice"},
+    {.command = "decree user list",
+     .run = user_list,
+     .doc = "Prints the names of all users.\v"
+            "Examples:\n"
+            "  decree user list --user root"},
+    {.command = "decree user passwd",
+     .usage = "NAME",
+     .word_count = 1,
+     .child = &new_password_argp,
+     .run = user_passwd,
+     .doc =
+         "Changes a user's password. This needs the role root, also for one's own password. The terminal asks "
+         "for the new password twice. If standard input is a file or a pipe, its first line is the password.\v"
+         "Examples:\n"
+         "  decree user passwd alice --user root\n"
+         "  decree user passwd alice < password.txt"},
+    {.command = "decree user grant-role",
+     .usage = "NAME ROLE",
+     .word_count = 2,
+     .run = user_grant_role,
+     .doc = "Gives a role to a user. A user has the rights of all of its roles together.\v"
+            "Examples:\n"
+            "  decree user grant-role alice app\n"
+            "  decree user grant-role bob root        bob may then do everything"},
+    {.command = "decree user revoke-role",
+     .usage = "NAME ROLE",
+     .word_count = 2,
+     .run = user_revoke_role,
+     .doc = "Takes a role from a user.\v"
+            "Examples:\n"
+            "  decree user revoke-role alice app"},
+    {0},
 };
 
 static const char help[] =
@@ -259,20 +240,7 @@ static const char help[] =
     "`decree user add --help` lists the options of that part.\n"
     "\n" AUTH_EXIT_HELP;
 
-#define USER_PARTS(X)                \
-    X("add", user_add)               \
-    X("delete", user_delete)         \
-    X("get", user_get)               \
-    X("list", user_list)             \
-    X("passwd", user_passwd)         \
-    X("grant-role", user_grant_role) \
-    X("revoke-role", user_revoke_role)
-
-USER_PARTS(AUTH_PART_FUNCTION)
-
 int cmd_user(int argc, char **argv)
 {
-    static const struct command_part parts[] = {USER_PARTS(AUTH_PART_ROW){NULL, NULL}};
-
-    return command_run_part("user", parts, help, argc, argv);
+    return auth_parts_run("user", parts, help, argc, argv);
 }

@@ -13,11 +13,11 @@
 
 #define PROMPT_BYTES 256u
 
-enum { OPTION_NONE = 0x400, OPTION_INTERACTIVE, OPTION_TEXT, OPTION_HASH };
+enum { OPTION_INTERACTIVE = 0x400, OPTION_TEXT, OPTION_HASH };
 
 static const struct argp_option options[] = {
     /* the first is for new users only */
-    {"no-password", OPTION_NONE, "BOOL", OPTION_ARG_OPTIONAL,
+    {"no-password", FIELD_KEY(new_password, is_none), "BOOL", OPTION_ARG_OPTIONAL,
      "The user has no password, and is known by the common name of a client certificate", 1},
     {"interactive", OPTION_INTERACTIVE, "BOOL", OPTION_ARG_OPTIONAL,
      "With =false, read one line of standard input even if that is a terminal", 1},
@@ -59,9 +59,6 @@ static error_t new_password_parse_option(int key, char *argument, struct argp_st
     struct new_password *password = state->input;
 
     switch (key) {
-    case OPTION_NONE:
-        password->is_none = command_line_bool(argument, "--no-password", state);
-        return 0;
     case OPTION_INTERACTIVE:
         password->from_input = !command_line_bool(argument, "--interactive", state);
         return 0;
@@ -77,8 +74,8 @@ static error_t new_password_parse_option(int key, char *argument, struct argp_st
             argp_error(state,
                        "--new-user-password, --password-hash and --no-password cannot be combined");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

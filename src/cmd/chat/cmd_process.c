@@ -12,11 +12,10 @@
 #include "busy_port.h"
 #include "command_line.h"
 #include "commands.h"
-#include "exit_status.h"
 #include "logger_stderr.h"
 #include "process_server.h"
 
-enum option_key { KEY_DIR = 'd', KEY_ANY_PORT = 0x100, KEY_PARENT, KEY_LOG_LEVEL };
+enum option_key { KEY_DIR = 'd', KEY_PARENT = 0x100, KEY_LOG_LEVEL };
 
 struct process_arguments {
     struct process_options process;
@@ -32,7 +31,7 @@ static const struct argp_option options[] = {
      ", else "
      "./" RUN_FOLDER_DEFAULT ")",
      0},
-    {"any-port", KEY_ANY_PORT, NULL, 0,
+    {"any-port", FIELD_KEY(process_arguments, process.any_port), NULL, 0,
      "If PORT is in use, listen on a free port. The line 'ready' shows it", 0},
     {"parent", KEY_PARENT, "PID", 0, "Stop when process PID, which started this one, ends", 0},
     {"log-level", KEY_LOG_LEVEL, "debug|info|warn|error", 0,
@@ -92,9 +91,6 @@ static error_t process_parse_option(int key, char *argument, struct argp_state *
     case KEY_DIR:
         arguments->folder = argument;
         return 0;
-    case KEY_ANY_PORT:
-        arguments->process.any_port = true;
-        return 0;
     case KEY_PARENT:
         arguments->parent = (pid_t)command_line_number(argument, "--parent", 1, INT32_MAX, state);
         return 0;
@@ -115,8 +111,8 @@ static error_t process_parse_option(int key, char *argument, struct argp_state *
                        arguments->process.count, arguments->process.count - 1,
                        arguments->process.id);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

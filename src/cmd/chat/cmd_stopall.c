@@ -11,7 +11,7 @@
 
 #include "command_line.h"
 #include "commands.h"
-#include "pid_end.h"
+#include "pid_file.h"
 #include "run_folder.h"
 
 enum option_key { KEY_DIR = 'd' };

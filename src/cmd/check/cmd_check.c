@@ -1,11 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_check.c -- decree check perf and decree check datascale, with the loads and the output of etcdctl. */
+#include <assert.h>
 #include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
-#include "check_load.h"
+#include <uv.h>
+
+#include "check_tally.h"
 #include "client_connection.h"
+#include "client_options.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
@@ -13,10 +21,213 @@
 #include "http_get.h"
 #include "range_arguments.h"
 
+/* ---- the load ---- */
+
+/* Writes new keys through many clients, each with its own thread and connection.
+ *
+ * Each writer takes the next free moment of the schedule, and sleeps until then. */
+
+struct check_load {
+    const char *prefix;
+    uint32_t clients;
+    size_t key_bytes, value_bytes; /* of a key without the prefix; at least 8 */
+    uint32_t writes_per_s;         /* for duration_ms; 0: `writes` writes without pauses */
+    uint64_t duration_ms, writes;
+};
+
+#define MS_NS UINT64_C(1000000)
+#define SECOND_NS UINT64_C(1000000000)
+#define FAILURES_IN_A_ROW_MAX 3u
+#define KEY_SPREAD UINT64_C(0x9e3779b97f4a7c15) /* odd, so different numbers give different keys */
+
+struct check_run {
+    const struct check_load *load;
+    uint8_t *value;
+    pthread_mutex_t mutex; /* guards the rest */
+    uint64_t begun, next_ns, end_ns;
+    struct check_tally *tally;
+};
+
+struct check_writer {
+    struct check_run *run;
+    struct client *client;
+    ProtobufCBinaryData key;
+    pthread_t thread;
+};
+
+static atomic_bool check_is_stopped;
+
+static void check_on_signal(int number)
+{
+    (void)number;
+    check_is_stopped = true;
+}
+
+/* Missed moments are not made up for, so a stall lowers the throughput. Returns false at the end of the load. */
+static bool check_await_turn(struct check_run *run, uint64_t *number)
+{
+    uint64_t now_ns, due_ns;
+    bool has_turn;
+
+    pthread_mutex_lock(&run->mutex);
+    now_ns = uv_hrtime();
+    due_ns = run->next_ns > now_ns ? run->next_ns : now_ns;
+    *number = run->begun++;
+    if (run->load->writes_per_s > 0) {
+        run->next_ns = due_ns + SECOND_NS / run->load->writes_per_s;
+        has_turn = due_ns < run->end_ns;
+    } else {
+        has_turn = *number < run->load->writes;
+    }
+    pthread_mutex_unlock(&run->mutex);
+    if (has_turn && due_ns > now_ns)
+        uv_sleep((unsigned)((due_ns - now_ns) / MS_NS));
+    return has_turn && !check_is_stopped;
+}
+
+static bool check_write_key(struct check_writer *writer, uint64_t number)
+{
+    Etcdserverpb__PutRequest request = ETCDSERVERPB__PUT_REQUEST__INIT;
+    struct check_run *run = writer->run;
+    uint64_t name = number * KEY_SPREAD, start_ns = uv_hrtime(), took_ns;
+    enum grpc_status code;
+
+    memcpy(writer->key.data + strlen(run->load->prefix), &name, sizeof(name));
+    request.key = writer->key;
+    request.value = (ProtobufCBinaryData){.len = run->load->value_bytes, .data = run->value};
+    code = client_request_only(writer->client, &request.base);
+    took_ns = uv_hrtime() - start_ns;
+    pthread_mutex_lock(&run->mutex);
+    if (code == GRPC_OK)
+        check_tally_add_write(run->tally, (double)took_ns / 1e9);
+    else
+        check_tally_add_error(run->tally, client_error_text(writer->client));
+    pthread_mutex_unlock(&run->mutex);
+    return code == GRPC_OK;
+}
+
+/* One error fails the check. So a writer gives up, where a silent server would cost a timeout for each key. */
+static void *check_write(void *context)
+{
+    struct check_writer *writer = context;
+    unsigned failures = 0;
+    uint64_t number;
+
+    while (failures < FAILURES_IN_A_ROW_MAX && check_await_turn(writer->run, &number))
+        failures = check_write_key(writer, number) ? 0 : failures + 1;
+    return NULL;
+}
+
+static int check_load_fail(const char *reason)
+{
+    fprintf(stderr, "decree check: %s\n", reason);
+    return EXIT_FAILED;
+}
+
+/* A read opens the connection, so that the handshake does not count as the time of a write. */
+static int check_connect(struct check_writer *writer, const struct client_settings *settings)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    const struct check_load *load = writer->run->load;
+    int status = client_connect(settings, &writer->client);
+    enum grpc_status code;
+
+    if (status != EXIT_OK)
+        return status;
+    writer->key.len = strlen(load->prefix) + load->key_bytes;
+    writer->key.data = calloc(writer->key.len, 1);
+    if (writer->key.data == NULL)
+        return check_load_fail("out of memory");
+    memcpy(writer->key.data, load->prefix, strlen(load->prefix) + 1);
+    request.key = writer->key;
+    code = client_request_only(writer->client, &request.base);
+    return code == GRPC_OK ? EXIT_OK : client_failure(writer->client, code);
+}
+
+/* The writers are spread over the endpoints. */
+static int check_connect_all(struct check_run *run, struct check_writer *writers,
+                             struct client_settings settings)
+{
+    struct endpoints endpoints;
+    struct rlimit files;
+    int status = client_endpoints(&settings, &endpoints);
+
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+    for (size_t i = 0; i < run->load->clients && status == EXIT_OK; i++) {
+        writers[i].run = run;
+        settings.chosen = endpoints.items[i % endpoints.count].url;
+        status = check_connect(&writers[i], &settings);
+        if (status != EXIT_OK && i >= endpoints.count)
+            fprintf(
+                stderr,
+                "Only %zu of %u clients have connected. Raise `ulimit -n`, or choose a smaller --load.\n",
+                i, run->load->clients);
+    }
+    return status;
+}
+
+/* The mutex holds the writers back until all exist. */
+static int check_write_all(struct check_run *run, struct check_writer *writers)
+{
+    void (*on_interrupt)(int) = signal(SIGINT, check_on_signal);
+    void (*on_terminate)(int) = signal(SIGTERM, check_on_signal);
+    uint32_t started = 0;
+    uint64_t start_ns;
+
+    pthread_mutex_lock(&run->mutex);
+    while (started < run->load->clients &&
+           pthread_create(&writers[started].thread, NULL, check_write, &writers[started]) == 0)
+        started++;
+    if (started < run->load->clients)
+        check_is_stopped = true;
+    start_ns = uv_hrtime();
+    run->end_ns = start_ns + run->load->duration_ms * MS_NS;
+    pthread_mutex_unlock(&run->mutex);
+    for (uint32_t i = 0; i < started; i++)
+        pthread_join(writers[i].thread, NULL);
+    run->tally->elapsed_s = (double)(uv_hrtime() - start_ns) / 1e9;
+    signal(SIGINT, on_interrupt);
+    signal(SIGTERM, on_terminate);
+    if (started < run->load->clients)
+        return check_load_fail("cannot start a thread for each client; choose a smaller --load");
+    return check_is_stopped ? check_load_fail("interrupted") : EXIT_OK;
+}
+
+/* Returns 0, or an exit status after an error text on stderr. SIGINT and SIGTERM end the load as a failure, so that
+ * the caller can delete the keys. Failed writes only count in the tally. */
+static int check_load_run(const struct check_load *load, const struct client_settings *settings,
+                          struct check_tally *tally)
+{
+    struct check_run run = {.load = load,
+                            .value = calloc(load->value_bytes, 1),
+                            .mutex = PTHREAD_MUTEX_INITIALIZER,
+                            .tally = tally};
+    struct check_writer *writers = calloc(load->clients, sizeof(*writers));
+    int status;
+
+    assert(load->key_bytes >= sizeof(uint64_t));
+    status = writers == NULL || run.value == NULL ? check_load_fail("out of memory")
+                                                  : check_connect_all(&run, writers, *settings);
+    if (status == EXIT_OK)
+        status = check_write_all(&run, writers);
+    for (uint32_t i = 0; writers != NULL && i < load->clients; i++) {
+        client_free(writers[i].client);
+        free(writers[i].key.data);
+    }
+    free(writers);
+    free(run.value);
+    return status;
+}
+
+/* ---- the command line ---- */
+
 #define TIMEOUT_MS_DEFAULT 30000u
 #define MEMORY_METRIC "process_resident_memory_bytes"
 
-enum { KEY_DURATION = 0x300, KEY_LOAD, KEY_PREFIX, KEY_AUTO_COMPACT, KEY_AUTO_DEFRAG };
+enum { KEY_DURATION = 0x300, KEY_LOAD, KEY_PREFIX };
 
 static const struct check_size {
     const char *letter, *name;
@@ -29,7 +240,7 @@ static const struct check_size {
 };
 
 struct check {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     const struct check_size *size;
     bool compacts, defragments;
     struct check_load load;
@@ -46,9 +257,9 @@ static const struct argp_option options[] = {
     {"prefix", KEY_PREFIX, "PREFIX", 0,
      "Write under this prefix, which must have no keys (default /etcdctl-check-perf/ or /etcdctl-check-datascale/)",
      1},
-    {"auto-compact", KEY_AUTO_COMPACT, "BOOL", OPTION_ARG_OPTIONAL,
+    {"auto-compact", FIELD_KEY(check, compacts), "BOOL", OPTION_ARG_OPTIONAL,
      "Afterwards, discard the history of the whole store", 1},
-    {"auto-defrag", KEY_AUTO_DEFRAG, "BOOL", OPTION_ARG_OPTIONAL,
+    {"auto-defrag", FIELD_KEY(check, defragments), "BOOL", OPTION_ARG_OPTIONAL,
      "Afterwards, defragment each endpoint", 1},
     {0},
 };
@@ -95,9 +306,6 @@ static error_t check_parse_option(int key, char *argument, struct argp_state *st
     struct check *check = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &check->settings;
-        return 0;
     case KEY_DURATION:
         check->load.duration_ms = command_line_duration(argument, state);
         return 0;
@@ -109,14 +317,8 @@ static error_t check_parse_option(int key, char *argument, struct argp_state *st
             argp_error(state, "--prefix is empty, so the check would delete all keys");
         check->load.prefix = argument;
         return 0;
-    case KEY_AUTO_COMPACT:
-        check->compacts = command_line_bool(argument, "--auto-compact", state);
-        return 0;
-    case KEY_AUTO_DEFRAG:
-        check->defragments = command_line_bool(argument, "--auto-defrag", state);
-        return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 
@@ -170,16 +372,14 @@ static int check_delete(const struct check *check, int64_t *ret_revision)
 static int check_compact(const struct check *check, int64_t revision)
 {
     Etcdserverpb__CompactionRequest request = ETCDSERVERPB__COMPACTION_REQUEST__INIT;
-    Etcdserverpb__CompactionResponse *response;
     enum grpc_status code;
 
     request.revision = revision;
     request.physical = true;
     printf("Compacting with revision %" PRId64 "\n", revision);
-    code = client_compact(check->client, &request, &response);
+    code = client_request_only(check->client, &request.base);
     if (code != GRPC_OK)
         return client_failure(check->client, code);
-    etcdserverpb__compaction_response__free_unpacked(response, NULL);
     printf("Compacted with revision %" PRId64 "\n", revision);
     return EXIT_OK;
 }
@@ -277,10 +477,8 @@ static int check_perform(struct check *check, int (*measure)(struct check *check
     void *memory;
     int status;
 
-    if (!range_of(&range, &check->first, &check->end, &memory)) {
-        fprintf(stderr, "decree check: out of memory\n");
-        return EXIT_FAILED;
-    }
+    if (!range_of(&range, &check->first, &check->end, &memory))
+        return command_fail(EXIT_FAILED, "decree check: out of memory\n");
     setlinebuf(stdout);
     if (check->settings.timeout_ms == 0)
         check->settings.timeout_ms = TIMEOUT_MS_DEFAULT;

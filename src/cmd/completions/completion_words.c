@@ -241,10 +241,8 @@ static int add_help(const struct subcommand *command, const char *verb,
     pid_t pid;
 
     fflush(stdout);
-    if (pipe(ends) != 0 || (pid = fork()) < 0) {
-        fprintf(stderr, "decree completion: %s\n", strerror(errno));
-        return EXIT_FAILED;
-    }
+    if (pipe(ends) != 0 || (pid = fork()) < 0)
+        return command_fail(EXIT_FAILED, "decree completion: %s\n", strerror(errno));
     if (pid == 0) {
         close(ends[0]);
         completion_words_print_help(command, verb, ends[1]);

@@ -8,22 +8,317 @@
  */
 #include <argp.h>
 #include <assert.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <uv.h>
 
+#include "busy_port.h"
 #include "client.h"
 #include "command_line.h"
 #include "commands.h"
 #include "demo_cluster.h"
-#include "demo_kept.h"
 #include "demo_load.h"
-#include "demo_next.h"
-#include "demo_screen.h"
+#include "embedded_pages.h"
 #include "output_finish.h"
+#include "pid_file.h"
+#include "run_folder.h"
+
+/* ---- the screen ---- */
+
+/* The story line by line, and below it, on a terminal, a table of the nodes that
+ * is kept fresh.
+ *
+ * Where stdout is no terminal there is no live table: demo_screen_show() prints the table once, and
+ * demo_screen_refresh() prints nothing.
+ *
+ * Lines and the table of the demonstration. */
+
+/* What a node says of itself. */
+struct demo_view {
+    bool answers;
+    uint64_t member_id, leader_id, round, slot;
+    int64_t revision;
+};
+
+struct demo_screen {
+    bool is_terminal;
+    unsigned lines; /* of the live table, on the screen now */
+    uint64_t start_ns;
+};
+
+#define CLEAR_BELOW "\033[J"
+#define UP "\033[%uA\r"
+
+static void demo_screen_init(struct demo_screen *screen)
+{
+    *screen = (struct demo_screen){.is_terminal = isatty(STDOUT_FILENO) == 1,
+                                   .start_ns = uv_hrtime()};
+    setvbuf(stdout, NULL, _IOFBF, 8192);
+}
+
+/* Takes the live table off the screen; the next line goes where it began. */
+static void erase(struct demo_screen *screen)
+{
+    if (screen->lines > 0)
+        printf(UP CLEAR_BELOW, screen->lines);
+    screen->lines = 0;
+}
+
+/* One line of the story, with the seconds since the start before it. */
+__attribute__((format(printf, 2, 3))) static void demo_screen_say(struct demo_screen *screen,
+                                                                  const char *format, ...)
+{
+    va_list arguments;
+
+    erase(screen);
+    printf("%6.2f s  ", (double)(uv_hrtime() - screen->start_ns) / 1e9);
+    va_start(arguments, format);
+    vprintf(format, arguments);
+    va_end(arguments);
+    putchar('\n');
+    fflush(stdout);
+}
+
+static const char *role(const struct demo_node *node, const struct demo_view *view)
+{
+    if (node->pid == 0)
+        return "killed";
+    if (!view->answers)
+        return "starting";
+    if (view->leader_id == 0)
+        return "no leader";
+    return view->leader_id == view->member_id ? "leader" : "follower";
+}
+
+static unsigned demo_screen_print_table(const struct demo_cluster *cluster,
+                                        const struct demo_view *views,
+                                        const struct demo_progress *progress)
+{
+    printf("\n  %-5s %-16s %-9s %-10s %6s %9s %9s\n", "node", "clients", "process", "role", "round",
+           "slot", "revision");
+    for (size_t i = 0; i < DEMO_NODES; i++) {
+        const struct demo_node *node = &cluster->nodes[i];
+
+        printf("  %-5s %-16s ", node->name, node->endpoint);
+        if (node->pid == 0)
+            printf("%-9s ", "-");
+        else
+            printf("%-9d ", (int)node->pid);
+        if (node->pid != 0 && views[i].answers)
+            printf("%-10s %6" PRIu64 " %9" PRIu64 " %9" PRId64 "\n", role(node, &views[i]),
+                   views[i].round, views[i].slot, views[i].revision);
+        else
+            printf("%-10s %6s %9s %9s\n", role(node, &views[i]), "-", "-", "-");
+    }
+    printf("  %" PRIu64 " writes acknowledged, %" PRIu64 " read back\n\n", progress->writes,
+           progress->reads);
+    return DEMO_NODES + 4;
+}
+
+/* Draws the live table again. */
+static void demo_screen_refresh(struct demo_screen *screen, const struct demo_cluster *cluster,
+                                const struct demo_view *views, const struct demo_progress *progress)
+{
+    if (!screen->is_terminal)
+        return;
+    erase(screen);
+    screen->lines = demo_screen_print_table(cluster, views, progress);
+    fflush(stdout);
+}
+
+/* Prints the table for good. */
+static void demo_screen_show(struct demo_screen *screen, const struct demo_cluster *cluster,
+                             const struct demo_view *views, const struct demo_progress *progress)
+{
+    erase(screen);
+    demo_screen_print_table(cluster, views, progress);
+    fflush(stdout);
+}
+
+/* ---- kept clusters ---- */
+
+/* Ends the clusters that `decree demo --keep` left running.
+ *
+ *     TMPDIR/decree-demo-XXXXXX/kept      the demonstration ended well, and its cluster was left
+ *                              /n1.pid    proves which process is n1; see pid_file.h
+ */
+
+#define MARK "kept"
+
+static bool demo_kept_join(char path[DEMO_PATH_BYTES], const char *folder, const char *name)
+{
+    int size = snprintf(path, DEMO_PATH_BYTES, "%s/%s", folder, name);
+
+    return size > 0 && (size_t)size < DEMO_PATH_BYTES;
+}
+
+/* Marks the cluster as left running. Returns 0 or a negative errno. */
+static int demo_kept_mark(const struct demo_cluster *cluster)
+{
+    char path[DEMO_PATH_BYTES];
+    int descriptor;
+
+    if (!demo_kept_join(path, cluster->directory, MARK))
+        return -ENAMETOOLONG;
+    descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (descriptor < 0)
+        return -errno;
+    close(descriptor);
+    return 0;
+}
+
+static bool is_kept(const char *folder)
+{
+    char path[DEMO_PATH_BYTES];
+    struct stat status;
+
+    return lstat(folder, &status) == 0 && S_ISDIR(status.st_mode) && status.st_uid == geteuid() &&
+           demo_kept_join(path, folder, MARK) && access(path, F_OK) == 0;
+}
+
+static int stop_cluster(const char *folder)
+{
+    bool is_running = false;
+
+    for (size_t i = 0; i < DEMO_NODES; i++) {
+        char name[16], path[DEMO_PATH_BYTES];
+        pid_t pid = 0;
+        enum pid_end end;
+
+        snprintf(name, sizeof(name), "n%zu.pid", i + 1);
+        end = demo_kept_join(path, folder, name) ? pid_end_process(path, &pid) : PID_END_NO_FILE;
+        if (end != PID_END_DOUBTFUL && end != PID_END_STUCK)
+            continue;
+        fprintf(stderr, "decree demo: pid %d is not stopped: %s\n", (int)pid,
+                end == PID_END_STUCK ? "it does not end" : "nothing proves that it is a node");
+        is_running = true;
+    }
+    if (is_running)
+        return EXIT_FAILED;
+    run_folder_remove(folder);
+    printf("stopped the cluster of %s, and removed the folder\n", folder);
+    return EXIT_OK;
+}
+
+/* Ends all that were left by this user, removes their folders, and prints which. Returns an exit status. */
+static int demo_kept_stop(void)
+{
+    const char *temporary = demo_cluster_root();
+    DIR *directory = opendir(temporary);
+    const struct dirent *entry;
+    int status = EXIT_OK;
+    size_t count = 0;
+
+    while (directory != NULL && (entry = readdir(directory)) != NULL) {
+        char folder[DEMO_PATH_BYTES];
+
+        if (strncmp(entry->d_name, DEMO_FOLDER_PREFIX, strlen(DEMO_FOLDER_PREFIX)) != 0 ||
+            !demo_kept_join(folder, temporary, entry->d_name) || !is_kept(folder))
+            continue;
+        count++;
+        if (stop_cluster(folder) != EXIT_OK)
+            status = EXIT_FAILED;
+    }
+    if (directory != NULL)
+        closedir(directory);
+    if (count == 0)
+        printf("no cluster of `decree demo --keep` is left in %s\n", temporary);
+    return status;
+}
+
+/* ---- the next steps ---- */
+
+/* What to type after the demonstration. The lines work as printed: they name the program that runs now, in
+ * whatever folder it is, and ports that are free. */
+
+#define SERVE_PORT 2379u /* defaults of `decree serve` */
+#define SERVE_PEER_PORT 2380u
+
+/* Whether a shell finds this program by the word "decree". */
+static bool is_in_path(const char *program)
+{
+    const char *folders = getenv("PATH");
+    char path[PATH_MAX], found[PATH_MAX];
+
+    for (; folders != NULL && *folders != '\0'; folders += folders[0] == ':' ? 1 : 0) {
+        size_t size = strcspn(folders, ":");
+
+        if (size > 0 && snprintf(path, sizeof(path), "%.*s/decree", (int)size, folders) > 0 &&
+            access(path, X_OK) == 0)
+            return realpath(path, found) != NULL && strcmp(found, program) == 0;
+        folders += size;
+    }
+    return false;
+}
+
+/* Writes the shell's word for this program: its name, or its path, in quotes if it needs them. */
+static const char *find_program(char word[PATH_MAX + 3])
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+";
+    char program[PATH_MAX];
+
+    if (realpath("/proc/self/exe", program) == NULL || is_in_path(program) ||
+        strchr(program, '\'') != NULL)
+        return "decree";
+    snprintf(word, PATH_MAX + 3, program[strspn(program, plain)] == '\0' ? "%s" : "'%s'", program);
+    return word;
+}
+
+/* How to start a store of one's own. */
+static void demo_next_print(const struct demo_cluster *cluster)
+{
+    const struct demo_node *node = &cluster->nodes[0];
+    char word[PATH_MAX + 3], serve[128] = "", endpoints[64] = "";
+    const char *program = find_program(word);
+
+    if (busy_port_is_held("127.0.0.1", SERVE_PORT) ||
+        busy_port_is_held("127.0.0.1", SERVE_PEER_PORT)) {
+        snprintf(serve, sizeof(serve), " --listen %s --cluster n1=127.0.0.1:%u", node->endpoint,
+                 (unsigned)node->peer_port);
+        snprintf(endpoints, sizeof(endpoints), " --endpoints %s", node->endpoint);
+    }
+    printf("\nNow a store of your own; it serves when it prints 'ready':\n"
+           "  %s serve%s &\n"
+           "  %s put city Paris%s\n"
+           "  %s get city%s\n"
+           "`%s demo --keep` leaves a cluster of three running.\n",
+           program, serve, program, endpoints, program, endpoints, program);
+    fflush(stdout);
+}
+
+/* How to use and to end the cluster, which stays. */
+static void demo_next_print_kept(const struct demo_cluster *cluster)
+{
+    char word[PATH_MAX + 3];
+    const char *program = find_program(word);
+
+    printf("\nThe cluster is left running. To use it:\n"
+           "  export DECREE_ENDPOINTS=%s\n"
+           "  %s status\n"
+           "  %s get demo/ --prefix --limit 3\n"
+           "To end it, and to remove its folder %s:\n"
+           "  %s demo --stop\n",
+           cluster->endpoints, program, program, cluster->directory, program);
+    if (embedded_console.file_count > 0)
+        printf("Its console is at http://%s/console/\n", cluster->nodes[0].endpoint);
+    fflush(stdout);
+}
+
+/* ---- the demonstration ---- */
 
 #define MS UINT64_C(1000000)
 #define LOOK_EVERY_MS 100u

@@ -50,11 +50,6 @@ static void make_value(char *text, size_t number)
     snprintf(text, TEXT_BYTES, "value %zu", number);
 }
 
-static ProtobufCBinaryData demo_load_bytes_of(char *text)
-{
-    return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
-}
-
 /* ---- the thread ---- */
 
 static bool must_stop(struct demo_load *load)
@@ -114,8 +109,8 @@ static bool write_next(struct demo_load *load, struct client *client)
 
     make_key(key, load->count);
     make_value(value, load->count);
-    request.key = demo_load_bytes_of(key);
-    request.value = demo_load_bytes_of(value);
+    request.key = client_bytes(key);
+    request.value = client_bytes(value);
     for (bool is_repeated = false;; is_repeated = true) {
         if (client_put(client, &request, &response) == GRPC_OK) {
             note_write(load, response->header != NULL ? response->header->revision : 0,
@@ -144,7 +139,7 @@ static bool read_back(struct demo_load *load, struct client *client)
 
     make_key(key, load->count - 1);
     make_value(value, load->count - 1);
-    request.key = demo_load_bytes_of(key);
+    request.key = client_bytes(key);
     while (client_range(client, &request, &response) != GRPC_OK) {
         if (must_stop(load))
             return false;
@@ -285,8 +280,8 @@ static int64_t verify_page(const struct demo_load *load, struct client *client, 
     int64_t count;
 
     make_key(key, first);
-    request.key = demo_load_bytes_of(key);
-    request.range_end = demo_load_bytes_of(end);
+    request.key = client_bytes(key);
+    request.range_end = client_bytes(end);
     request.limit = PAGE_KEYS;
     request.serializable = true;
     code = client_range(client, &request, &response);

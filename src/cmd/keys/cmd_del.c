@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_del.c -- decree del KEY [RANGE_END]. */
+#include "command_line.h"
 #include "commands.h"
 #include "key_request.h"
 
-enum { OPTION_PREV_KV = 0x300, OPTION_RANGE };
+enum { OPTION_RANGE = 0x300 };
 
 static const struct argp_option options[] = {
-    {"prev-kv", OPTION_PREV_KV, 0, 0, "Also print the deleted keys and their values", 2},
+    {"prev-kv", FIELD_KEY(key_request, del.prev_kv), 0, 0,
+     "Also print the deleted keys and their values", 2},
     {"range", OPTION_RANGE, 0, 0, "No effect; etcdctl warns of a RANGE_END without it", 2},
     {0},
 };
@@ -23,7 +25,6 @@ static error_t del_parse_option(int key, char *argument, struct argp_state *stat
 {
     struct key_request *request = state->input;
 
-    (void)argument;
     switch (key) {
     case ARGP_KEY_INIT:
         etcdserverpb__delete_range_request__init(&request->del);
@@ -31,16 +32,13 @@ static error_t del_parse_option(int key, char *argument, struct argp_state *stat
         request->op.request_delete_range = &request->del;
         state->child_inputs[0] = &request->range;
         return 0;
-    case OPTION_PREV_KV:
-        request->del.prev_kv = true;
-        return 0;
     case OPTION_RANGE:
         return 0;
     case ARGP_KEY_END:
         key_request_set_range(request, state, &request->del.key, &request->del.range_end);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

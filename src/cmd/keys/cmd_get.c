@@ -7,31 +7,23 @@
 #include "commands.h"
 #include "key_request.h"
 
-enum {
-    OPTION_LIMIT = 0x300,
-    OPTION_ORDER,
-    OPTION_SORT_BY,
-    OPTION_REV,
-    OPTION_KEYS_ONLY,
-    OPTION_COUNT_ONLY,
-    OPTION_CONSISTENCY,
-    OPTION_PRINT_VALUE_ONLY
-};
+enum { OPTION_ORDER = 0x300, OPTION_SORT_BY, OPTION_CONSISTENCY };
 
 static const struct argp_option options[] = {
-    {"limit", OPTION_LIMIT, "N", 0, "Print at most N keys", 2},
+    {"limit", FIELD_KEY(key_request, get.limit), "N", 0, "Print at most N keys", 2},
     {"order", OPTION_ORDER, "ASCEND|DESCEND", 0, "Sort order (default ASCEND)", 2},
     {"sort-by", OPTION_SORT_BY, "KEY|VERSION|CREATE|MODIFY|VALUE", 0,
      "Sort by this property (default KEY)", 2},
-    {"rev", OPTION_REV, "N", 0, "Read the store as it was at revision N", 2},
+    {"rev", FIELD_KEY(key_request, get.revision), "N", 0, "Read the store as it was at revision N",
+     2},
     {"consistency", OPTION_CONSISTENCY, "l|s", 0,
      "l: linearizable (default), which includes every write acknowledged before; s: serializable, from one server "
      "alone, which is faster, but may be out of date",
      2},
     {0, 0, 0, 0, "Parts to print:", 3},
-    {"keys-only", OPTION_KEYS_ONLY, 0, 0, "Only the keys", 3},
-    {"count-only", OPTION_COUNT_ONLY, 0, 0, "Only the number of keys", 3},
-    {"print-value-only", OPTION_PRINT_VALUE_ONLY, 0, 0, "Only the values", 3},
+    {"keys-only", FIELD_KEY(key_request, get.keys_only), 0, 0, "Only the keys", 3},
+    {"count-only", FIELD_KEY(key_request, get.count_only), 0, 0, "Only the number of keys", 3},
+    {"print-value-only", FIELD_KEY(key_request, print_value_only), 0, 0, "Only the values", 3},
     {0},
 };
 
@@ -98,26 +90,11 @@ static error_t get_parse_option(int key, char *argument, struct argp_state *stat
         request->range.drops_surplus = true;
         state->child_inputs[0] = &request->range;
         return 0;
-    case OPTION_LIMIT:
-        request->get.limit = command_line_go_number(argument, "--limit", state);
-        return 0;
     case OPTION_ORDER:
         request->get.sort_order = get_parse_order(argument, state);
         return 0;
     case OPTION_SORT_BY:
         request->get.sort_target = get_parse_target(argument, state);
-        return 0;
-    case OPTION_REV:
-        request->get.revision = command_line_go_number(argument, "--rev", state);
-        return 0;
-    case OPTION_KEYS_ONLY:
-        request->get.keys_only = true;
-        return 0;
-    case OPTION_COUNT_ONLY:
-        request->get.count_only = true;
-        return 0;
-    case OPTION_PRINT_VALUE_ONLY:
-        request->print_value_only = true;
         return 0;
     case OPTION_CONSISTENCY:
         request->get.serializable = get_is_serializable(argument, state);
@@ -126,8 +103,8 @@ static error_t get_parse_option(int key, char *argument, struct argp_state *stat
         get_settle_order(&request->get);
         key_request_set_range(request, state, &request->get.key, &request->get.range_end);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

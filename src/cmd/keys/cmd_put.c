@@ -8,14 +8,16 @@
 #include "input.h"
 #include "key_request.h"
 
-enum { OPTION_PREV_KV = 0x300, OPTION_LEASE, OPTION_IGNORE_VALUE, OPTION_IGNORE_LEASE };
+enum { OPTION_LEASE = 0x300 };
 
 static const struct argp_option options[] = {
-    {"prev-kv", OPTION_PREV_KV, 0, 0, "Also print the previous value", 1},
+    {"prev-kv", FIELD_KEY(key_request, put.prev_kv), 0, 0, "Also print the previous value", 1},
     {"lease", OPTION_LEASE, "ID", 0,
      "Attach the key to this lease, which deletes it when it ends. The ID is hexadecimal", 1},
-    {"ignore-value", OPTION_IGNORE_VALUE, 0, 0, "Keep the current value; the key must exist", 1},
-    {"ignore-lease", OPTION_IGNORE_LEASE, 0, 0, "Keep the current lease; the key must exist", 1},
+    {"ignore-value", FIELD_KEY(key_request, put.ignore_value), 0, 0,
+     "Keep the current value; the key must exist", 1},
+    {"ignore-lease", FIELD_KEY(key_request, put.ignore_lease), 0, 0,
+     "Keep the current lease; the key must exist", 1},
     {0},
 };
 
@@ -73,17 +75,8 @@ static error_t put_parse_option(int key, char *argument, struct argp_state *stat
         request->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
         request->op.request_put = &request->put;
         return 0;
-    case OPTION_PREV_KV:
-        request->put.prev_kv = true;
-        return 0;
     case OPTION_LEASE:
         request->put.lease = command_line_lease(argument, state);
-        return 0;
-    case OPTION_IGNORE_VALUE:
-        request->put.ignore_value = true;
-        return 0;
-    case OPTION_IGNORE_LEASE:
-        request->put.ignore_lease = true;
         return 0;
     case ARGP_KEY_ARG:
         put_parse_argument(request, argument, state);
@@ -91,8 +84,8 @@ static error_t put_parse_option(int key, char *argument, struct argp_state *stat
     case ARGP_KEY_END:
         put_check(request, state);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

@@ -9,17 +9,246 @@
 #include "client_connection.h"
 #include "client_options.h"
 #include "command_line.h"
+#include "command_words.h"
 #include "commands.h"
+#include "go_values.h"
 #include "key_request.h"
+#include "line_words.h"
 #include "message_json.h"
 #include "output.h"
-#include "output_finish.h"
+#include "rpc.pb-c.h"
 #include "text_lines.h"
 #include "text_lookalike.h"
-#include "txn_lines.h"
+
+/* ---- a compare: TARGET("KEY") OP "VALUE" ---- */
+
+#define BLANKS " \t"
+#define SHAPE \
+    "a compare looks like mod(\"key\") > \"0\", and an empty line comes before the requests"
+#define TARGET(target, member) \
+    ETCDSERVERPB__COMPARE__COMPARE_TARGET__##target, ETCDSERVERPB__COMPARE__TARGET_UNION_##member
+
+static const struct {
+    const char *word, *short_word;
+    Etcdserverpb__Compare__CompareTarget target;
+    Etcdserverpb__Compare__TargetUnionCase member;
+} targets[] = {
+    {"version", "ver", TARGET(VERSION, VERSION)}, {"create", "c", TARGET(CREATE, CREATE_REVISION)},
+    {"mod", "m", TARGET(MOD, MOD_REVISION)},      {"value", "val", TARGET(VALUE, VALUE)},
+    {"lease", "lease", TARGET(LEASE, LEASE)},
+};
+
+static bool compare_is_quote(char letter)
+{
+    return letter == '"' || letter == '\'' || letter == '`';
+}
+
+/* Skips blanks and the word, if it comes next. */
+static bool compare_skip(char **at, const char *word)
+{
+    *at += strspn(*at, BLANKS);
+    if (strncmp(*at, word, strlen(word)) != 0)
+        return false;
+    *at += strlen(word);
+    *at += strspn(*at, BLANKS);
+    return true;
+}
+
+static const char *compare_read_target(Etcdserverpb__Compare *compare, char **at)
+{
+    if (strchr(*at, '(') == NULL)
+        return SHAPE;
+    for (size_t i = 0; i < sizeof(targets) / sizeof(targets[0]); i++) {
+        if (!compare_skip(at, targets[i].word) && !compare_skip(at, targets[i].short_word))
+            continue;
+        if (!compare_skip(at, "("))
+            break;
+        compare->target = targets[i].target;
+        compare->target_union_case = targets[i].member;
+        return NULL;
+    }
+    return "a compare begins with value, version, create, mod or lease";
+}
+
+static const char *compare_read_key(Etcdserverpb__Compare *compare, char **at)
+{
+    const char *problem;
+
+    compare->key.data = (uint8_t *)*at;
+    problem = compare_is_quote(**at) ? line_words_unquote(at, &compare->key.len) : SHAPE;
+    return problem != NULL || compare_skip(at, ")") ? problem : "a ) is missing after the key";
+}
+
+static const char *compare_read_result(Etcdserverpb__Compare *compare, char **at)
+{
+    static const char *const words[] = {"=", ">", "<", "!="}; /* in the order of the API */
+    size_t size = strcspn(*at, BLANKS "\"'`");
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strlen(words[i]) == size && compare_skip(at, words[i])) {
+            compare->result = (Etcdserverpb__Compare__CompareResult)i;
+            return NULL;
+        }
+    }
+    return "a compare needs =, !=, < or >, and then a space";
+}
+
+/* All numbers of the union are at one place. */
+static const char *compare_set_value(Etcdserverpb__Compare *compare, char *word, size_t size)
+{
+    bool is_lease = compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE;
+
+    if (compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__VALUE) {
+        compare->value = (ProtobufCBinaryData){size, (uint8_t *)word};
+        return NULL;
+    }
+    word[size] = '\0';
+    if (strlen(word) != size)
+        return "a number cannot have a zero byte";
+    (void)compare_skip(&word, is_lease ? "0x" : "");
+    if (go_digits_parse(word, is_lease ? 16 : 10, &compare->version))
+        return NULL;
+    return is_lease ? "expected a lease's ID in hexadecimal"
+                    : "expected a number after the operator";
+}
+
+static const char *compare_read_value(Etcdserverpb__Compare *compare, char *word)
+{
+    size_t size = strcspn(word, BLANKS);
+    const char *problem = size == 0 ? SHAPE : NULL;
+    char *rest = word;
+
+    if (compare_is_quote(*word))
+        problem = line_words_unquote(&rest, &size);
+    else
+        rest += size;
+    if (problem != NULL)
+        return problem;
+    if (!compare_skip(&rest, "#") && *rest != '\0')
+        return "unexpected text after the value; each compare needs its own line";
+    return compare_set_value(compare, word, size);
+}
+
+/* The compare points into the line, which is changed. Returns NULL, or the problem. */
+static const char *txn_compare_read(Etcdserverpb__Compare *compare, char *line)
+{
+    const char *problem;
+
+    etcdserverpb__compare__init(compare);
+    problem = compare_read_target(compare, &line);
+    if (problem == NULL)
+        problem = compare_read_key(compare, &line);
+    if (problem == NULL)
+        problem = compare_read_result(compare, &line);
+    return problem != NULL ? problem : compare_read_value(compare, line);
+}
+
+/* ---- a txn from lines: compares, and requests (key_request.h) ---- */
+
+#define TXN_LINES_MAX \
+    65536u /* a server takes 128 in each part, unless it has another --max-txn-ops */
+#define TXN_BYTES_MAX ((size_t)64 * 1024 * 1024)
+
+enum txn_part { TXN_COMPARES = 1, TXN_SUCCESS, TXN_FAILURE };
+
+struct txn_lines {
+    Etcdserverpb__TxnRequest request;
+    Etcdserverpb__Compare *compares[TXN_LINES_MAX];
+    Etcdserverpb__RequestOp *success[TXN_LINES_MAX], *failure[TXN_LINES_MAX];
+    struct txn_line *last;
+    size_t count, bytes;
+};
+
+struct txn_line {
+    struct txn_line *previous;
+    Etcdserverpb__Compare compare;
+    struct key_request request;
+    char text[];
+};
+
+/* Returns NULL when out of memory. */
+static struct txn_lines *txn_lines_new(void)
+{
+    struct txn_lines *txn = calloc(1, sizeof(*txn));
+
+    if (txn == NULL)
+        return NULL;
+    etcdserverpb__txn_request__init(&txn->request);
+    txn->request.compare = txn->compares;
+    txn->request.success = txn->success;
+    txn->request.failure = txn->failure;
+    return txn;
+}
+
+static const char *txn_read_request(struct txn_line *line, unsigned number)
+{
+    static const char *const verbs[] = {"put", "get", "del", NULL};
+    static const char *const commands[] = {"decree put", "decree get", "decree del"};
+    static const struct argp *const parsers[] = {&put_argp, &get_argp, &del_argp};
+    struct command_line_place place = {"decree txn", number, ETCDCTL_EXIT_INPUT, GO_DASHES_NONE};
+    struct line_words words = {0};
+    const char *problem = line_words_split(&words, line->text);
+    int verb = words.count > 0 ? command_word_find(verbs, words.items[0]) : -1;
+
+    if (problem != NULL)
+        return problem;
+    if (verb < 0)
+        return "a request must be a put, get or del; compares come before the first empty line";
+    if (words.count == 1)
+        return "the key is missing";
+    if (!etcdctl_is_name())
+        place.dashes = parsers[verb] == &put_argp ? GO_DASHES_WORDS : GO_DASHES_SIGNS;
+    etcdserverpb__request_op__init(&line->request.op);
+    line->request.range.words = &words;
+    command_line_parse_at(parsers[verb], &place, commands[verb], words.count, words.items,
+                          &line->request);
+    line->request.range.words = NULL;
+    return NULL;
+}
+
+/* Adds a copy of a line that is not blank. Returns NULL, or the problem. A request's wrong options end the process. */
+static const char *txn_lines_add(struct txn_lines *txn, enum txn_part part, unsigned number,
+                                 const char *text)
+{
+    size_t size = strlen(text);
+    struct txn_line *line;
+
+    txn->bytes += size;
+    if (++txn->count > TXN_LINES_MAX || txn->bytes > TXN_BYTES_MAX)
+        return "the transaction has more than 65536 lines or 64 MiB";
+    line = calloc(1, sizeof(*line) + size + 1);
+    if (line == NULL)
+        return "out of memory";
+    memcpy(line->text, text, size + 1);
+    line->previous = txn->last;
+    txn->last = line;
+    if (part == TXN_COMPARES) {
+        txn->compares[txn->request.n_compare++] = &line->compare;
+        return txn_compare_read(&line->compare, line->text);
+    }
+    if (part == TXN_SUCCESS)
+        txn->success[txn->request.n_success++] = &line->request.op;
+    else
+        txn->failure[txn->request.n_failure++] = &line->request.op;
+    return txn_read_request(line, number);
+}
+
+static void txn_lines_free(struct txn_lines *txn)
+{
+    while (txn != NULL && txn->last != NULL) {
+        struct txn_line *line = txn->last;
+
+        txn->last = line->previous;
+        free(line->request.memory);
+        free(line);
+    }
+    free(txn);
+}
+
+/* ---- the command ---- */
 
 struct txn_arguments {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     bool interactive;
 };
 
@@ -58,23 +287,22 @@ static error_t txn_parse_option(int key, char *argument, struct argp_state *stat
     struct txn_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case 'i':
         arguments->interactive = true;
         return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "txn reads standard input and takes no arguments: '%s'", argument);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
 }
 
-static void txn_print(const struct txn_arguments *arguments,
-                      const Etcdserverpb__TxnResponse *response)
+static void txn_print(const void *context, const ProtobufCMessage *message)
 {
+    const struct txn_arguments *arguments = context;
+    const Etcdserverpb__TxnResponse *response = (const void *)message;
+
     if (arguments->settings.native && arguments->settings.format == OUTPUT_JSON) {
         message_json_print_native(stdout, &response->base);
         putchar('\n');
@@ -87,27 +315,6 @@ static void txn_print(const struct txn_arguments *arguments,
         putchar('\n');
         key_response_print(response->responses[i], arguments->settings.hex);
     }
-}
-
-static int txn_ask(const struct txn_arguments *arguments, const Etcdserverpb__TxnRequest *request)
-{
-    Etcdserverpb__TxnResponse *response;
-    struct client *client;
-    enum grpc_status code;
-    int status = client_connect(&arguments->settings, &client);
-
-    if (status != EXIT_OK)
-        return status;
-    code = client_txn(client, request, &response);
-    if (code == GRPC_OK) {
-        txn_print(arguments, response);
-        etcdserverpb__txn_response__free_unpacked(response, NULL);
-        status = output_finish();
-    } else {
-        status = client_failure(client, code);
-    }
-    client_free(client);
-    return status;
 }
 
 /* Returns the next line that is not a comment, without blanks around it; or NULL. */
@@ -189,13 +396,11 @@ int cmd_txn(int argc, char **argv)
 
     command_line_parse(&argp, "decree txn", argc, argv, &arguments);
     txn = txn_lines_new();
-    if (txn == NULL) {
-        fprintf(stderr, "decree txn: out of memory\n");
-        return EXIT_FAILED;
-    }
+    if (txn == NULL)
+        return command_fail(EXIT_FAILED, "decree txn: out of memory\n");
     status = txn_read(txn, &arguments);
     if (status == EXIT_OK)
-        status = txn_ask(&arguments, &txn->request);
+        status = client_ask(&arguments.settings, &txn->request.base, txn_print, &arguments);
     txn_lines_free(txn);
     return status;
 }

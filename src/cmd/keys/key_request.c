@@ -8,7 +8,6 @@
 #include "client_connection.h"
 #include "command_line.h"
 #include "commands.h"
-#include "output_finish.h"
 
 void key_request_set_range(struct key_request *request, struct argp_state *state,
                            ProtobufCBinaryData *ret_key, ProtobufCBinaryData *ret_end)
@@ -59,8 +58,8 @@ void key_response_print(const Etcdserverpb__ResponseOp *response, bool hex)
     }
 }
 
-static void key_command_print(const struct key_command *command,
-                              const Etcdserverpb__ResponseOp *response)
+static void key_command_print_simple(const struct key_command *command,
+                                     const Etcdserverpb__ResponseOp *response)
 {
     const struct key_request *request = &command->request;
     const Etcdserverpb__RangeResponse *range = response->response_range;
@@ -81,43 +80,23 @@ static void key_command_print(const struct key_command *command,
     }
 }
 
-static enum grpc_status key_request_send(const struct key_request *request, struct client *client,
-                                         Etcdserverpb__ResponseOp *response)
+/* In a txn, a response has the number of its request, and each of the two unions has its messages at one place. */
+static void key_command_print(const void *context, const ProtobufCMessage *message)
 {
-    if (request->op.request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT) {
-        response->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_PUT;
-        return client_put(client, &request->put, &response->response_put);
-    }
-    if (request->op.request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE) {
-        response->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
-        return client_range(client, &request->get, &response->response_range);
-    }
-    response->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE;
-    return client_delete_range(client, &request->del, &response->response_delete_range);
-}
+    const struct key_command *command = context;
+    const Etcdserverpb__ResponseOp response = {
+        .response_case = (Etcdserverpb__ResponseOp__ResponseCase)command->request.op.request_case,
+        .response_put = (void *)(uintptr_t)message};
 
-static int key_command_ask(const struct key_command *command, struct client *client)
-{
-    Etcdserverpb__ResponseOp response = ETCDSERVERPB__RESPONSE_OP__INIT;
-    enum grpc_status code = key_request_send(&command->request, client, &response);
-    ProtobufCMessage *message = (ProtobufCMessage *)response.response_put; /* any of the union */
-
-    if (code != GRPC_OK)
-        return client_failure(client, code);
     if (!output_answer(command->settings.format, message))
-        key_command_print(command, &response);
-    protobuf_c_message_free_unpacked(message, NULL);
-    return output_finish();
+        key_command_print_simple(command, &response);
 }
 
 int key_command_run(struct key_command *command)
 {
-    struct client *client = NULL;
-    int status = client_connect(&command->settings, &client);
+    int status = client_ask(&command->settings, &command->request.op.request_put->base,
+                            key_command_print, command);
 
-    if (status == EXIT_OK)
-        status = key_command_ask(command, client);
-    client_free(client);
     free(command->request.memory);
     return status;
 }

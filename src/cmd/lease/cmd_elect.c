@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_elect.c -- decree elect NAME PROPOSAL, and decree elect --listen NAME. */
 #include <argp.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +16,7 @@
 #define TTL_SECONDS 60 /* as etcdctl */
 
 struct elect_arguments {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     const char *name, *proposal;
     bool listen;
 };
@@ -47,9 +46,6 @@ static error_t elect_parse_option(int key, char *argument, struct argp_state *st
     struct elect_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case 'l':
         arguments->listen = true;
         return 0;
@@ -71,22 +67,12 @@ static error_t elect_parse_option(int key, char *argument, struct argp_state *st
         if (!arguments->listen && arguments->proposal == NULL)
             argp_error(state, "the proposal is missing; to observe without one, use --listen");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
 }
 
-static ProtobufCBinaryData elect_bytes_of(const char *text)
-{
-    return (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
-}
-
 /* ---- looking on ---- */
-
-static void elect_on_signal(int number)
-{
-    _Exit(number == SIGINT || number == SIGTERM ? EXIT_OK : EXIT_FAILED);
-}
 
 static bool print_leader(void *context, const V3electionpb__LeaderResponse *response)
 {
@@ -114,9 +100,8 @@ static int look_on(struct elect_arguments *arguments)
     status = client_connect(&arguments->settings, &client);
     if (status != EXIT_OK)
         return status;
-    signal(SIGINT, elect_on_signal);
-    signal(SIGTERM, elect_on_signal);
-    request.name = elect_bytes_of(arguments->name);
+    command_end_on_signal();
+    request.name = client_bytes(arguments->name);
     code = client_observe(client, &request, LOCK_WAIT_MS, print_leader, arguments);
     status = output_finish();
     if (status == EXIT_OK)

@@ -3,7 +3,7 @@
 #include <argp.h>
 #include <assert.h>
 #include <inttypes.h>
-#include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,19 +12,18 @@
 #include <uv.h>
 
 #include "client_connection.h"
-#include "client_lease.h"
 #include "client_options.h"
+#include "client_session.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
 #include "go_values.h"
-#include "lease_print.h"
+#include "message_json.h"
+#include "output.h"
 #include "output_finish.h"
 
 #define RENEWAL_MS_MAX 5000u
 #define AGAIN_MS 200u
-
-enum { OPTION_KEYS = 0x300, OPTION_ONCE };
 
 struct lease_arguments;
 
@@ -34,15 +33,17 @@ struct verb {
 };
 
 struct lease_arguments {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     const struct verb *verb;
     int64_t lease, seconds;
     bool has_argument, keys, once;
 };
 
 static const struct argp_option options[] = {
-    {"keys", OPTION_KEYS, 0, 0, "timetolive: also print the keys attached to the lease", 1},
-    {"once", OPTION_ONCE, 0, 0, "keep-alive: renew the lease once, not until Ctrl-C", 1},
+    {"keys", FIELD_KEY(lease_arguments, keys), 0, 0,
+     "timetolive: also print the keys attached to the lease", 1},
+    {"once", FIELD_KEY(lease_arguments, once), 0, 0,
+     "keep-alive: renew the lease once, not until Ctrl-C", 1},
     {0},
 };
 
@@ -60,72 +61,168 @@ static const char doc[] =
     "Exit status: 0 success, or keep-alive was ended by Ctrl-C; 1 the server refused the request, or the lease does "
     "not exist or has ended; 64 wrong command line; 69 no server answered.";
 
+/* ---- printing ---- */
+
+/* The words are etcdctl's. Its JSON of leases is not that of the messages: the header's fields stand flat among the
+ * others, and those have names of their own. */
+
+struct lease_text {
+    char digits[18];
+};
+
+/* A client may choose a negative ID, which Go prints with a sign. */
+static struct lease_text lease_text(int64_t lease)
+{
+    struct lease_text text;
+
+    if (lease < 0)
+        snprintf(text.digits, sizeof(text.digits), "-%015" PRIx64, -(uint64_t)lease);
+    else
+        snprintf(text.digits, sizeof(text.digits), "%016" PRIx64, (uint64_t)lease);
+    return text;
+}
+
+static void open_json(const Etcdserverpb__ResponseHeader *header)
+{
+    output_json_open(header != NULL ? &header->base : NULL);
+}
+
+static void lease_print_grant(const void *context, const ProtobufCMessage *message)
+{
+    const struct lease_arguments *arguments = context;
+    const Etcdserverpb__LeaseGrantResponse *response = (const void *)message;
+
+    if (arguments->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 ",\"Error\":", response->id, response->ttl);
+        string_json_print(stdout, response->error);
+        puts("}");
+    } else if (!output_answer(arguments->settings.format, message)) {
+        printf("lease %s granted with TTL(%" PRId64 "s)\n", lease_text(response->id).digits,
+               response->ttl);
+    }
+}
+
+static void lease_print_revoke(const void *context, const ProtobufCMessage *message)
+{
+    const struct lease_arguments *arguments = context;
+
+    if (!output_answer(arguments->settings.format, message))
+        printf("lease %s revoked\n", lease_text(arguments->lease).digits);
+}
+
+static void print_keys_json(const Etcdserverpb__LeaseTimeToLiveResponse *response)
+{
+    if (response->n_keys == 0)
+        printf("null");
+    for (size_t i = 0; i < response->n_keys; i++) {
+        putchar(i == 0 ? '[' : ',');
+        bytes_json_print(stdout, &response->keys[i]);
+    }
+    if (response->n_keys > 0)
+        putchar(']');
+}
+
+static void print_keys(const Etcdserverpb__LeaseTimeToLiveResponse *response)
+{
+    printf(", attached keys([");
+    for (size_t i = 0; i < response->n_keys; i++) {
+        if (i > 0)
+            putchar(' ');
+        fwrite(response->keys[i].data, 1, response->keys[i].len, stdout);
+    }
+    printf("])");
+}
+
+static void lease_print_time_to_live(const void *context, const ProtobufCMessage *message)
+{
+    const struct lease_arguments *arguments = context;
+    const Etcdserverpb__LeaseTimeToLiveResponse *response = (const void *)message;
+
+    if (arguments->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"id\":%" PRId64 ",\"ttl\":%" PRId64 ",\"granted-ttl\":%" PRId64 ",\"keys\":",
+               response->id, response->ttl, response->grantedttl);
+        print_keys_json(response);
+        puts("}");
+    } else if (output_answer(arguments->settings.format, message)) {
+        return;
+    } else if (response->grantedttl == 0 && response->ttl == -1) {
+        printf("lease %s already expired\n", lease_text(response->id).digits);
+    } else {
+        printf("lease %s granted with TTL(%" PRId64 "s), remaining(%" PRId64 "s)",
+               lease_text(response->id).digits, response->grantedttl, response->ttl);
+        if (arguments->keys)
+            print_keys(response);
+        putchar('\n');
+    }
+}
+
+static void lease_print_list(const void *context, const ProtobufCMessage *message)
+{
+    const struct lease_arguments *arguments = context;
+    const Etcdserverpb__LeaseLeasesResponse *response = (const void *)message;
+
+    if (arguments->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"leases\":[");
+        for (size_t i = 0; i < response->n_leases; i++)
+            printf("%s{\"id\":%" PRId64 "}", i > 0 ? "," : "", response->leases[i]->id);
+        puts("]}");
+    } else if (!output_answer(arguments->settings.format, message)) {
+        printf("found %zu leases\n", response->n_leases);
+        for (size_t i = 0; i < response->n_leases; i++)
+            printf("%s\n", lease_text(response->leases[i]->id).digits);
+    }
+}
+
+static void lease_print_renewal(enum output_format format,
+                                const Etcdserverpb__LeaseKeepAliveResponse *response)
+{
+    if (format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 "}\n", response->id, response->ttl);
+    } else if (!output_answer(format, &response->base)) {
+        printf("lease %s keepalived with TTL(%" PRId64 ")\n", lease_text(response->id).digits,
+               response->ttl);
+    }
+}
+
 /* ---- one by one ---- */
 
 static int grant(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
-    Etcdserverpb__LeaseGrantResponse *response;
-    enum grpc_status code;
 
     request.ttl = arguments->seconds;
-    code = client_grant(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    lease_print_grant(arguments->settings.format, response);
-    etcdserverpb__lease_grant_response__free_unpacked(response, NULL);
-    return output_finish();
+    return client_show(client, &request.base, lease_print_grant, arguments);
 }
 
 static int end_lease(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
-    Etcdserverpb__LeaseRevokeResponse *response;
-    enum grpc_status code;
 
     request.id = arguments->lease;
-    code = client_revoke(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    lease_print_revoke(arguments->settings.format, arguments->lease, response);
-    etcdserverpb__lease_revoke_response__free_unpacked(response, NULL);
-    return output_finish();
+    return client_show(client, &request.base, lease_print_revoke, arguments);
 }
 
 static int time_to_live(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseTimeToLiveRequest request = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
-    Etcdserverpb__LeaseTimeToLiveResponse *response;
-    enum grpc_status code;
 
     request.id = arguments->lease;
     request.keys = arguments->keys;
-    code = client_time_to_live(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    lease_print_time_to_live(arguments->settings.format, arguments->keys, response);
-    etcdserverpb__lease_time_to_live_response__free_unpacked(response, NULL);
-    return output_finish();
+    return client_show(client, &request.base, lease_print_time_to_live, arguments);
 }
 
 static int list(const struct lease_arguments *arguments, struct client *client)
 {
-    Etcdserverpb__LeaseLeasesResponse *response;
-    enum grpc_status code = client_leases(client, &response);
+    Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
 
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    lease_print_list(arguments->settings.format, response);
-    etcdserverpb__lease_leases_response__free_unpacked(response, NULL);
-    return output_finish();
+    return client_show(client, &request.base, lease_print_list, arguments);
 }
 
 /* ---- keeping alive ---- */
-
-static void lease_on_signal(int number)
-{
-    _Exit(number == SIGINT || number == SIGTERM ? EXIT_OK : EXIT_FAILED);
-}
 
 static void rest(uint64_t ms)
 {
@@ -137,12 +234,13 @@ static void rest(uint64_t ms)
 
 static int tell_gone(const struct lease_arguments *arguments)
 {
-    if (!arguments->once && !arguments->settings.native)
-        lease_print_end(arguments->settings.format, arguments->lease);
+    if (!arguments->once && !arguments->settings.native &&
+        arguments->settings.format <= OUTPUT_SIMPLE)
+        printf("lease %s expired or revoked.\n", lease_text(arguments->lease).digits);
     if (!arguments->once && etcdctl_is_name())
         return EXIT_OK;
-    fprintf(stderr, "decree lease: lease %016" PRIx64 " expired or revoked\n", arguments->lease);
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "decree lease: lease %016" PRIx64 " expired or revoked\n",
+                        arguments->lease);
 }
 
 /* One renewal that came: how long it is good for. */
@@ -169,10 +267,8 @@ static int keep_alive(const struct lease_arguments *arguments, struct client *cl
     enum grpc_status code;
     size_t failures = 0;
 
-    if (!etcdctl_is_name()) {
-        signal(SIGINT, lease_on_signal);
-        signal(SIGTERM, lease_on_signal);
-    }
+    if (!etcdctl_is_name())
+        command_end_on_signal();
     for (;;) {
         begun_ms = uv_hrtime() / 1000000u;
         code = client_renew(client, arguments->lease, RENEWAL_MS_MAX, &response);
@@ -184,10 +280,9 @@ static int keep_alive(const struct lease_arguments *arguments, struct client *cl
             until_ms = begun_ms + good_ms;
             failures = 0;
             rest(good_ms / 3);
-        } else if (code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) {
-            return client_failure(client, code);
-        } else if (until_ms == 0 ? ++failures >= client_endpoint_count(client)
-                                 : begun_ms >= until_ms) {
+        } else if ((code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) ||
+                   (until_ms == 0 ? ++failures >= client_endpoint_count(client)
+                                  : begun_ms >= until_ms)) {
             return client_failure(client, code);
         } else {
             rest(until_ms == 0 ? 0 : AGAIN_MS);
@@ -249,15 +344,6 @@ static error_t lease_parse_option(int key, char *argument, struct argp_state *st
     struct lease_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
-    case OPTION_KEYS:
-        arguments->keys = true;
-        return 0;
-    case OPTION_ONCE:
-        arguments->once = true;
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num == 0)
             lease_parse_verb(arguments, argument, state);
@@ -267,22 +353,17 @@ static error_t lease_parse_option(int key, char *argument, struct argp_state *st
     case ARGP_KEY_END:
         lease_check(arguments, state);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 
 int cmd_lease(int argc, char **argv)
 {
+    static const char usage[] =
+        "grant TTL\nrevoke ID\ntimetolive ID [--keys]\nlist\nkeep-alive ID [--once]";
     static const struct argp argp = {
-        options,
-        lease_parse_option,
-        "grant TTL\nrevoke ID\ntimetolive ID [--keys]\nlist\nkeep-alive ID "
-        "[--once]",
-        doc,
-        client_options_alone,
-        NULL,
-        NULL};
+        options, lease_parse_option, usage, doc, client_options_alone, NULL, NULL};
     struct lease_arguments arguments = {0};
     struct client *client;
     int status;

@@ -24,7 +24,7 @@
 enum { OPTION_TTL = 0x300 };
 
 struct lock_arguments {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     const char *name;
     char **program; /* NULL: there is none */
     int64_t seconds;
@@ -71,9 +71,6 @@ static error_t lock_parse_option(int key, char *argument, struct argp_state *sta
     struct lock_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case OPTION_TTL:
         arguments->seconds = command_line_go_number(argument, "--ttl, in seconds,", state);
         if (arguments->seconds <= 0)
@@ -85,8 +82,8 @@ static error_t lock_parse_option(int key, char *argument, struct argp_state *sta
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the name of the lock is missing");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
 }
 
@@ -107,11 +104,10 @@ static int lock_run(const struct lock_arguments *arguments, struct lock_session 
 
     if (error == 0)
         error = user_program_start(arguments->program, environ, &session->old_signals, &pid);
-    if (error != 0) {
-        fprintf(stderr, "decree lock: cannot run '%s': %s\n", arguments->program[0],
-                strerror(error));
-        return etcdctl_status(NOT_STARTED, EXIT_FAILED);
-    }
+    if (error != 0)
+        return command_fail(etcdctl_status(NOT_STARTED, EXIT_FAILED),
+                            "decree lock: cannot run '%s': %s\n", arguments->program[0],
+                            strerror(error));
     atomic_store(&session->program, pid);
     while (waitpid(pid, &outcome, 0) < 0)
         if (errno != EINTR)

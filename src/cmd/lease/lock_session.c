@@ -13,7 +13,6 @@
 #include "client_session.h"
 #include "commands.h"
 #include "output.h"
-#include "output_finish.h"
 
 #define AGAIN_MS 100u
 
@@ -147,8 +146,7 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
     }
     if (uv_thread_create(&session->thread, lock_session_keep, session) == 0)
         return EXIT_OK;
-    fprintf(stderr, "%s: cannot start a thread that renews the lease\n", command);
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "%s: cannot start a thread that renews the lease\n", command);
 }
 
 int lock_session_contend(struct lock_session *session, const char *name, const char *value)
@@ -182,30 +180,23 @@ _Noreturn void lock_session_end(struct lock_session *session, int status)
     _Exit(status);
 }
 
+static void lock_session_print_pairs(const void *context, const ProtobufCMessage *message)
+{
+    const struct client_settings *settings = context;
+    const Etcdserverpb__RangeResponse *response = (const void *)message;
+
+    if (!output_answer(settings->format, message))
+        for (size_t i = 0; i < response->n_kvs; i++)
+            output_pair(response->kvs[i], settings->hex);
+}
+
 /* Whoever reads the key may send a signal at once. */
 int lock_session_print(struct lock_session *session)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *response;
-    struct client *client;
-    enum grpc_status code;
-    int status = client_connect(session->settings, &client);
 
     atomic_store(&session->held, true);
-    if (status != EXIT_OK)
-        return status;
-    request.key = (ProtobufCBinaryData){strlen(session->claim.key), (uint8_t *)session->claim.key};
-    code = client_range(client, &request, &response);
-    if (code != GRPC_OK) {
-        status = client_failure(client, code);
-    } else {
-        bool printed = output_answer(session->settings->format, &response->base);
-
-        for (size_t i = 0; i < response->n_kvs && !printed; i++)
-            output_pair(response->kvs[i], session->settings->hex);
-        status = output_finish();
-        etcdserverpb__range_response__free_unpacked(response, NULL);
-    }
-    client_free(client);
-    return status;
+    request.key = client_bytes(session->claim.key);
+    return client_ask(session->settings, &request.base, lock_session_print_pairs,
+                      session->settings);
 }

@@ -10,7 +10,6 @@
 #include "busy_port.h"
 #include "command_line.h"
 #include "commands.h"
-#include "exit_status.h"
 #include "log_config.h"
 #include "log_member.h"
 #include "logger_stderr.h"
@@ -26,10 +25,10 @@ struct log_arguments {
     struct log_tls tls;
 };
 
-enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES, KEY_JOIN };
+enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES };
 
 static const struct argp_option options[] = {
-    {"join", KEY_JOIN, NULL, 0,
+    {"join", FIELD_KEY(log_arguments, join), NULL, 0,
      "Join a running cluster, after the request CHANGE has added this member. groups lists this member and at least "
      "one that runs. Ignored once the data directory belongs to a member",
      0},
@@ -96,9 +95,6 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &arguments->tls;
         return 0;
-    case KEY_JOIN:
-        arguments->join = true;
-        return 0;
     case KEY_KEEP_ITEMS:
         arguments->keep_items = parse_limit(state, "--keep-items", argument);
         return 0;
@@ -130,8 +126,8 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
             argp_error(state, "%s is missing: decree log config.json 127.0.0.1:4001",
                        state->arg_num == 0 ? "the configuration file" : "the address for clients");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

@@ -84,14 +84,11 @@ static enum grpc_status disarm(struct client *client, const Etcdserverpb__AlarmR
     assert(list != NULL);
     for (size_t i = 0; i < list->n_alarms && code == GRPC_OK; i++) {
         Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
-        Etcdserverpb__AlarmResponse *response;
 
         request.action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE;
         request.memberid = list->alarms[i]->memberid;
         request.alarm = list->alarms[i]->alarm;
-        code = client_alarm(client, &request, &response);
-        if (code == GRPC_OK)
-            etcdserverpb__alarm_response__free_unpacked(response, NULL);
+        code = client_request_only(client, &request.base);
     }
     return code;
 }
@@ -117,8 +114,7 @@ static int alarm_run(const char *command, bool disarms, int argc, char **argv)
         status = client_failure(client, code);
     else
         alarm_print(&settings, *response, disarms);
-    if (response != NULL)
-        etcdserverpb__alarm_response__free_unpacked(response, NULL);
+    etcdserverpb__alarm_response__free_unpacked(response, NULL);
     client_free(client);
     return status == EXIT_OK ? output_finish() : status;
 }

@@ -11,7 +11,7 @@
 enum { KEY_DATA_DIR = 0x300 };
 
 struct defrag_arguments {
-    struct each_endpoint_settings settings;
+    struct each_endpoint_settings settings; /* first: see command_line_default() */
     const char *data_dir;
 };
 
@@ -35,15 +35,12 @@ static error_t defrag_parse_option(int key, char *argument, struct argp_state *s
     struct defrag_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case KEY_DATA_DIR:
         arguments->data_dir = argument[0] != '\0' ? argument : NULL;
         arguments->settings.client.access.is_unused = arguments->data_dir != NULL;
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
 }
 
@@ -66,18 +63,17 @@ static int defrag_check_folder(const char *folder)
 {
     if (data_folder_has_data(folder))
         return EXIT_OK;
-    fprintf(
-        stderr,
+    return command_fail(
+        EXIT_FAILED,
         "decree defrag: '%s' is not a data directory of decree, or cannot be read; `etcdutl defrag` "
         "defragments one of etcd\n",
         folder);
-    return EXIT_FAILED;
 }
 
 int cmd_defrag(int argc, char **argv)
 {
-    static const struct argp_child children[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
-    static const struct argp argp = {options, defrag_parse_option, NULL, doc, children, NULL, NULL};
+    static const struct argp argp = {
+        options, defrag_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
     struct defrag_arguments arguments = {0};
 
     command_line_parse(&argp, "decree defrag", argc, argv, &arguments);

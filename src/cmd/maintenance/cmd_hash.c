@@ -11,15 +11,13 @@
 #include "message_fields.h"
 #include "message_json.h"
 
-enum { OPTION_REV = 0x300 };
-
 struct hash_arguments {
-    struct each_endpoint_settings settings;
+    struct each_endpoint_settings settings; /* first: see command_line_default() */
     int64_t revision;
 };
 
 static const struct argp_option options[] = {
-    {"rev", OPTION_REV, "REV", 0,
+    {"rev", FIELD_KEY(hash_arguments, revision), "REV", 0,
      "Hash the store as it was at this revision (default 0: the newest)", 1},
     {0},
 };
@@ -39,18 +37,7 @@ static const char doc[] =
 
 static error_t hash_parse_option(int key, char *argument, struct argp_state *state)
 {
-    struct hash_arguments *arguments = state->input;
-
-    switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
-    case OPTION_REV:
-        arguments->revision = command_line_go_number(argument, "--rev", state);
-        return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
-    }
+    return command_line_default(options, key, argument, state);
 }
 
 static enum grpc_status hash_ask(void *context, struct client *client,
@@ -137,8 +124,8 @@ static const struct each_endpoint_view etcdctl_view = {
 
 static int hash_run(const char *command, bool native, int argc, char **argv)
 {
-    static const struct argp_child children[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
-    static const struct argp argp = {options, hash_parse_option, NULL, doc, children, NULL, NULL};
+    static const struct argp argp = {
+        options, hash_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
     struct hash_arguments arguments = {.settings.client.native = native};
 
     command_line_parse(&argp, command, argc, argv, &arguments);

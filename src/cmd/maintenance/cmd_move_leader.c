@@ -17,16 +17,16 @@
 #include "commands.h"
 #include "etcdctl_name.h"
 #include "output.h"
-#include "output_finish.h"
 
 #define ENDPOINTS_BYTES 4096u
 
 struct move_arguments {
-    struct client_settings settings;
-    const char *target; /* as it was given */
+    struct client_settings settings; /* first: see command_line_default() */
+    const char *target;              /* as it was given */
 };
 
 struct move {
+    const struct client_settings *settings;
     Etcdserverpb__MemberListResponse *members;
     const Etcdserverpb__Member *target, *leader;
     char endpoints[ENDPOINTS_BYTES]; /* of the leader */
@@ -49,9 +49,6 @@ static error_t move_leader_parse_option(int key, char *argument, struct argp_sta
     struct move_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 0)
             argp_error(state, "too many arguments: '%s'", argument);
@@ -60,8 +57,8 @@ static error_t move_leader_parse_option(int key, char *argument, struct argp_sta
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the id or the name of the new leader is missing");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
 }
 
@@ -97,8 +94,7 @@ static int complain_of_target(const struct move *move, const char *target)
     for (size_t i = 0; i < move->members->n_members; i++)
         fprintf(stderr, "%s %s (%" PRIx64 ")", i > 0 ? "," : "", move->members->members[i]->name,
                 move->members->members[i]->id);
-    fprintf(stderr, "\n");
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "\n");
 }
 
 /* Who the members are, and which of them leads. */
@@ -158,11 +154,10 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
         return EXIT_OK;
     }
     if (etcdctl_is_name()) { /* a script may run this on every member, and count on the followers' failure */
-        fprintf(
-            stderr,
+        return command_fail(
+            EXIT_USAGE,
             "decree move-leader: no leader endpoint given; add the address of %s to --endpoints\n",
             move->leader->name);
-        return EXIT_USAGE;
     }
     for (size_t i = 0; i < move->leader->n_clienturls; i++) {
         size_t used = strlen(move->endpoints);
@@ -172,45 +167,35 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
     }
     if (move->endpoints[0] != '\0')
         return EXIT_OK;
-    fprintf(
-        stderr,
+    return command_fail(
+        EXIT_UNAVAILABLE,
         "decree move-leader: the leader %s has not published an address for clients: add its address to "
         "--endpoints\n",
         move->leader->name);
-    return EXIT_UNAVAILABLE;
 }
 
-static int move_leader(const struct move *move, const struct client_settings *given)
+static void move_leader_print(const void *context, const ProtobufCMessage *response)
+{
+    const struct move *move = context;
+    enum output_format format = move->settings->format;
+
+    if (format == OUTPUT_JSON && move->settings->native)
+        printf("{\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", move->leader->id, move->target->id);
+    else if (format == OUTPUT_JSON || format == OUTPUT_PROTOBUF)
+        (void)output_answer(format, response);
+    else
+        printf("Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", move->leader->id,
+               move->target->id);
+}
+
+static int move_leader(const struct move *move)
 {
     Etcdserverpb__MoveLeaderRequest request = ETCDSERVERPB__MOVE_LEADER_REQUEST__INIT;
-    Etcdserverpb__MoveLeaderResponse *response;
-    struct client_settings settings = *given;
-    struct client *client;
-    enum grpc_status code;
-    int status;
+    struct client_settings settings = *move->settings;
 
     settings.chosen = move->endpoints;
-    status = client_connect(&settings, &client);
-    if (status != EXIT_OK)
-        return status;
     request.targetid = move->target->id;
-    code = client_move_leader(client, &request, &response);
-    if (code != GRPC_OK) {
-        status = client_failure(client, code);
-    } else {
-        if (settings.format == OUTPUT_JSON && settings.native)
-            printf("{\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", move->leader->id,
-                   move->target->id);
-        else if (settings.format == OUTPUT_JSON || settings.format == OUTPUT_PROTOBUF)
-            (void)output_answer(settings.format, &response->base);
-        else
-            printf("Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", move->leader->id,
-                   move->target->id);
-        etcdserverpb__move_leader_response__free_unpacked(response, NULL);
-        status = output_finish();
-    }
-    client_free(client);
-    return status;
+    return client_ask(&settings, &request.base, move_leader_print, move);
 }
 
 static int move_leader_run(struct move *move, const struct move_arguments *arguments)
@@ -222,12 +207,11 @@ static int move_leader_run(struct move *move, const struct move_arguments *argum
     move->target = find_member(move->members, arguments->target);
     if (move->target == NULL)
         return complain_of_target(move, arguments->target);
-    if (move->leader == NULL) {
-        fprintf(stderr, "decree move-leader: there is no leader at present; try again later\n");
-        return EXIT_UNAVAILABLE;
-    }
+    if (move->leader == NULL)
+        return command_fail(EXIT_UNAVAILABLE,
+                            "decree move-leader: there is no leader at present; try again later\n");
     status = move_leader_find_endpoint(move, &arguments->settings);
-    return status != EXIT_OK ? status : move_leader(move, &arguments->settings);
+    return status != EXIT_OK ? status : move_leader(move);
 }
 
 int cmd_move_leader(int argc, char **argv)
@@ -235,12 +219,11 @@ int cmd_move_leader(int argc, char **argv)
     static const struct argp argp = {
         NULL, move_leader_parse_option, "ID", doc, client_options_alone, NULL, NULL};
     struct move_arguments arguments = {0};
-    struct move move = {0};
+    struct move move = {.settings = &arguments.settings};
     int status;
 
     command_line_parse(&argp, "decree move-leader", argc, argv, &arguments);
     status = move_leader_run(&move, &arguments);
-    if (move.members != NULL)
-        etcdserverpb__member_list_response__free_unpacked(move.members, NULL);
+    etcdserverpb__member_list_response__free_unpacked(move.members, NULL);
     return status;
 }

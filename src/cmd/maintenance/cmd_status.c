@@ -158,8 +158,7 @@ static const struct each_endpoint_view etcdctl_view = {
 
 static int status_run(const char *command, bool native, int argc, char **argv)
 {
-    static const struct argp_child children[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
-    static const struct argp argp = {.doc = doc, .children = children};
+    static const struct argp argp = {.doc = doc, .children = each_endpoint_options};
     struct each_endpoint_settings settings = {.client.native = native};
 
     command_line_parse(&argp, command, argc, argv, &settings);

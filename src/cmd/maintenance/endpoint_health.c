@@ -67,31 +67,23 @@ static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse
 static enum grpc_status probe_without_key(struct client *client)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
-    Etcdserverpb__MemberListResponse *members;
-    enum grpc_status code;
 
     request.linearizable = true;
-    code = client_member_list(client, &request, &members);
-    if (code == GRPC_OK)
-        etcdserverpb__member_list_response__free_unpacked(members, NULL);
-    return code;
+    return client_request_only(client, &request.base);
 }
 
 static enum grpc_status probe(struct client *client, struct health *ret_health)
 {
     Etcdserverpb__RangeRequest read = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__AlarmRequest list = ETCDSERVERPB__ALARM_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *answer;
     Etcdserverpb__AlarmResponse *alarms;
     uint64_t start_ns = uv_hrtime();
     enum grpc_status code;
 
-    read.key = (ProtobufCBinaryData){.data = (uint8_t *)(uintptr_t)KEY, .len = strlen(KEY)};
-    code = client_range(client, &read, &answer);
+    read.key = client_bytes(KEY);
+    code = client_request_only(client, &read.base);
     snprintf(ret_health->took, TOOK_BYTES, "%.3fms", (double)(uv_hrtime() - start_ns) / 1e6);
-    if (code == GRPC_OK)
-        etcdserverpb__range_response__free_unpacked(answer, NULL);
-    else if (code == GRPC_PERMISSION_DENIED)
+    if (code == GRPC_PERMISSION_DENIED)
         code = probe_without_key(client);
     if (code != GRPC_OK)
         return code;
@@ -184,8 +176,7 @@ static void print_all(enum output_format format, const struct health *all, size_
 
 int endpoint_health(int argc, char **argv)
 {
-    static const struct argp_child children[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
-    static const struct argp argp = {.doc = doc, .children = children};
+    static const struct argp argp = {.doc = doc, .children = each_endpoint_options};
     static struct healths all;
     struct each_endpoint_settings settings = {0};
     int status, worst;

@@ -10,11 +10,7 @@
 
 enum {
     KEY_PEER_URLS = 0x200,
-    KEY_LEARNER,
-    KEY_AUTO_PROMOTE,
     KEY_CONSISTENCY,
-    KEY_WAIT,
-    KEY_NO_WAIT,
     KEY_WAIT_TIMEOUT,
     KEY_PREPARE_QUORUM,
     KEY_VOTE_QUORUM
@@ -33,9 +29,10 @@ struct member_part {
         "peer-urls", KEY_PEER_URLS, "URL,...", 0,                                   \
             "The member's address for the other members, as http[s]://HOST:PORT", 1 \
     }
-#define OPTION_NO_WAIT                                                                   \
-    {                                                                                    \
-        "no-wait", KEY_NO_WAIT, NULL, 0, "Return as soon as the cluster has the plan", 1 \
+#define OPTION_NO_WAIT                                            \
+    {                                                             \
+        "no-wait", FIELD_KEY(member_arguments, no_wait), NULL, 0, \
+            "Return as soon as the cluster has the plan", 1       \
     }
 #define OPTION_WAIT_TIMEOUT                                                             \
     {                                                                                   \
@@ -92,7 +89,7 @@ static const struct member_part list_part = {
 static const struct member_part status_part = {
     .command = "decree member status",
     .run = member_run_status,
-    .options = {{"wait", KEY_WAIT, NULL, 0,
+    .options = {{"wait", FIELD_KEY(member_arguments, wait), NULL, 0,
                  "Show the progress of the present change until it is complete", 1},
                 OPTION_WAIT_TIMEOUT},
     .doc =
@@ -164,9 +161,9 @@ static const struct member_part add_part = {
     .arguments_max = 1,
     .run = member_run_add,
     .options = {OPTION_PEER_URLS,
-                {"learner", KEY_LEARNER, NULL, 0,
+                {"learner", FIELD_KEY(member_arguments, learner), NULL, 0,
                  "The member has no vote until `decree member promote`", 1},
-                {"auto-promote", KEY_AUTO_PROMOTE, NULL, 0,
+                {"auto-promote", FIELD_KEY(member_arguments, auto_promote), NULL, 0,
                  "The member is a learner until it has caught up, and then a voter", 1}},
     .doc =
         "Adds a member, and prints the settings that start it. A voter counts in quorums at once, so a cluster of "
@@ -289,28 +286,13 @@ static error_t member_parse_option(int key, char *argument, struct argp_state *s
     struct member_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->settings;
-        return 0;
     case KEY_PEER_URLS:
         member_parse_urls(arguments, argument, state);
-        return 0;
-    case KEY_LEARNER:
-        arguments->learner = true;
-        return 0;
-    case KEY_AUTO_PROMOTE:
-        arguments->auto_promote = true;
         return 0;
     case KEY_CONSISTENCY:
         arguments->consistency = argument[0];
         if (strcmp(argument, "l") != 0 && strcmp(argument, "s") != 0)
             argp_error(state, "the consistency must be l or s, not '%s'", argument);
-        return 0;
-    case KEY_WAIT:
-        arguments->wait = true;
-        return 0;
-    case KEY_NO_WAIT:
-        arguments->no_wait = true;
         return 0;
     case KEY_WAIT_TIMEOUT:
         arguments->wait = true;
@@ -328,20 +310,16 @@ static error_t member_parse_option(int key, char *argument, struct argp_state *s
     case ARGP_KEY_END:
         member_check_arguments(arguments, state);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(arguments->part->options, key, argument, state);
     }
 }
 
 static int member_run(const struct member_part *part, int argc, char **argv)
 {
-    const struct argp argp = {part->options[0].name != NULL ? part->options : NULL,
-                              member_parse_option,
-                              part->usage,
-                              part->doc,
-                              client_options_alone,
-                              NULL,
-                              NULL};
+    const struct argp_option *options = part->options[0].name != NULL ? part->options : NULL;
+    const struct argp argp = {
+        options, member_parse_option, part->usage, part->doc, client_options_alone, NULL, NULL};
     struct member_arguments arguments = {.part = part};
     struct client *client;
     int status;
@@ -355,20 +333,15 @@ static int member_run(const struct member_part *part, int argc, char **argv)
     return status != EXIT_OK ? status : output_finish();
 }
 
-#define MEMBER_PARTS(X) \
-    X(list) X(status) X(replace) X(set) X(settle) X(add) X(remove) X(update) X(promote)
-#define PART_FUNCTION(name)                              \
-    static int member_main_##name(int argc, char **argv) \
-    {                                                    \
-        return member_run(&name##_part, argc, argv);     \
-    }
-#define PART_ROW(name) {#name, member_main_##name},
-
-MEMBER_PARTS(PART_FUNCTION)
-
 int cmd_member(int argc, char **argv)
 {
-    static const struct command_part parts[] = {MEMBER_PARTS(PART_ROW){NULL, NULL}};
+    static const struct member_part *const parts[] = {&list_part,   &status_part, &replace_part,
+                                                      &set_part,    &settle_part, &add_part,
+                                                      &remove_part, &update_part, &promote_part};
+    const char *words[COMMAND_PARTS_MAX + 1] = {NULL};
 
-    return command_run_part("member", parts, help, argc, argv);
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        words[i] = strrchr(parts[i]->command, ' ') + 1;
+    return member_run(parts[command_choose_part("member", words, help, argc, argv)], argc - 1,
+                      argv + 1);
 }

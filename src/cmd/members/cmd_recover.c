@@ -9,7 +9,6 @@
 #include "cluster_spec.h"
 #include "command_line.h"
 #include "commands.h"
-#include "exit_status.h"
 #include "host_members.h"
 #include "identity.h"
 #include "log_member.h"
@@ -21,7 +20,7 @@
 #define COMMAND_BYTES 20480u /* for 31 members, or for a path in quotes */
 #define SHELL_WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
-enum { KEY_DATA = 'd', KEY_JSON = 0x100 };
+enum { KEY_DATA = 'd' };
 
 struct recover {
     const char *data;
@@ -35,7 +34,7 @@ struct recover {
 
 static const struct argp_option options[] = {
     {"data", KEY_DATA, "DIR", 0, "Data directory of the stopped member", 0},
-    {"json", KEY_JSON, NULL, 0, "Print the report as one line of JSON", 0},
+    {"json", FIELD_KEY(recover, json), NULL, 0, "Print the report as one line of JSON", 0},
     {0},
 };
 
@@ -63,9 +62,6 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
     case KEY_DATA:
         recover->data = argument;
         return 0;
-    case KEY_JSON:
-        recover->json = true;
-        return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "expected --data DIR, not '%s'", argument);
         return 0;
@@ -73,8 +69,8 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
         if (recover->data == NULL || recover->data[0] == '\0')
             argp_error(state, "--data is missing: the data directory of the surviving member");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 

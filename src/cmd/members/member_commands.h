@@ -4,13 +4,12 @@
 #define DECREE_CMD_MEMBER_COMMANDS_H
 
 #include "client_connection.h"
-#include "client_members.h"
 #include "cluster_spec.h"
 
 #define MEMBER_URLS_MAX 16u
 
 struct member_arguments {
-    struct client_settings settings;
+    struct client_settings settings; /* first: see command_line_default() */
     const struct member_part *part;
     char *member;             /* a name or an id; NULL: not given */
     char *list;               /* "name=host:port,..."; NULL: not given */

@@ -143,12 +143,10 @@ static int add_print(const struct member_arguments *arguments,
     const char *separator = "";
     char urls[URLS_BYTES];
 
-    if (added == NULL) {
-        fprintf(
-            stderr,
+    if (added == NULL)
+        return command_fail(
+            EXIT_FAILED,
             "decree member: the server does not list the new member; see `decree member list`\n");
-        return EXIT_FAILED;
-    }
     if (output_answer(arguments->settings.format, &response->base))
         return EXIT_OK;
     printf("Member %16" PRIx64 " added%s to cluster %16" PRIx64 "\n\n", added->id,

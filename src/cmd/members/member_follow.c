@@ -214,12 +214,10 @@ static bool follow_has_succeeded(const struct follow *follow)
 
 static int follow_end_stable(const struct follow *follow)
 {
-    if (!follow_has_succeeded(follow)) {
-        fprintf(
-            stderr,
+    if (!follow_has_succeeded(follow))
+        return command_fail(
+            EXIT_FAILED,
             "decree member: the change was called off, or another one took its place; see `decree member status`\n");
-        return EXIT_FAILED;
-    }
     if (follow->in_words) {
         member_print_done(follow->latest);
         member_hint_revoke_leaving(follow->plan);

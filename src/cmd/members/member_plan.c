@@ -165,12 +165,11 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
         return replace_ask(arguments, client, old);
     if (arguments->list != NULL) /* it has moved to this address already */
         return plan_show(arguments, client, report);
-    fprintf(
-        stderr,
+    return command_fail(
+        EXIT_FAILED,
         "decree member: %s is running, and has its data. To discard them, stop it first. To move it, "
         "add NEW=HOST:PORT\n",
         old->name);
-    return EXIT_FAILED;
 }
 
 /* ---- status ---- */
@@ -213,8 +212,9 @@ int member_run_replace(struct member_arguments *arguments, struct client *client
 
 int member_run_settle(struct member_arguments *arguments, struct client *client)
 {
+    Decree__V1__MembersSettleRequest request = DECREE__V1__MEMBERS_SETTLE_REQUEST__INIT;
     Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code = client_members_settle(client, &plan);
+    enum grpc_status code = client_members_settle(client, &request, &plan);
 
     arguments->no_wait = true;
     return plan_show_answer(arguments, client, code, plan);

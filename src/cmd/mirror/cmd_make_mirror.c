@@ -1,27 +1,328 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_make_mirror.c -- decree make-mirror: the command line, both clients, and the count on standard output. */
+/* cmd_make_mirror.c -- decree make-mirror: the mirror, its command line, and the count on standard output. */
+#include <assert.h>
+#include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <uv.h>
 
+#include "client.h"
 #include "client_connection.h"
+#include "client_watch.h"
 #include "command_line.h"
 #include "commands.h"
-#include "mirror.h"
 #include "password_input.h"
+#include "range_arguments.h"
 #include "sentence.h"
 #include "tls_folder.h"
+
+/* ---- the mirror ---- */
+
+/* Copies the keys under a prefix to another cluster, and then each change of them.
+ *
+ *     Range at revision R, page by page  -->  one put for each key
+ *     Watch from R + 1                   -->  one txn for each revision
+ *
+ * A write with an unknown outcome ends the mirror. If it were repeated, its first copy could arrive after a later
+ * change, and undo that.
+ */
+
+struct mirror_options {
+    const char *prefix, *destination_prefix; /* may be empty */
+    int64_t revision; /* of the first change; below 2: copy the present keys first */
+    size_t txn_ops_max;
+};
+
+#define PAGE_KEYS_FIRST 16
+#define PAGE_KEYS_MAX 1000
+#define PAGE_BYTES ((size_t)4 << 20)
+#define RETRY_MS 200u
+
+struct mirror_change {
+    Etcdserverpb__RequestOp op;
+    Etcdserverpb__PutRequest put;
+    Etcdserverpb__DeleteRangeRequest deletion;
+};
+
+struct mirror {
+    const struct mirror_options *options;
+    struct client *source, *destination;
+    atomic_size_t *count;
+    ProtobufCBinaryData first, end; /* the source's range */
+    int64_t next_revision;          /* the destination has all changes before it */
+    Etcdserverpb__TxnRequest txn;   /* not sent yet */
+    struct mirror_change *changes;  /* one for each of its operations; each owns put.key */
+    int status;
+};
+
+static bool mirror_fail(struct mirror *mirror, const char *reason)
+{
+    fprintf(stderr, "decree make-mirror: %s\n", reason);
+    mirror->status = EXIT_FAILED;
+    return false;
+}
+
+static bool mirror_check(struct mirror *mirror, const struct client *client, enum grpc_status code)
+{
+    if (code == GRPC_OK)
+        return true;
+    mirror->status = client_failure(client, code);
+    if (client == mirror->destination)
+        fprintf(stderr, "That server is the destination. Its options begin with --dest-, and "
+                        "--max-txn-ops must not exceed its own limit.\n");
+    return false;
+}
+
+/* ---- writing ---- */
+
+/* A read, which is safe to repeat, replaces a connection that has ended. It needs no right to its key. */
+static enum grpc_status mirror_reach(struct mirror *mirror)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    enum grpc_status code;
+
+    request.key = mirror->first;
+    request.count_only = true;
+    code = client_request_only(mirror->destination, &request.base);
+    return code == GRPC_PERMISSION_DENIED ? GRPC_OK : code;
+}
+
+static bool mirror_await_destination(struct mirror *mirror)
+{
+    for (bool is_first = true;; is_first = false) {
+        enum grpc_status code = mirror_reach(mirror);
+
+        if (code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED)
+            return mirror_check(mirror, mirror->destination, code);
+        if (is_first)
+            fprintf(stderr, "decree make-mirror: waiting for the destination %s: %s\n",
+                    client_endpoint(mirror->destination), client_error_text(mirror->destination));
+        uv_sleep(RETRY_MS);
+    }
+}
+
+static bool mirror_rename(struct mirror *mirror, ProtobufCBinaryData key,
+                          ProtobufCBinaryData *ret_key)
+{
+    const struct mirror_options *options = mirror->options;
+    size_t old_size = strlen(options->prefix), new_size = strlen(options->destination_prefix);
+    uint8_t *data;
+
+    if (key.len == 0 || key.len < old_size || memcmp(key.data, options->prefix, old_size) != 0)
+        return mirror_fail(mirror, "the source has sent a key without the prefix");
+    if (key.len == old_size && new_size == 0)
+        return mirror_fail(mirror, "a key equals the prefix, so --no-dest-prefix makes it empty; "
+                                   "delete that key, or use --dest-prefix");
+    data = malloc(new_size + key.len);
+    if (data == NULL)
+        return mirror_fail(mirror, "out of memory");
+    memcpy(data, options->destination_prefix, new_size);
+    memcpy(data + new_size, key.data + old_size, key.len - old_size);
+    *ret_key = (ProtobufCBinaryData){.len = new_size + key.len - old_size, .data = data};
+    return true;
+}
+
+/* Borrows the value until the txn is sent. */
+static bool mirror_add(struct mirror *mirror, const Mvccpb__KeyValue *pair, bool is_deleted)
+{
+    struct mirror_change *change = &mirror->changes[mirror->txn.n_success];
+
+    assert(mirror->txn.n_success < mirror->options->txn_ops_max);
+    *change = (struct mirror_change){ETCDSERVERPB__REQUEST_OP__INIT,
+                                     ETCDSERVERPB__PUT_REQUEST__INIT,
+                                     ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT};
+    if (!mirror_rename(mirror, pair->key, &change->put.key))
+        return false;
+    if (is_deleted) {
+        change->deletion.key = change->put.key;
+        change->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+        change->op.request_delete_range = &change->deletion;
+    } else {
+        change->put.value = pair->value;
+        change->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+        change->op.request_put = &change->put;
+    }
+    mirror->txn.success[mirror->txn.n_success++] = &change->op;
+    return true;
+}
+
+static void mirror_clear(struct mirror *mirror)
+{
+    while (mirror->txn.n_success > 0)
+        free(mirror->changes[--mirror->txn.n_success].put.key.data);
+}
+
+/* A put alone needs no txn, whose further bytes could make the largest value too large. */
+static bool mirror_send(struct mirror *mirror)
+{
+    enum grpc_status code;
+
+    assert(mirror->txn.n_success > 0);
+    if (mirror->txn.n_success == 1 &&
+        mirror->changes[0].op.request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
+        code = client_request_only(mirror->destination, &mirror->changes[0].put.base);
+    else
+        code = client_request_only(mirror->destination, &mirror->txn.base);
+    if (code == GRPC_OK)
+        atomic_fetch_add(mirror->count, mirror->txn.n_success);
+    mirror_clear(mirror);
+    return mirror_check(mirror, mirror->destination, code);
+}
+
+/* ---- the present keys ---- */
+
+static bool mirror_copy_page(struct mirror *mirror, const Etcdserverpb__RangeResponse *page)
+{
+    if (page->header == NULL || page->header->revision == INT64_MAX ||
+        (page->more && page->n_kvs == 0))
+        return mirror_fail(mirror, "the source's answer is malformed");
+    if (mirror->next_revision == 0)
+        mirror->next_revision = page->header->revision + 1;
+    for (size_t i = 0; i < page->n_kvs; i++)
+        if (!mirror_add(mirror, page->kvs[i], false) || !mirror_send(mirror))
+            return false;
+    return true;
+}
+
+/* The next page begins behind this one's last key. Its length follows the size of the values. */
+static bool mirror_turn_page(struct mirror *mirror, const Etcdserverpb__RangeResponse *page,
+                             Etcdserverpb__RangeRequest *request, uint8_t **cursor)
+{
+    ProtobufCBinaryData last = page->kvs[page->n_kvs - 1]->key;
+    size_t fitting = 1 + PAGE_BYTES /
+                             (etcdserverpb__range_response__get_packed_size(page) / page->n_kvs);
+
+    free(*cursor);
+    *cursor = calloc(last.len + 1, 1);
+    if (*cursor == NULL)
+        return mirror_fail(mirror, "out of memory");
+    memcpy(*cursor, last.data, last.len);
+    request->key = (ProtobufCBinaryData){.len = last.len + 1, .data = *cursor};
+    request->limit = fitting < PAGE_KEYS_MAX ? (int64_t)fitting : PAGE_KEYS_MAX;
+    request->revision = mirror->next_revision - 1;
+    return true;
+}
+
+static bool mirror_copy(struct mirror *mirror)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    uint8_t *cursor = NULL;
+
+    request.key = mirror->first;
+    request.range_end = mirror->end;
+    request.limit = PAGE_KEYS_FIRST;
+    for (bool has_more = true; has_more;) {
+        Etcdserverpb__RangeResponse *page = NULL;
+        enum grpc_status code = client_range(mirror->source, &request, &page);
+
+        if ((code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_DEADLINE_EXCEEDED) &&
+            request.limit > PAGE_KEYS_FIRST) {
+            request.limit = PAGE_KEYS_FIRST; /* large values may follow small ones */
+            continue;
+        }
+        has_more = mirror_check(mirror, mirror->source, code) && mirror_copy_page(mirror, page) &&
+                   page->more && mirror_turn_page(mirror, page, &request, &cursor);
+        etcdserverpb__range_response__free_unpacked(page, NULL);
+    }
+    free(cursor);
+    return mirror->status == EXIT_OK;
+}
+
+/* ---- the changes ---- */
+
+static void mirror_on_created(void *context)
+{
+    const struct mirror *mirror = context;
+
+    fprintf(stderr,
+            "decree make-mirror: %zu keys are copied; following the changes from revision %" PRId64
+            "\n",
+            atomic_load(mirror->count), mirror->next_revision);
+}
+
+/* A response has whole revisions. */
+static bool mirror_on_events(void *context, const Etcdserverpb__WatchResponse *response)
+{
+    struct mirror *mirror = context;
+
+    if (response->n_events > 0 && !mirror_await_destination(mirror))
+        return false;
+    for (size_t i = 0; i < response->n_events; i++) {
+        const Mvccpb__Event *event = response->events[i];
+        bool ends_revision = i + 1 == response->n_events ||
+                             response->events[i + 1]->kv->mod_revision != event->kv->mod_revision;
+
+        mirror->next_revision = event->kv->mod_revision;
+        if (!mirror_add(mirror, event->kv, event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE))
+            return false;
+        if ((ends_revision || mirror->txn.n_success == mirror->options->txn_ops_max) &&
+            !mirror_send(mirror))
+            return false;
+    }
+    return true;
+}
+
+static void mirror_follow(struct mirror *mirror)
+{
+    const struct client_watch_sink sink = {
+        .context = mirror, .created = mirror_on_created, .take = mirror_on_events};
+    Etcdserverpb__WatchCreateRequest request = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+    enum grpc_status code;
+
+    request.key = mirror->first;
+    request.range_end = mirror->end;
+    request.start_revision = mirror->next_revision;
+    code = client_watch(mirror->source, &request, &sink);
+    if (mirror->status == EXIT_OK)
+        (void)mirror_check(mirror, mirror->source, code);
+    if (code == GRPC_OUT_OF_RANGE)
+        fprintf(stderr,
+                "Delete the copied keys at the destination, and start again without --rev.\n");
+    else
+        fprintf(stderr, "To continue, run the command with --rev %" PRId64 "\n",
+                mirror->next_revision);
+}
+
+/* Adds each written key to *count. Returns an exit status, after an error text on stderr. */
+static int mirror_run(const struct mirror_options *options, struct client *source,
+                      struct client *destination, atomic_size_t *count)
+{
+    const struct range_arguments range = {.key = options->prefix, .prefix = true};
+    struct mirror mirror = {.options = options,
+                            .source = source,
+                            .destination = destination,
+                            .count = count,
+                            .next_revision = options->revision > 1 ? options->revision : 0,
+                            .txn = ETCDSERVERPB__TXN_REQUEST__INIT};
+    void *memory = NULL;
+
+    assert(options->txn_ops_max > 0);
+    mirror.changes = calloc(options->txn_ops_max, sizeof(*mirror.changes));
+    mirror.txn.success = calloc(options->txn_ops_max, sizeof(Etcdserverpb__RequestOp *));
+    if (mirror.changes == NULL || mirror.txn.success == NULL ||
+        !range_of(&range, &mirror.first, &mirror.end, &memory))
+        (void)mirror_fail(&mirror, "out of memory");
+    else if (mirror_check(&mirror, destination, mirror_reach(&mirror)) &&
+             (mirror.next_revision != 0 || mirror_copy(&mirror)))
+        mirror_follow(&mirror);
+    mirror_clear(&mirror);
+    free(mirror.txn.success);
+    free(mirror.changes);
+    free(memory);
+    return mirror.status;
+}
+
+/* ---- the command ---- */
 
 #define COUNT_INTERVAL_MS 30000u
 #define TXN_OPS_DEFAULT 128u
 #define TXN_OPS_MAX 100000u
 
 enum {
-    KEY_PREFIX = 0x300,
-    KEY_DEST_PREFIX,
-    KEY_NO_DEST_PREFIX,
-    KEY_REV,
+    KEY_REV = 0x300,
     KEY_MAX_TXN_OPS,
     KEY_CERTS,
     KEY_CACERT,
@@ -33,7 +334,7 @@ enum {
 };
 
 struct mirror_arguments {
-    struct client_settings source, destination;
+    struct client_settings source, destination; /* first: see command_line_default() */
     struct mirror_options options;
     bool drops_prefix;
     const char *certs; /* this and the rest are the destination's */
@@ -43,9 +344,11 @@ struct mirror_arguments {
 };
 
 static const struct argp_option options[] = {
-    {"prefix", KEY_PREFIX, "PREFIX", 0, "Copy only the keys that begin with it", 1},
-    {"dest-prefix", KEY_DEST_PREFIX, "PREFIX", 0, "Write this in the place of --prefix", 1},
-    {"no-dest-prefix", KEY_NO_DEST_PREFIX, "BOOL", OPTION_ARG_OPTIONAL,
+    {"prefix", FIELD_KEY(mirror_arguments, options.prefix), "PREFIX", 0,
+     "Copy only the keys that begin with it", 1},
+    {"dest-prefix", FIELD_KEY(mirror_arguments, options.destination_prefix), "PREFIX", 0,
+     "Write this in the place of --prefix", 1},
+    {"no-dest-prefix", FIELD_KEY(mirror_arguments, drops_prefix), "BOOL", OPTION_ARG_OPTIONAL,
      "Write the keys without --prefix", 1},
     {"rev", KEY_REV, "REV", 0, "Copy only the changes from this revision on", 1},
     {"max-txn-ops", KEY_MAX_TXN_OPS, "N", 0,
@@ -150,8 +453,8 @@ static error_t mirror_parse_access(int key, char *argument, struct argp_state *s
                                                               : arguments->password) != NULL)
             argp_error(state, "the destination's user or password is too long");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 
@@ -160,18 +463,6 @@ static error_t mirror_parse_option(int key, char *argument, struct argp_state *s
     struct mirror_arguments *arguments = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &arguments->source;
-        return 0;
-    case KEY_PREFIX:
-        arguments->options.prefix = argument;
-        return 0;
-    case KEY_DEST_PREFIX:
-        arguments->options.destination_prefix = argument;
-        return 0;
-    case KEY_NO_DEST_PREFIX:
-        arguments->drops_prefix = command_line_bool(argument, "--no-dest-prefix", state);
-        return 0;
     case KEY_REV:
         arguments->options.revision = (int64_t)command_line_number(argument, "--rev", 0, INT64_MAX,
                                                                    state);
@@ -212,10 +503,9 @@ static int mirror_start_counts(atomic_size_t *count)
     pthread_t thread;
     int error = pthread_create(&thread, NULL, mirror_print_counts, count);
 
-    if (error != 0) {
-        fprintf(stderr, "decree make-mirror: cannot start a thread: %s\n", strerror(error));
-        return EXIT_FAILED;
-    }
+    if (error != 0)
+        return command_fail(EXIT_FAILED, "decree make-mirror: cannot start a thread: %s\n",
+                            strerror(error));
     pthread_detach(thread);
     return EXIT_OK;
 }

@@ -86,8 +86,7 @@ static int client_open_tls(const struct client_settings *settings, const struct 
         is_needed = is_needed || servers->items[i].scheme == ENDPOINT_HTTPS;
     if (!is_needed || tls_context_open(&tls->context, &settings->access.tls, error_text) == 0)
         return EXIT_OK;
-    fprintf(stderr, "decree: %s\n", error_text);
-    return EXIT_USAGE;
+    return command_fail(EXIT_USAGE, "decree: %s\n", error_text);
 }
 
 /* etcdctl waits for any server. decree waits only for the one that `decree serve &` may have started just now. */
@@ -123,8 +122,7 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
     if (client_new(ret_client, &options, &reason) == 0)
         return EXIT_OK;
     tls_context_free(options.tls.context);
-    fprintf(stderr, "decree: cannot make a client: %s\n", reason);
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "decree: cannot make a client: %s\n", reason);
 }
 
 /* Prints what the server itself reports, such as members that it cannot reach. It may be silent: a second
@@ -185,4 +183,29 @@ int client_failure(const struct client *client, enum grpc_status code)
         return ETCDCTL_EXIT_CONNECTION;
     return code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED ? EXIT_UNAVAILABLE
                                                                       : EXIT_FAILED;
+}
+
+int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
+                const void *context)
+{
+    ProtobufCMessage *response;
+    enum grpc_status code = client_request(client, request, &response);
+
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    print(context, response);
+    protobuf_c_message_free_unpacked(response, NULL);
+    return output_finish();
+}
+
+int client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
+               client_print *print, const void *context)
+{
+    struct client *client = NULL;
+    int status = client_connect(settings, &client);
+
+    if (status == EXIT_OK)
+        status = client_show(client, request, print, context);
+    client_free(client);
+    return status;
 }

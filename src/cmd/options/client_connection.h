@@ -24,4 +24,15 @@ bool client_print_error(const struct client *client, enum grpc_status code);
 /* Prints to stderr why a call failed, and returns the exit status for it. */
 int client_failure(const struct client *client, enum grpc_status code);
 
+/* Prints the response, which is borrowed. */
+typedef void client_print(const void *context, const ProtobufCMessage *response);
+
+/* Makes the call of this request, prints its response or its error, and flushes stdout. Returns the exit status. */
+int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
+                const void *context);
+
+/* The same with a client for this one call. */
+int client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
+               client_print *print, const void *context);
+
 #endif

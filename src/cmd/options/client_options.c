@@ -261,7 +261,7 @@ int client_options_count(int argc, char **argv)
 
 int client_options_refuse_protobuf(void)
 {
-    fprintf(stderr,
-            "decree: protobuf not supported as output format of this command; use -w json\n");
-    return etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_FEATURE);
+    return command_fail(
+        etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_FEATURE),
+        "decree: protobuf not supported as output format of this command; use -w json\n");
 }

@@ -3,7 +3,7 @@
  * how to print the answer.
  *
  * A command names client_options_argp as child of its own parser and gives a struct client_settings as the
- * child's input.
+ * child's input; see command_line_default().
  */
 #ifndef DECREE_CMD_CLIENT_OPTIONS_H
 #define DECREE_CMD_CLIENT_OPTIONS_H

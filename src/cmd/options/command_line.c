@@ -157,3 +157,40 @@ bool command_line_bool(const char *text, const char *what, struct argp_state *st
         command_line_fail(state, COMMAND_LINE_BAD_FLAG, "%s must be true or false", what);
     return value;
 }
+
+static void command_line_set_field(const struct argp_option *option, const char *text,
+                                   struct argp_state *state)
+{
+    void *field = (char *)state->input + option->key % FIELD_OFFSETS;
+    char name[64];
+
+    snprintf(name, sizeof(name), "--%s", option->name);
+    switch ((enum field_type)(option->key / FIELD_OFFSETS)) {
+    case FIELD_BOOL:
+        *(bool *)field = command_line_bool(text, name, state);
+        break;
+    case FIELD_PROTOBUF_BOOL:
+        *(int *)field = command_line_bool(text, name, state);
+        break;
+    case FIELD_TEXT:
+        *(const char **)field = text;
+        break;
+    case FIELD_GO_NUMBER:
+        *(int64_t *)field = command_line_go_number(text, name, state);
+        break;
+    }
+}
+
+error_t command_line_default(const struct argp_option *options, int key, const char *text,
+                             struct argp_state *state)
+{
+    if (key == ARGP_KEY_INIT && state->child_inputs != NULL)
+        state->child_inputs[0] = state->input;
+    for (; options != NULL && (options->name != NULL || options->doc != NULL); options++) {
+        if (options->key == key && key >= FIELD_OFFSETS) {
+            command_line_set_field(options, text, state);
+            return 0;
+        }
+    }
+    return ARGP_ERR_UNKNOWN;
+}

@@ -5,6 +5,7 @@
 
 #include <argp.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "etcdctl_name.h"
@@ -30,6 +31,27 @@ struct command_line_place {
 /* Parses a line of a script. Errors name the place, and --help is an error. */
 void command_line_parse_at(const struct argp *argp, const struct command_line_place *at,
                            const char *command, int argc, char **argv, void *input);
+
+/* The key of an option that only sets a field of its parser's input, `struct tag`, and so needs no case in the parser:
+ *
+ *     {"keys", FIELD_KEY(lease_arguments, keys), 0, 0, "Also print the keys", 1},
+ *
+ * The key holds the field's offset and its type, which decides how the value is read. An int is protobuf's bool. */
+/* clang-format off */
+#define FIELD_KEY(tag, field)                    \
+    (_Generic(((struct tag *)NULL)->field,       \
+              bool: FIELD_BOOL,                  \
+              int: FIELD_PROTOBUF_BOOL,          \
+              const char *: FIELD_TEXT,          \
+              int64_t: FIELD_GO_NUMBER) * FIELD_OFFSETS + (int)offsetof(struct tag, field))
+/* clang-format on */
+#define FIELD_OFFSETS 0x100000 /* argp leaves 23 bits of a key to the parser */
+enum field_type { FIELD_BOOL = 1, FIELD_PROTOBUF_BOOL, FIELD_TEXT, FIELD_GO_NUMBER };
+
+/* The default case of a parser with these options, which may be NULL. It sets the field of a FIELD_KEY. It also passes the
+ * parser's input on to the first child, so that input must begin with the child's, unless the parser has ARGP_KEY_INIT. */
+error_t command_line_default(const struct argp_option *options, int key, const char *text,
+                             struct argp_state *state);
 
 #define COMMAND_LINE_BAD_FLAG \
     (-1) /* etcdctl's status for an unreadable flag, which depends on the place */

@@ -3,13 +3,13 @@
 #include "command_words.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client_options.h"
 #include "commands.h"
+#include "etcdctl_name.h"
 #include "go_flags.h"
-
-#define PARTS_MAX 16u
 
 int command_word_find(const char *const *words, const char *word)
 {
@@ -77,37 +77,46 @@ bool command_asks_for_help(const char *word)
            strcmp(word, "--usage") == 0 || strcmp(word, "help") == 0;
 }
 
-static int complain_of_part(const char *command, const struct command_part *parts, const char *word)
+static _Noreturn void complain_of_part(const char *command, const char *const *words,
+                                       const char *word)
 {
-    fprintf(stderr, "decree %s: expected %s", command, parts[0].word);
-    for (size_t i = 1; parts[i].word != NULL; i++)
-        fprintf(stderr, "%s%s", parts[i + 1].word != NULL ? ", " : " or ", parts[i].word);
+    fprintf(stderr, "decree %s: expected %s", command, words[0]);
+    for (size_t i = 1; words[i] != NULL; i++)
+        fprintf(stderr, "%s%s", words[i + 1] != NULL ? ", " : " or ", words[i]);
     if (word[0] != '\0')
         fprintf(stderr, ", not '%.*s'", (int)strcspn(word, "="), word);
     fprintf(stderr, "; see decree %s --help\n", command);
-    return EXIT_USAGE;
+    exit(etcdctl_usual_status(EXIT_USAGE));
 }
 
-int command_run_part(const char *command, const struct command_part *parts, const char *help,
-                     int argc, char **argv)
+int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
+                        char **argv)
 {
-    const char *words[PARTS_MAX + 1] = {NULL}, *word;
+    const char *word;
     int first, index;
 
-    for (size_t i = 0; parts[i].word != NULL; i++) {
-        assert(i < PARTS_MAX);
-        words[i] = parts[i].word;
-    }
     (void)command_word_move_forward(words, argc - 1, argv + 1);
     first = 1 + client_options_count(argc - 1, argv + 1);
     word = first < argc ? argv[first] : "";
     index = command_word_find(words, word);
     if (index >= 0) {
         argv[1] = (char *)(uintptr_t)words[index];
-        return parts[index].run(argc - 1, argv + 1);
+        return index;
     }
     if (!command_asks_for_help(word))
-        return complain_of_part(command, parts, word);
+        complain_of_part(command, words, word);
     fputs(help, stdout);
-    return EXIT_OK;
+    exit(EXIT_OK);
+}
+
+int command_run_part(const char *command, const struct command_part *parts, const char *help,
+                     int argc, char **argv)
+{
+    const char *words[COMMAND_PARTS_MAX + 1] = {NULL};
+
+    for (size_t i = 0; parts[i].word != NULL; i++) {
+        assert(i < COMMAND_PARTS_MAX);
+        words[i] = parts[i].word;
+    }
+    return parts[command_choose_part(command, words, help, argc, argv)].run(argc - 1, argv + 1);
 }

@@ -20,12 +20,19 @@ bool subcommand_move_forward(int argc, char **argv);
 
 bool command_asks_for_help(const char *word);
 
+#define COMMAND_PARTS_MAX 16u
+
+/* Returns the index of the part that the line names, and moves its word to argv[1]. Otherwise it prints the help, or
+ * which parts there are, and ends the process. The list ends with NULL. */
+int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
+                        char **argv);
+
 struct command_part {
     const char *word;
     int (*run)(int argc, char **argv); /* gets its own word as argv[0] */
 };
 
-/* Runs the part that argv[1] names, or tells which there are; the last has a NULL word. The exit status. */
+/* Chooses a part in that way, runs it, and returns its exit status. The last part has a NULL word. */
 int command_run_part(const char *command, const struct command_part *parts, const char *help,
                      int argc, char **argv);
 

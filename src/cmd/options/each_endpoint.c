@@ -7,16 +7,15 @@
 #include <string.h>
 
 #include "client_connection.h"
+#include "command_line.h"
 #include "commands.h"
 #include "message_json.h"
 #include "output_finish.h"
 
 #define LIST_BYTES (ENDPOINTS_MAX * ENDPOINT_URL_BYTES)
 
-enum { OPTION_CLUSTER = 0x200 };
-
 static const struct argp_option options[] = {
-    {"cluster", OPTION_CLUSTER, 0, 0,
+    {"cluster", FIELD_KEY(each_endpoint_settings, cluster), 0, 0,
      "Ask all members of the cluster, which one of the endpoints lists", 80},
     {0},
 };
@@ -26,24 +25,19 @@ static error_t each_endpoint_parse_option(int key, char *argument, struct argp_s
     struct each_endpoint_settings *settings = state->input;
 
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &settings->client;
-        return 0;
-    case OPTION_CLUSTER:
-        settings->cluster = true;
-        return 0;
     case ARGP_KEY_ARG:
         if (settings->client.native)
             argp_error(state, "this command takes no arguments: '%s'", argument);
         argp_failure(state, 0, 0, "the argument '%s' is ignored, as in etcdctl", argument);
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, argument, state);
     }
 }
 
-const struct argp each_endpoint_argp = {
+static const struct argp each_endpoint_argp = {
     options, each_endpoint_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+const struct argp_child each_endpoint_options[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
 
 /* etcdctl asks each URL of a member. Those of another scheme are left out: a command with TLS never does without. */
 static void collect_member(const struct client_settings *settings,

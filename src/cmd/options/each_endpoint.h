@@ -2,7 +2,7 @@
 /* each_endpoint.h -- commands that ask each server for itself: those of --endpoints, or with --cluster
  * all members.
  *
- * Such a command names each_endpoint_argp as child, in place of client_options_argp, whose options it
+ * Such a command names each_endpoint_options as children, in place of client_options_alone, whose options it
  * has, too; it takes no arguments.
  */
 #ifndef DECREE_CMD_EACH_ENDPOINT_H
@@ -13,11 +13,11 @@
 #include "table.h"
 
 struct each_endpoint_settings {
-    struct client_settings client;
+    struct client_settings client; /* first: see command_line_default() */
     bool cluster;
 };
 
-extern const struct argp each_endpoint_argp;
+extern const struct argp_child each_endpoint_options[];
 
 /* Asks one server, by a client of it alone. The exit status that it alone would give; what is not
  * EXIT_OK was told. */

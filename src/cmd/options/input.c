@@ -75,6 +75,5 @@ int input_value(const char *argument, const char *command, uint8_t **ret_data, s
     error = is_given ? copy_argument(argument, ret_data, ret_size) : read_input(ret_data, ret_size);
     if (error == 0)
         return EXIT_OK;
-    fprintf(stderr, "%s: cannot read the value: %s\n", command, strerror(-error));
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "%s: cannot read the value: %s\n", command, strerror(-error));
 }

@@ -1,18 +1,35 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_register.c -- decree register set|get|cas|history|compact|del KEY ... */
+#include <argp.h>
 #include <inttypes.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base64.h"
 #include "client_connection.h"
-#include "client_register.h"
+#include "client_options.h"
+#include "command_line.h"
+#include "command_words.h"
 #include "commands.h"
 #include "input.h"
 #include "output.h"
 #include "output_finish.h"
-#include "register_arguments.h"
+
+struct register_arguments {
+    struct client_settings settings; /* first: see command_line_default() */
+    const struct verb *verb;
+    const char *command; /* such as "decree register set" */
+    const char *key;
+    const char *value; /* NULL or "-": on standard input */
+    bool has_version;  /* --ver; of cas: the one expected */
+    uint64_t version;
+    uint64_t from;
+    uint32_t limit; /* 0: none */
+    bool no_newline;
+};
 
 struct ask { /* one run of the command */
     const struct register_arguments *arguments;
@@ -20,13 +37,6 @@ struct ask { /* one run of the command */
     uint8_t *value; /* of set and cas */
     size_t value_size;
 };
-
-static ProtobufCBinaryData key_of(const struct ask *ask)
-{
-    const char *key = ask->arguments->key;
-
-    return (ProtobufCBinaryData){.len = strlen(key), .data = (uint8_t *)(uintptr_t)key};
-}
 
 static ProtobufCBinaryData value_of(const struct ask *ask)
 {
@@ -51,8 +61,7 @@ static int failure(const struct ask *ask, enum grpc_status code)
         fprintf(stderr, "'%s' version %" PRIu64 ": ", arguments->key, arguments->version);
     else
         fprintf(stderr, "'%s': ", arguments->key);
-    fprintf(stderr, "%s\n", client_error_text(ask->client));
-    return EXIT_FAILED;
+    return command_fail(EXIT_FAILED, "%s\n", client_error_text(ask->client));
 }
 
 /* ---- output ---- */
@@ -63,10 +72,8 @@ static int print_version_json(const Decree__V1__RegisterVersion *version)
     size_t size = base64_encoded_size(version->value.len);
     char *text = malloc(size + 1);
 
-    if (text == NULL) {
-        fprintf(stderr, "decree register: out of memory\n");
-        return EXIT_FAILED;
-    }
+    if (text == NULL)
+        return command_fail(EXIT_FAILED, "decree register: out of memory\n");
     base64_encode(text, version->value.data, version->value.len);
     printf("{\"version\":%" PRIu64 ",\"value\":\"%.*s\"}", version->version, (int)size, text);
     free(text);
@@ -88,7 +95,7 @@ static int register_set(const struct ask *ask)
     Decree__V1__RegisterSetResponse *response;
     enum grpc_status code;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     request.value = value_of(ask);
     if (ask->arguments->has_version) {
         request.named_case = DECREE__V1__REGISTER_SET_REQUEST__NAMED_VERSION;
@@ -127,7 +134,7 @@ static int register_get(const struct ask *ask)
     enum grpc_status code;
     int status = EXIT_FAILED;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     if (ask->arguments->has_version) {
         request.named_case = DECREE__V1__REGISTER_GET_REQUEST__NAMED_VERSION;
         request.version = ask->arguments->version;
@@ -176,7 +183,7 @@ static int compare_and_set(const struct ask *ask)
     enum grpc_status code;
     int status = EXIT_OK;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     request.value = value_of(ask);
     if (ask->arguments->has_version) {
         request.latest_case = DECREE__V1__REGISTER_COMPARE_AND_SET_REQUEST__LATEST_EXPECTED;
@@ -197,7 +204,7 @@ static int compare_and_set(const struct ask *ask)
 static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
                       uint64_t *from, uint64_t *left, bool *first)
 {
-    for (size_t i = 0; i<page->n_versions && * left> 0; i++) {
+    for (size_t i = 0; *left > 0 && i < page->n_versions; i++) {
         const Decree__V1__RegisterVersion *version = page->versions[i];
 
         *from = version->version + 1;
@@ -224,7 +231,7 @@ static int history(const struct ask *ask)
     bool first = true, more = true;
     int status = EXIT_OK;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     request.from = ask->arguments->from;
     while (status == EXIT_OK && more && left > 0) {
         enum grpc_status code = client_register_history(ask->client, &request, &page);
@@ -245,16 +252,14 @@ static int history(const struct ask *ask)
 static int compact(const struct ask *ask)
 {
     Decree__V1__RegisterCompactRequest request = DECREE__V1__REGISTER_COMPACT_REQUEST__INIT;
-    Decree__V1__RegisterCompactResponse *response;
     enum grpc_status code;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     request.version = ask->arguments->version;
-    code = client_register_compact(ask->client, &request, &response);
+    code = client_request_only(ask->client, &request.base);
     if (code != GRPC_OK)
         return failure(ask, code);
     puts(wants_json(ask) ? "{}" : "OK");
-    decree__v1__register_compact_response__free_unpacked(response, NULL);
     return EXIT_OK;
 }
 
@@ -264,7 +269,7 @@ static int register_del(const struct ask *ask)
     Decree__V1__RegisterDeleteResponse *response;
     enum grpc_status code;
 
-    request.key = key_of(ask);
+    request.key = client_bytes(ask->arguments->key);
     code = client_register_delete(ask->client, &request, &response);
     if (code != GRPC_OK)
         return failure(ask, code);
@@ -278,23 +283,219 @@ static int register_del(const struct ask *ask)
     return EXIT_OK;
 }
 
-static int register_run(const struct ask *ask)
+/* ---- the command line ---- */
+
+#define NUMBER_MAX ((UINT64_C(1) << 62) - 1)
+
+enum { OPTION_VER = 0x300, OPTION_FROM, OPTION_LIMIT };
+
+static const struct argp_option set_options[] = {
+    {"ver", OPTION_VER, "N", 0,
+     "Set version N, which then never changes (default: the next version)", 1},
+    {0},
+};
+
+static const struct argp_option get_options[] = {
+    {"ver", OPTION_VER, "N", 0, "Print version N (default: the latest)", 1},
+    {"no-newline", 'n', 0, 0, "Print the value without a newline at the end", 1},
+    {0},
+};
+
+static const struct argp_option history_options[] = {
+    {"from", OPTION_FROM, "N", 0, "Print the versions from N", 1},
+    {"limit", OPTION_LIMIT, "N", 0, "Print at most N versions", 1},
+    {0},
+};
+
+static const struct argp_option compact_options[] = {
+    {"ver", OPTION_VER, "N", 0, "Oldest version to keep", 1},
+    {0},
+};
+
+/* A row for each verb: what it is called, its arguments, its options and its help; argp does the rest. */
+static const struct verb {
+    const char *word, *command, *arguments;
+    int (*run)(const struct ask *ask);
+    unsigned words_min, words_max; /* behind the verb */
+    const struct argp_option *options;
+    const char *doc;
+} verbs[] = {
+    {"set", "decree register set", "KEY [VALUE|-]", register_set, 1, 2, set_options,
+     "Sets the next version of the register KEY, and prints its number. Two sets at the same time set different "
+     "versions.\v"
+     "If VALUE is - or missing, the value is read from standard input, byte for byte. Versions are numbered from 0. "
+     "With --ver, the command fails (exit status 1) if that version already has another value.\n"
+     "\n"
+     "Examples:\n"
+     "  decree register set color red\n"
+     "  decree register set color blue --ver 7\n"
+     "  decree register set photo - < photo.png"},
+    {"get", "decree register get", "KEY", register_get, 1, 1, get_options,
+     "Prints the latest value of the register KEY, or the value of one version.\v"
+     "If the version does not exist or is compacted, the command fails (exit status 1).\n"
+     "\n"
+     "Examples:\n"
+     "  decree register get color\n"
+     "  decree register get color --ver 0\n"
+     "  decree register get photo -n > photo.png"},
+    {"cas", "decree register cas", "KEY EXPECTED [VALUE|-]", compare_and_set, 2, 3, NULL,
+     "Sets the next version of the register KEY if EXPECTED is the number of its latest version. If the register "
+     "has no version, write the word none. Prints the number of the new version.\v"
+     "If another version is the latest, nothing is set, and the exit status is 1.\n"
+     "\n"
+     "Examples:\n"
+     "  decree register cas lock none me\n"
+     "  decree register cas color 3 green"},
+    {"history", "decree register history", "KEY", history, 1, 1, history_options,
+     "Prints the stored versions of the register KEY, oldest first. Each line has the number and the value.\v"
+     "Examples:\n"
+     "  decree register history color\n"
+     "  decree register history color --from 5 --limit 10 --json"},
+    {"compact", "decree register compact", "KEY --ver N", compact, 1, 1, compact_options,
+     "Deletes the versions of the register KEY below N. The latest version always remains.\v"
+     "To limit the number of versions of every register, see `decree serve --register-versions`.\n"
+     "\n"
+     "Examples:\n"
+     "  decree register compact color --ver 5"},
+    {"del", "decree register del", "KEY", register_del, 1, 1, NULL,
+     "Deletes the register KEY with all its versions. Prints 1, or 0 if the register does not exist.\v"
+     "The deletion takes the next version number, and later sets continue behind it. So an old number never "
+     "matches in cas. All members must run release 0.3.0 or a later one.\n"
+     "\n"
+     "Examples:\n"
+     "  decree register del color"},
+};
+
+#define VERBS (sizeof(verbs) / sizeof(verbs[0]))
+
+static const char overview[] =
+    "Usage: decree register set|get|cas|history|compact|del KEY ... [OPTION...]\n"
+    "Sets and gets registers. A register is a key with a history of versions, which\n"
+    "are numbered from 0. Registers have no leader, so no request waits for an\n"
+    "election when a member dies.\n"
+    "\n"
+    "  set KEY [VALUE|-]           set the next version, or version N with --ver N\n"
+    "  get KEY                     print the latest value, or that of --ver N\n"
+    "  cas KEY EXPECTED [VALUE|-]  set the next version if EXPECTED is the latest\n"
+    "  history KEY                 print all stored versions\n"
+    "  compact KEY --ver N         delete the versions below N\n"
+    "  del KEY                     delete the register\n"
+    "\n"
+    "Registers are separate from the keys of `decree put`. Clients of paxoskv can use\n"
+    "the registers whose values are numbers. The output formats are simple and json.\n"
+    "\n"
+    "Examples:\n"
+    "  decree register set color red\n"
+    "  decree register set color blue --ver 7\n"
+    "  decree register get color\n"
+    "  decree register cas color 7 green\n"
+    "  decree register history color --json\n"
+    "\n"
+    "`decree register set --help` and so on list the options.\n";
+
+static void parse_expected(const char *text, struct register_arguments *arguments,
+                           struct argp_state *state)
 {
-    switch (ask->arguments->verb) {
-    case REGISTER_SET:
-        return register_set(ask);
-    case REGISTER_GET:
-        return register_get(ask);
-    case REGISTER_CAS:
-        return compare_and_set(ask);
-    case REGISTER_HISTORY:
-        return history(ask);
-    case REGISTER_COMPACT:
-        return compact(ask);
-    case REGISTER_DEL:
-        return register_del(ask);
+    arguments->has_version = strcmp(text, "none") != 0;
+    if (arguments->has_version)
+        arguments->version = command_line_number(text, "the expected version", 0, NUMBER_MAX,
+                                                 state);
+}
+
+static void register_take_word(struct register_arguments *arguments, char *word,
+                               struct argp_state *state)
+{
+    unsigned number = state->arg_num;
+
+    if (number >= arguments->verb->words_max)
+        argp_error(state, "too many arguments: '%s'; a value with spaces needs quotes", word);
+    else if (number == 0)
+        arguments->key = word;
+    else if (arguments->verb->run == compare_and_set && number == 1)
+        parse_expected(word, arguments, state);
+    else
+        arguments->value = word;
+}
+
+static void register_check(const struct register_arguments *arguments, struct argp_state *state)
+{
+    if (state->arg_num == 0)
+        argp_error(state, "the key is missing");
+    else if (arguments->key[0] == '\0')
+        argp_error(state, "the key is empty");
+    else if (state->arg_num < arguments->verb->words_min)
+        argp_error(state, "the expected version is missing: its number, or none");
+    else if (arguments->verb->run == compact && !arguments->has_version)
+        argp_error(state, "--ver is missing: the oldest version to keep");
+    else if (arguments->settings.format > OUTPUT_JSON)
+        argp_error(state, "the format of registers must be simple or json");
+}
+
+static error_t register_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct register_arguments *arguments = state->input;
+
+    switch (key) {
+    case OPTION_VER:
+        arguments->has_version = true;
+        arguments->version = command_line_number(argument, "--ver", 0, NUMBER_MAX, state);
+        return 0;
+    case OPTION_FROM:
+        arguments->from = command_line_number(argument, "--from", 0, NUMBER_MAX, state);
+        return 0;
+    case OPTION_LIMIT:
+        arguments->limit = (uint32_t)command_line_number(argument, "--limit", 0, UINT32_MAX - 1,
+                                                         state);
+        return 0;
+    case 'n':
+        arguments->no_newline = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        register_take_word(arguments, argument, state);
+        return 0;
+    case ARGP_KEY_END:
+        register_check(arguments, state);
+        return 0;
+    default:
+        return command_line_default(NULL, key, argument, state);
     }
-    return EXIT_USAGE;
+}
+
+static const struct verb *find_verb(const char *word)
+{
+    for (size_t i = 0; i < VERBS; i++)
+        if (strcmp(verbs[i].word, word) == 0)
+            return &verbs[i];
+    return NULL;
+}
+
+/* On an error, and after --help, the process ends as argp ends it. */
+static void register_parse(int argc, char **argv, struct register_arguments *ret_arguments)
+{
+    bool has_word = command_word_move_forward((const char *[]){NULL}, argc - 1, argv + 1);
+    const struct verb *verb = has_word ? find_verb(argv[1]) : NULL;
+    struct argp argp = {NULL, register_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+
+    if (argc > 1 && command_asks_for_help(argv[1])) {
+        fputs(overview, stdout);
+        exit(EXIT_OK);
+    }
+    if (verb == NULL) {
+        if (argc > 1)
+            fprintf(stderr, "decree register: there is no '%.*s'; ", (int)strcspn(argv[1], "="),
+                    argv[1]);
+        else
+            fprintf(stderr, "decree register: the command is missing: ");
+        fprintf(
+            stderr,
+            "expected set, get, cas, history, compact or del, then the key; see `decree register --help`\n");
+        exit(EXIT_USAGE);
+    }
+    *ret_arguments = (struct register_arguments){.verb = verb, .command = verb->command};
+    argp.options = verb->options;
+    argp.args_doc = verb->arguments;
+    argp.doc = verb->doc;
+    command_line_parse(&argp, verb->command, argc - 1, argv + 1, ret_arguments);
 }
 
 int cmd_register(int argc, char **argv)
@@ -304,12 +505,12 @@ int cmd_register(int argc, char **argv)
     int status = EXIT_OK, finished;
 
     register_parse(argc, argv, &arguments);
-    if (arguments.verb == REGISTER_SET || arguments.verb == REGISTER_CAS)
+    if (arguments.verb->run == register_set || arguments.verb->run == compare_and_set)
         status = input_value(arguments.value, arguments.command, &ask.value, &ask.value_size);
     if (status == EXIT_OK)
         status = client_connect(&arguments.settings, &ask.client);
     if (status == EXIT_OK) {
-        status = register_run(&ask);
+        status = arguments.verb->run(&ask);
         finished = output_finish();
         status = status != EXIT_OK ? status : finished;
         client_free(ask.client);

@@ -11,7 +11,6 @@
 #include "commands.h"
 #include "data_folder.h"
 #include "etcd_version.h"
-#include "exit_status.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
 #include "serve_arguments.h"
@@ -23,8 +22,7 @@
 static int serve_complain(const char *command, int error, const char *sentence)
 {
     assert(sentence[0] != '\0');
-    fprintf(stderr, "%s: %s\n", command, sentence);
-    return exit_status(error);
+    return command_fail(exit_status(error), "%s: %s\n", command, sentence);
 }
 
 static void log_settings(const struct serve_settings *settings, const struct serve_flags *flags,
@@ -169,11 +167,10 @@ int serve_as_etcd(int argc, char **argv)
         printf("etcd Version: %s\ndecree Version: %s\n", ETCD_VERSION, DECREE_VERSION);
         return EXIT_OK;
     }
-    if (argc >= 2 && (strcmp(argv[1], "gateway") == 0 || strcmp(argv[1], "grpc-proxy") == 0)) {
-        fprintf(stderr,
-                "%s: %s is not supported: clients of decree connect to the members directly\n",
-                command, argv[1]);
-        return EXIT_USAGE;
-    }
+    if (argc >= 2 && (strcmp(argv[1], "gateway") == 0 || strcmp(argv[1], "grpc-proxy") == 0))
+        return command_fail(
+            EXIT_USAGE,
+            "%s: %s is not supported: clients of decree connect to the members directly\n", command,
+            argv[1]);
     return serve(&flags, command, argc, argv);
 }

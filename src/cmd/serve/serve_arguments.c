@@ -16,7 +16,6 @@
 #include "commands.h"
 #include "environment.h"
 #include "etcd_config_file.h"
-#include "exit_status.h"
 #include "text_lookalike.h"
 
 #define KEY_FIRST 0x100 /* of the flags that have no letter */

@@ -11,7 +11,6 @@
 
 #include "busy_port.h"
 #include "commands.h"
-#include "exit_status.h"
 #include "failed_journal.h"
 #include "output_finish.h"
 #include "peer_certificates.h"

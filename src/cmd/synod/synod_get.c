@@ -9,20 +9,128 @@
 #include <argp.h>
 #include <assert.h>
 #include <signal.h>
+#include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <uv.h>
 
+#include "client.h"
 #include "command_line.h"
 #include "commands.h"
-#include "exit_status.h"
+#include "endpoints.h"
+#include "http_get.h"
 #include "output.h"
 #include "output_finish.h"
 #include "peer_certificates.h"
 #include "synod_arguments.h"
-#include "synod_ask.h"
 #include "synod_json.h"
+
+/* ---- one question ---- */
+
+/* One question to one node of a synod: what was chosen? Blocks until it is answered. */
+
+enum synod_outcome {
+    SYNOD_OUTCOME_VALUE = 1,
+    SYNOD_OUTCOME_NOT_YET,     /* the node does not know of a value */
+    SYNOD_OUTCOME_STRANGE,     /* something answers there, but not in this way */
+    SYNOD_OUTCOME_UNREACHABLE, /* nothing did, or not in time */
+};
+
+struct synod_answer {
+    enum synod_outcome outcome;
+    uint8_t *value; /* of VALUE, to be freed by synod_answer_release() */
+    size_t size;
+    char reason[512]; /* of the last two */
+};
+
+#define HTTP_OK 200u
+#define HTTP_UNAVAILABLE 503u
+
+static void set_outcome(struct synod_answer *answer, enum synod_outcome outcome, const char *reason)
+{
+    answer->outcome = outcome;
+    snprintf(answer->reason, sizeof(answer->reason), "%s", reason);
+}
+
+static void synod_ask_set_value(struct synod_answer *answer, const void *value, size_t size)
+{
+    answer->value = malloc(size + 1);
+    if (answer->value == NULL) {
+        set_outcome(answer, SYNOD_OUTCOME_UNREACHABLE, "out of memory");
+        return;
+    }
+    if (size > 0)
+        memcpy(answer->value, value, size);
+    answer->size = size;
+    answer->outcome = SYNOD_OUTCOME_VALUE;
+}
+
+/* By GET /value, which nodes of all kinds answer. */
+static void synod_ask_http(struct synod_answer *ret_answer, const struct endpoint *endpoint,
+                           uint64_t timeout_ms)
+{
+    struct http_answer answer;
+    char text[64];
+
+    *ret_answer = (struct synod_answer){.outcome = 0};
+    http_get(endpoint, "/value", timeout_ms, &answer);
+    snprintf(text, sizeof(text), "it answered GET /value with status %u", answer.status);
+    if (answer.status == HTTP_OK)
+        synod_ask_set_value(ret_answer, answer.body, answer.size);
+    else if (answer.status == HTTP_UNAVAILABLE)
+        ret_answer->outcome = SYNOD_OUTCOME_NOT_YET;
+    else if (answer.status != 0)
+        set_outcome(ret_answer, SYNOD_OUTCOME_STRANGE, text);
+    else
+        set_outcome(ret_answer,
+                    answer.was_hung_up ? SYNOD_OUTCOME_STRANGE : SYNOD_OUTCOME_UNREACHABLE,
+                    answer.reason);
+    http_answer_release(&answer);
+}
+
+/* By decree.v1.Synod/GetValue, which nodes of kind http and grpc answer. */
+static void synod_ask_grpc(struct synod_answer *ret_answer, const struct endpoint *endpoint,
+                           uint64_t timeout_ms)
+{
+    struct client_options options = {.endpoints = endpoint->name,
+                                     .timeout_ms = timeout_ms,
+                                     .dial_timeout_ms = timeout_ms,
+                                     .tls.context = endpoint->tls};
+    Decree__V1__Empty request = DECREE__V1__EMPTY__INIT;
+    Decree__V1__ChosenValue *chosen;
+    struct client *client;
+    const char *reason;
+    enum grpc_status code;
+
+    *ret_answer = (struct synod_answer){.outcome = 0};
+    if (client_new(&client, &options, &reason) != 0) {
+        set_outcome(ret_answer, SYNOD_OUTCOME_UNREACHABLE, reason);
+        return;
+    }
+    code = client_synod_value(client, &request, &chosen);
+    if (code == GRPC_OK) {
+        synod_ask_set_value(ret_answer, chosen->value.data, chosen->value.len);
+        decree__v1__chosen_value__free_unpacked(chosen, NULL);
+    } else if (!client_was_answered(client)) {
+        set_outcome(ret_answer, SYNOD_OUTCOME_UNREACHABLE, client_error_text(client));
+    } else if (code == GRPC_UNAVAILABLE) {
+        ret_answer->outcome = SYNOD_OUTCOME_NOT_YET;
+    } else {
+        set_outcome(ret_answer, SYNOD_OUTCOME_STRANGE, client_error_text(client));
+    }
+    client_free(client);
+}
+
+static void synod_answer_release(struct synod_answer *answer)
+{
+    free(answer->value);
+    answer->value = NULL;
+}
+
+/* ---- the command ---- */
 
 #define TIMEOUT_MS_DEFAULT 5000u
 #define TRY_MS 2000u  /* one try, when there is time for more */
@@ -37,15 +145,16 @@ struct get {
     bool wait, json;
 };
 
-enum option_key { KEY_KIND = 0x100, KEY_CERTS, KEY_WAIT, KEY_TIMEOUT, KEY_JSON };
+enum option_key { KEY_KIND = 0x100, KEY_TIMEOUT };
 
 static const struct argp_option options[] = {
     {"kind", KEY_KIND, "http|grpc|tcp", 0, "Protocol of the node (default: detected)", 1},
-    {"certs", KEY_CERTS, "DIR", 0, "Use TLS, with this folder of `decree cert member`", 1},
-    {"wait", KEY_WAIT, NULL, 0, "Wait until the node runs and a value is chosen", 1},
+    {"certs", FIELD_KEY(get, tls.certs_dir), "DIR", 0,
+     "Use TLS, with this folder of `decree cert member`", 1},
+    {"wait", FIELD_KEY(get, wait), NULL, 0, "Wait until the node runs and a value is chosen", 1},
     {"timeout", KEY_TIMEOUT, "TIME", 0,
      "Time limit, such as 5s, 500ms or 1m (default 5s; with --wait, none)", 1},
-    {"json", KEY_JSON, NULL, 0, "Print a JSON object", 1},
+    {"json", FIELD_KEY(get, json), NULL, 0, "Print a JSON object", 1},
     {0},
 };
 
@@ -70,17 +179,8 @@ static error_t synod_get_parse_option(int key, char *text, struct argp_state *st
         if (get->kind == 0)
             argp_error(state, "--kind must be http, grpc or tcp, not '%s'", text);
         return 0;
-    case KEY_CERTS:
-        get->tls.certs_dir = text;
-        return 0;
-    case KEY_WAIT:
-        get->wait = true;
-        return 0;
     case KEY_TIMEOUT:
         get->timeout_ms = command_line_duration(text, state);
-        return 0;
-    case KEY_JSON:
-        get->json = true;
         return 0;
     case ARGP_KEY_ARG:
         if (get->address != NULL)
@@ -90,8 +190,8 @@ static error_t synod_get_parse_option(int key, char *text, struct argp_state *st
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the address of a node is missing, such as :5001");
         return 0;
-    default: /* argp has keys of its own */
-        return ARGP_ERR_UNKNOWN;
+    default:
+        return command_line_default(options, key, text, state);
     }
 }
 
@@ -139,18 +239,16 @@ static int report(const struct get *get, const struct synod_answer *answer)
             output_line(answer->value, answer->size);
         return output_finish();
     case SYNOD_OUTCOME_NOT_YET:
-        fprintf(stderr, "decree synod get: %s: not chosen yet%s\n", get->address,
-                get->wait ? "" : "; --wait waits for it");
-        return EXIT_FAILED;
+        return command_fail(EXIT_FAILED, "decree synod get: %s: not chosen yet%s\n", get->address,
+                            get->wait ? "" : "; --wait waits for it");
     case SYNOD_OUTCOME_STRANGE:
-        fprintf(
-            stderr,
+        return command_fail(
+            EXIT_UNAVAILABLE,
             "decree synod get: %s: it is not a node of `decree synod`, or is one of another kind: %s\n",
             get->address, answer->reason);
-        return EXIT_UNAVAILABLE;
     case SYNOD_OUTCOME_UNREACHABLE:
-        fprintf(stderr, "decree synod get: %s: %s\n", get->address, answer->reason);
-        return EXIT_UNAVAILABLE;
+        return command_fail(EXIT_UNAVAILABLE, "decree synod get: %s: %s\n", get->address,
+                            answer->reason);
     }
     return EXIT_FAILED;
 }
@@ -162,10 +260,8 @@ static int synod_get_run(const struct get *get, struct endpoint *endpoint)
     char sentence[SENTENCE_BYTES] = "";
     int status, error = peer_certificates_open(&certificates, NULL, &get->tls, NULL, sentence);
 
-    if (error != 0) {
-        fprintf(stderr, "decree synod get: %s\n", sentence);
-        return exit_status(error);
-    }
+    if (error != 0)
+        return command_fail(exit_status(error), "decree synod get: %s\n", sentence);
     endpoint->tls = certificates.policy.context;
     synod_get_ask(get, endpoint, &answer);
     status = report(get, &answer);
@@ -184,16 +280,12 @@ int synod_get(int argc, char **argv)
 
     command_line_parse_as(&argp, ARGP_LONG_ONLY, "decree synod get", argc, argv, &get);
     assert(get.address != NULL);
-    if (synod_address_parse(&node, get.address, sentence) != 0) {
-        fprintf(stderr, "decree synod get: %s\n", sentence);
-        return EXIT_USAGE;
-    }
+    if (synod_address_parse(&node, get.address, sentence) != 0)
+        return command_fail(EXIT_USAGE, "decree synod get: %s\n", sentence);
     snprintf(text, sizeof(text), strchr(node.host, ':') != NULL ? "[%s]:%u" : "%s:%u", node.host,
              (unsigned)node.port);
-    if (endpoints_parse(text, &endpoints, &reason) != 0) {
-        fprintf(stderr, "decree synod get: %s: %s\n", get.address, reason);
-        return EXIT_USAGE;
-    }
+    if (endpoints_parse(text, &endpoints, &reason) != 0)
+        return command_fail(EXIT_USAGE, "decree synod get: %s: %s\n", get.address, reason);
     signal(SIGPIPE, SIG_IGN);
     return synod_get_run(&get, &endpoints.items[0]);
 }

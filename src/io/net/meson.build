@@ -8,8 +8,7 @@ net_sources = files(
   'user/user_frame.c', 'user/user_transport.c',
 )
 if with_calls
-  net_sources += files('peer_proto.c', 'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c',
-    'call/grpc_inbound.c', 'call/http_inbound.c')
+  net_sources += files('peer_proto.c', 'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c')
 endif
 
 # Each transport has an open function and sources. peer_network.c gets the function, or NULL.

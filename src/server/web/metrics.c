@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics.c -- see metrics.h. One table has all metrics without labels: name, type, help text and
- * value. Other files have the families with labels.
+/* metrics.c -- see metrics.h. One table has most metrics without labels: name, type, help text and
+ * value. metrics_inside.h lists the files with the other families.
  *
  * A metric that has etcd's name has etcd's type too: some counters are declared as gauges there,
  * because they may decrease when a member restarts.
@@ -11,12 +11,196 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "auth_state.h"
 #include "etcd_version.h"
 #include "grpc_port.h"
+#include "member_memory.h"
 #include "metrics_inside.h"
+#include "metrics_text.h"
 #include "services.h"
+#include "system_ports.h"
 #include "watch_hub.h"
 #include "web.h"
+
+/* ---- logins, tokens and the audit log ---- */
+
+static void metrics_auth_put(const struct auth_state *auth, const struct system_ports *system,
+                             struct byte_buffer *out)
+{
+    const struct kv *kv = auth->backend->ops->kv(auth->backend);
+    const struct {
+        const char *name, *type, *help;
+        uint64_t number;
+    } rows[] = {
+        {"etcd_debugging_auth_revision", "gauge", "Revision of the users and roles.",
+         kv_auth_revision(kv)},
+        {"decree_auth_enabled", "gauge", "Whether authentication is on.", kv_auth_is_enabled(kv)},
+        {"decree_auth_logins_total", "counter", "Logins that got a token from this member.",
+         auth->logins},
+        {"decree_auth_logins_refused_total", "counter",
+         "Logins that this member refused while authentication was on.", auth->logins_refused},
+        {"decree_auth_logins_hashed_total", "counter", "Logins whose password was hashed.",
+         auth->logins_hashed},
+        {"decree_auth_passwords_waiting", "gauge", "Passwords that wait to be hashed.",
+         system->hashers.queued},
+        {"decree_auth_tokens", "gauge", "Tokens in this member's memory.",
+         auth->tokens.table.count},
+        {"decree_auth_requests_over_limit_total", "counter",
+         "Requests refused because of --max-user-requests.", auth->requests_over_limit},
+        {"decree_audit_lines_dropped_total", "counter", "Audit lines that were not written.",
+         system->audit.dropped},
+    };
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        metrics_single(out, rows[i].name, rows[i].type, rows[i].help, rows[i].number);
+}
+
+/* ---- the members of the cluster, as this one sees them ---- */
+
+static void put_known_peers(const struct roster *roster, uint64_t member_id,
+                            struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    metrics_family(out, "etcd_network_known_peers", "gauge",
+                   "1 for each member of the cluster, this one included.");
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if ((roster->members[i].flags & ROSTER_REMOVED) != 0)
+            continue;
+        (void)snprintf(labels, sizeof(labels), "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"",
+                       member_id, roster->members[i].public_id);
+        metrics_number(out, "etcd_network_known_peers", labels, 1);
+    }
+}
+
+/* The id follows from the flags of the first members, so two clusters can share it. */
+static void put_cluster_info(const struct roster *roster, struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    metrics_family(out, "decree_cluster_info", "gauge",
+                   "Id and random identity of the cluster in hexadecimal; identity 0 is unknown.");
+    (void)snprintf(labels, sizeof(labels), "cluster_id=\"%" PRIx64 "\",identity=\"%" PRIx64 "\"",
+                   roster->public_id, roster->identity);
+    metrics_number(out, "decree_cluster_info", labels, 1);
+}
+
+static void metrics_members_put(struct backend *backend, struct byte_buffer *out)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    uint32_t emptied = 0;
+
+    if (roster == NULL)
+        return;
+    for (uint32_t i = 0; i < roster->count; i++)
+        emptied += backend->ops->progress(backend, roster->members[i].id).emptied;
+    put_cluster_info(roster, out);
+    put_known_peers(roster, backend->member_id, out);
+    metrics_single(out, "decree_voters", "gauge",
+                   "Current number of members that count in quorums.",
+                   membership_size(roster_set(roster, ROSTER_VOTER)));
+    metrics_single(out, "decree_members_changing", "gauge",
+                   "1 while a change of members is not complete, otherwise 0.",
+                   !roster_is_at_rest(roster));
+    metrics_single(
+        out, "decree_members_emptied", "gauge",
+        "Current number of members that have lost their data folder and must be replaced.",
+        emptied);
+}
+
+/* ---- the member's limit of memory, and how much of its part the state takes ---- */
+
+static void metrics_memory_put(const struct member_memory *memory, struct byte_buffer *out)
+{
+    char label[METRICS_LABELS_BYTES];
+
+    if (memory == NULL)
+        return;
+    (void)snprintf(label, sizeof(label), "source=\"%s\"", memory->limit.source);
+    metrics_family(out, "decree_memory_limit_bytes", "gauge",
+                   "The memory that this member may use. The label source says what sets it.");
+    metrics_number(out, "decree_memory_limit_bytes", label, memory->limit.bytes);
+    metrics_single(out, "decree_memory_state_bytes", "gauge",
+                   "Size of the index, leases, users, registers and the ordered log.",
+                   memory->state_bytes);
+    metrics_single(out, "decree_memory_state_limit_bytes", "gauge",
+                   "The part of the memory limit for the state. Above it, writes are refused.",
+                   memory->budget.state);
+    metrics_single(out, "decree_memory_full", "gauge",
+                   "1 while this member refuses writes for lack of memory.", memory->is_full);
+    metrics_single(out, "decree_memory_spilled_bytes", "gauge",
+                   "Parts of the index and of waiting answers that are in files.",
+                   spill_heap_file_bytes(memory->stores) + spill_heap_file_bytes(memory->spools));
+}
+
+/* ---- certificates and handshakes, for the sides "client" and "peer" ---- */
+
+/* X(name, type, field of tls_status, whether 0 is a value, help) */
+/* clang-format off */
+#define TLS_METRICS(X) \
+    X(certificate_expiry_timestamp_seconds, gauge, certificate_expiry, false, \
+      "Time at which this member's certificate expires, in seconds since 1970.") \
+    X(ca_expiry_timestamp_seconds, gauge, ca_expiry, false, \
+      "Time at which the first trusted CA expires, in seconds since 1970.") \
+    X(crl_expiry_timestamp_seconds, gauge, crl_expiry, false, \
+      "Time at which the next CRL is due, in seconds since 1970.") \
+    X(reloads_total, counter, reloads, true, "Total number of new sets of files that were taken.") \
+    X(reloads_refused_total, counter, reloads_refused, true, "Total number of new sets of files that were unusable.") \
+    X(handshakes_total, counter, handshakes, true, "Total number of incoming handshakes that succeeded.") \
+    X(handshakes_resumed_total, counter, resumed, true, "Total number of incoming handshakes that resumed a session.") \
+    X(handshakes_refused_total, counter, handshakes_refused, true, "Total number of incoming handshakes that failed.") \
+    X(handshakes_open, gauge, handshakes_open, true, "Current number of incoming handshakes.") \
+    X(plaintext_connections, gauge, plain_connections, true, \
+      "Current number of incoming connections without TLS on ports that also have TLS.")
+/* clang-format on */
+
+struct tls_family {
+    const char *name, *type, *help;
+    bool has_zero;
+    uint64_t numbers[2];
+};
+
+static void put_tls_family(const struct tls_family *family, const struct tls_context *const *sides,
+                           struct byte_buffer *out)
+{
+    static const char *const labels[] = {"side=\"client\"", "side=\"peer\""};
+    bool has_head = false;
+
+    for (size_t i = 0; i < 2; i++) {
+        if (sides[i] == NULL || (family->numbers[i] == 0 && !family->has_zero))
+            continue;
+        if (!has_head)
+            metrics_family(out, family->name, family->type, family->help);
+        has_head = true;
+        metrics_number(out, family->name, labels[i], family->numbers[i]);
+    }
+}
+
+static struct tls_status side_status(const struct tls_context *context)
+{
+    struct tls_status status = {0};
+
+    if (context != NULL)
+        tls_context_status(context, &status);
+    return status;
+}
+
+/* A side without TLS is NULL, and has no numbers. */
+static void metrics_tls_put(const struct tls_context *clients, const struct tls_context *peers,
+                            struct byte_buffer *out)
+{
+    const struct tls_context *const sides[] = {clients, peers};
+    const struct tls_status client = side_status(clients), peer = side_status(peers);
+#define TLS_FAMILY(name, type, field, has_zero, help) \
+    {"decree_tls_" #name, #type, help, has_zero, {(uint64_t)client.field, (uint64_t)peer.field}},
+    const struct tls_family families[] = {TLS_METRICS(TLS_FAMILY)};
+#undef TLS_FAMILY
+
+    for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
+        put_tls_family(&families[i], sides, out);
+}
+
+/* ---- the page ---- */
 
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define SLOW_READ_MS 1000u
@@ -177,8 +361,7 @@ static void put_numbers(struct web *web, struct byte_buffer *out)
 
     take_sample(web, sample);
 #define METRICS_PUT(name, type, number, help) \
-    metrics_family(out, #name, #type, help);  \
-    metrics_number(out, #name, NULL, (uint64_t)(number));
+    metrics_single(out, #name, #type, help, (uint64_t)(number));
     METRICS_TABLE(METRICS_PUT)
 #undef METRICS_PUT
 }

@@ -94,9 +94,8 @@
 
 static void put_plain(const struct host_metrics *node, struct byte_buffer *out)
 {
-#define NODE_PUT(name, type, number, help)   \
-    metrics_family(out, #name, #type, help); \
-    metrics_number(out, #name, NULL, (uint64_t)(number));
+#define NODE_PUT(name, type, number, help) \
+    metrics_single(out, #name, #type, help, (uint64_t)(number));
     NODE_TABLE(NODE_PUT)
 #undef NODE_PUT
 }
@@ -135,16 +134,16 @@ static void put_disk(const struct journal_metrics *journal, struct byte_buffer *
     metrics_family(out, "decree_journal_batch_records", "histogram",
                    "Number of records that each sync of the journal made durable.");
     metrics_histogram(out, "decree_journal_batch_records", NULL, &journal->batch_records, 1);
-    metrics_family(out, "decree_journal_direct_batches_total", "counter",
-                   "Number of batches that became durable without the journal's thread.");
-    metrics_number(out, "decree_journal_direct_batches_total", NULL, journal->direct_batches);
-    metrics_family(out, "decree_journal_bytes", "gauge", "Current size of the journal.");
-    metrics_number(out, "decree_journal_bytes", NULL, journal->journal_bytes);
-    metrics_family(out, "decree_journal_replay_bytes", "gauge",
-                   "Current size of the part of the journal that a restart would read.");
-    metrics_number(out, "decree_journal_replay_bytes", NULL, journal->replay_bytes);
-    metrics_family(out, "decree_checkpoint_bytes", "gauge", "Size of the latest checkpoint.");
-    metrics_number(out, "decree_checkpoint_bytes", NULL, journal->checkpoint_bytes);
+    metrics_single(out, "decree_journal_direct_batches_total", "counter",
+                   "Number of batches that became durable without the journal's thread.",
+                   journal->direct_batches);
+    metrics_single(out, "decree_journal_bytes", "gauge", "Current size of the journal.",
+                   journal->journal_bytes);
+    metrics_single(out, "decree_journal_replay_bytes", "gauge",
+                   "Current size of the part of the journal that a restart would read.",
+                   journal->replay_bytes);
+    metrics_single(out, "decree_checkpoint_bytes", "gauge", "Size of the latest checkpoint.",
+                   journal->checkpoint_bytes);
 }
 
 /* ---- peers ---- */

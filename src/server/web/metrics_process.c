@@ -100,29 +100,24 @@ static uint64_t limit_of(int resource)
     return getrlimit((__rlimit_resource_t)resource, &limit) == 0 ? (uint64_t)limit.rlim_cur : 0;
 }
 
-static void put_number(struct byte_buffer *out, const char *name, const char *help, uint64_t number)
-{
-    metrics_family(out, name, "gauge", help);
-    metrics_number(out, name, NULL, number);
-}
-
 void metrics_process_put(struct byte_buffer *out)
 {
     double ticks = (double)sysconf(_SC_CLK_TCK);
     struct process process;
 
-    put_number(out, "process_open_fds", "Number of open file descriptors.", open_descriptors());
-    put_number(out, "process_max_fds", "Largest number of open file descriptors.",
-               limit_of(RLIMIT_NOFILE));
+    metrics_single(out, "process_open_fds", "gauge", "Number of open file descriptors.",
+                   open_descriptors());
+    metrics_single(out, "process_max_fds", "gauge", "Largest number of open file descriptors.",
+                   limit_of(RLIMIT_NOFILE));
     if (!read_process(&process))
         return;
     metrics_family(out, "process_cpu_seconds_total", "counter",
                    "Total CPU time in seconds, user and system.");
     metrics_real(out, "process_cpu_seconds_total", NULL, (double)process.cpu_ticks / ticks);
-    put_number(out, "process_virtual_memory_bytes", "Virtual memory size in bytes.",
-               process.virtual_bytes);
-    put_number(out, "process_resident_memory_bytes", "Resident memory size in bytes.",
-               process.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE));
+    metrics_single(out, "process_virtual_memory_bytes", "gauge", "Virtual memory size in bytes.",
+                   process.virtual_bytes);
+    metrics_single(out, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.",
+                   process.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE));
     metrics_family(out, "process_start_time_seconds", "gauge",
                    "Start time of the process, in seconds since the Unix epoch.");
     metrics_real(out, "process_start_time_seconds", NULL,

@@ -73,12 +73,11 @@ void metrics_space_put(struct metrics_space *space, struct byte_buffer *out)
     uv_mutex_unlock(&space->mutex);
     if (disk.f_blocks == 0)
         return;
-    metrics_family(out, "decree_disk_size_bytes", "gauge",
-                   "Size of the file system that holds the data directory.");
-    metrics_number(out, "decree_disk_size_bytes", NULL, (uint64_t)disk.f_blocks * disk.f_frsize);
-    metrics_family(out, "decree_disk_available_bytes", "gauge",
-                   "Free space on that file system, without the part reserved for root.");
-    metrics_number(out, "decree_disk_available_bytes", NULL,
+    metrics_single(out, "decree_disk_size_bytes", "gauge",
+                   "Size of the file system that holds the data directory.",
+                   (uint64_t)disk.f_blocks * disk.f_frsize);
+    metrics_single(out, "decree_disk_available_bytes", "gauge",
+                   "Free space on that file system, without the part reserved for root.",
                    (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 

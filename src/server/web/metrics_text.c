@@ -45,6 +45,13 @@ void metrics_number(struct byte_buffer *out, const char *name, const char *label
     put(out, " %" PRIu64 "\n", number);
 }
 
+void metrics_single(struct byte_buffer *out, const char *name, const char *type, const char *help,
+                    uint64_t number)
+{
+    metrics_family(out, name, type, help);
+    metrics_number(out, name, NULL, number);
+}
+
 void metrics_real(struct byte_buffer *out, const char *name, const char *labels, double number)
 {
     put_name(out, name, "", labels);

@@ -19,6 +19,10 @@ void metrics_family(struct byte_buffer *out, const char *name, const char *type,
 void metrics_number(struct byte_buffer *out, const char *name, const char *labels, uint64_t number);
 void metrics_real(struct byte_buffer *out, const char *name, const char *labels, double number);
 
+/* A whole family that has one number, without labels. */
+void metrics_single(struct byte_buffer *out, const char *name, const char *type, const char *help,
+                    uint64_t number);
+
 /* Buckets, sum and count. unit: how many of the histogram's make one of the reader's. */
 void metrics_histogram(struct byte_buffer *out, const char *name, const char *labels,
                        const struct histogram *histogram, double unit);

@@ -6,8 +6,6 @@
  *     call_answers.c      calls under way, and their answers
  *     call_transport.c    opening; checks and delivers the messages that come in
  *     call_server.c       the way in: one port for both
- *     http_inbound.c      JSON that comes in
- *     grpc_inbound.c      protobuf that comes in
  */
 #ifndef DECREE_NET_CALL_PARTS_H
 #define DECREE_NET_CALL_PARTS_H
@@ -78,12 +76,6 @@ void call_note_refused(struct call_transport *transport, const char *reason);
 /* Opens both servers on the port. On failure, peer_links_abandon() closes them. Errors: IO, NOMEM. */
 int call_server_open(struct call_transport *transport, char *error_text);
 void call_server_close(struct peer_links *links);
-
-/* ---- http_inbound.c, grpc_inbound.c ---- */
-
-extern const struct http_route http_inbound_routes[];
-extern const ProtobufCServiceDescriptor *const grpc_inbound_services[];
-extern const struct grpc_route grpc_inbound_routes[];
 
 /* ---- call_answers.c ---- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_transport.c -- the way out as protobuf, over gRPC; the way in is grpc_inbound.c. */
+/* grpc_transport.c -- the way out as protobuf, over gRPC; the way in is call_server.c. */
 #include "grpc_transport.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http_transport.c -- the way out as JSON, over HTTP/1.1; the way in is http_inbound.c. */
+/* http_transport.c -- the way out as JSON, over HTTP/1.1; the way in is call_server.c. */
 #include "http_transport.h"
 
 #include <stdio.h>
