@@ -3,7 +3,7 @@
 tls_channel_sources = files('channel.c', 'channel_group.c', 'channel_handshake.c', 'channel_peer.c', 'channel_read.c',
   'channel_wire.c', 'channel_write.c')
 
-tls_context_sources = files('tls_auto.c', 'tls_certificate.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
+tls_context_sources = files('tls_auto.c', 'tls_certificate.c', 'tls_chain.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
   'tls_file.c', 'tls_fitness.c', 'tls_folder.c', 'tls_issue.c', 'tls_items.c', 'tls_rules.c', 'tls_save.c', 'tls_session.c', 'tls_set.c',
   'tls_tickets.c', 'tls_verify.c', 'tls_watch.c')
 

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include <openssl/err.h>
@@ -14,12 +15,13 @@
 
 static bool name_common_part(const X509_NAME *name, char ret_name[static TLS_NAME_BYTES])
 {
-    int index = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
     unsigned char *text = NULL;
-    int size;
+    int index = -1, size;
 
     ret_name[0] = '\0';
-    if (index < 0 || X509_NAME_get_index_by_NID(name, NID_commonName, index) >= 0)
+    for (int next; (next = X509_NAME_get_index_by_NID(name, NID_commonName, index)) >= 0;)
+        index = next;
+    if (index < 0)
         return false;
     ERR_set_mark();
     size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, index)));
@@ -90,19 +92,65 @@ size_t tls_host_address(const char *host, uint8_t ret_address[static 16])
     return inet_pton(AF_INET6, bare, ret_address) == 1 ? 16 : 0;
 }
 
+static bool bytes_are_name(const unsigned char *bytes, size_t size, const char *host)
+{
+    size_t host_size = strlen(host);
+
+    return (size == host_size || (size + 1 == host_size && host[size] == '.')) &&
+           strncasecmp((const char *)bytes, host, size) == 0;
+}
+
+/* A star stands for the whole first label, whatever follows it. */
+static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
+{
+    const unsigned char *bytes = ASN1_STRING_get0_data(pattern);
+    size_t size = (size_t)ASN1_STRING_length(pattern);
+    size_t label = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
+
+    if (size == 0 || memchr(bytes, 0, size) != NULL)
+        return false;
+    return bytes_are_name(bytes, size, host) ||
+           (bytes[0] == '*' && (size == 1 || bytes[1] == '.') && label > 0 &&
+            bytes_are_name(bytes + 1, size - 1, host + label));
+}
+
+/* An IPv4 address equals its form in IPv6. */
+static bool is_for_address(X509 *certificate, const uint8_t *address, size_t size)
+{
+    uint8_t mapped[16] = {[10] = 0xff, [11] = 0xff};
+
+    if (size == 16 && memcmp(address, mapped, 12) != 0)
+        return X509_check_ip(certificate, address, size, 0) == 1;
+    memcpy(mapped + 12, address + size - 4, 4);
+    return X509_check_ip(certificate, mapped + 12, 4, 0) == 1 ||
+           X509_check_ip(certificate, mapped, 16, 0) == 1;
+}
+
 bool tls_certificate_is_for(X509 *certificate, const char *host)
 {
-    const unsigned flags = X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
-                           X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
     uint8_t address[16];
     size_t size = tls_host_address(host, address);
+    GENERAL_NAMES *names;
+    bool found = false;
 
     if (size > 0)
-        return X509_check_ip(certificate, address, size, 0) == 1;
-    size = strlen(host);
-    if (size == 0 || host[0] == '.') /* OpenSSL takes a leading dot for "any subdomain" */
+        return is_for_address(certificate, address, size);
+    if (host[0] == '\0' || host[0] == '.')
         return false;
-    return X509_check_host(certificate, host, size - (host[size - 1] == '.'), flags, NULL) == 1;
+    names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    for (int i = 0; !found && i < sk_GENERAL_NAME_num(names); i++) {
+        int type;
+        const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+
+        found = type == GEN_DNS && pattern_matches(value, host);
+    }
+    GENERAL_NAMES_free(names);
+    return found;
+}
+
+bool tls_certificate_has_usage(X509 *certificate, uint32_t usage)
+{
+    return (X509_get_extended_key_usage(certificate) & (usage | XKU_ANYEKU)) != 0;
 }
 
 bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer)

@@ -16,8 +16,8 @@ struct tls_words {
     char text[132];
 };
 
-/* Writes an empty name and returns false unless the subject has exactly one common name, which fits and
- * has no zero byte. The name is untrusted text. */
+/* Writes an empty name and returns false unless the subject has a common name, which fits and has no zero
+ * byte. Of several the last counts, as in etcd. The name is untrusted text. */
 bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES]);
 
 /* Writes the names and addresses of the SAN, with commas. Returns false if they were cut. */
@@ -25,6 +25,9 @@ bool tls_certificate_hosts(const X509 *certificate, char *ret_hosts, size_t size
 
 /* Matches a name or an address against the SAN; the common name does not count. */
 bool tls_certificate_is_for(X509 *certificate, const char *host);
+
+/* usage is XKU_SSL_SERVER or XKU_SSL_CLIENT. A certificate without an extended key usage has all. */
+bool tls_certificate_has_usage(X509 *certificate, uint32_t usage);
 
 bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer);
 

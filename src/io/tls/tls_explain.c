@@ -45,7 +45,7 @@ static void explain_unknown_ca(struct explanation *why, X509 *certificate)
                        : why->is_accepting ? "--trusted-ca-file"
                                            : "--cacert";
 
-    if (X509_self_signed(certificate, 0) == 1)
+    if (tls_certificate_is_signed_by(certificate, certificate))
         explain_add(why, "is self-signed, so it has an unknown CA: ");
     else
         explain_add(why, "is signed by the unknown CA '%s': ", tls_words_issuer(certificate).text);
@@ -54,7 +54,7 @@ static void explain_unknown_ca(struct explanation *why, X509 *certificate)
                     flag);
     else if (explain_knows_issuer_name(why, certificate))
         explain_add(why, "the CA of that name in %s has another key", why->settings->ca_file);
-    else if (X509_self_signed(certificate, 0) == 1)
+    else if (tls_certificate_is_signed_by(certificate, certificate))
         explain_add(why, "%s must hold the certificate itself", why->settings->ca_file);
     else
         explain_add(why, "it must come from a CA in %s, together with its intermediate CAs",
@@ -87,7 +87,7 @@ static void explain_name(struct explanation *why, const X509 *certificate)
 
 static void explain_usage(struct explanation *why, bool is_client)
 {
-    explain_add(why, "has the wrong key usage: it needs %s and digitalSignature%s",
+    explain_add(why, "has the wrong key usage: it needs %s%s",
                 is_client ? "clientAuth" : "serverAuth",
                 why->is_member ? ", since members are both servers and clients" : "");
 }
@@ -115,6 +115,16 @@ static void explain_certificate(struct explanation *why, X509 *certificate)
         break;
     case X509_V_ERR_INVALID_PURPOSE:
         explain_usage(why, why->is_accepting);
+        break;
+    case X509_V_ERR_INVALID_CA:
+        explain_add(
+            why,
+            "has signed another one, but is no CA: it needs CA:TRUE, and keyCertSign in its key usage");
+        break;
+    case X509_V_ERR_EE_KEY_TOO_SMALL:
+    case X509_V_ERR_CA_KEY_TOO_SMALL:
+        explain_add(why, "has too weak a key, of %d bits: use P-256, or RSA with 2048 bits or more",
+                    EVP_PKEY_get_bits(X509_get0_pubkey(certificate)));
         break;
     default:
         explain_add(why, "is refused: %s", X509_verify_cert_error_string(why->state->refusal));
@@ -148,9 +158,7 @@ static void explain_own_certificate(struct explanation *why, X509 *own, int aler
         explain_add(why, "expired at %s", tls_words_time(tls_certificate_end(own)).text);
     else if (alert == SSL_AD_CERTIFICATE_EXPIRED)
         explain_add(why, "has an expired CA, or the clocks differ");
-    else if (X509_check_purpose(
-                 own, why->is_accepting ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT, 0) !=
-             1)
+    else if (!tls_certificate_has_usage(own, why->is_accepting ? XKU_SSL_SERVER : XKU_SSL_CLIENT))
         explain_usage(why, !why->is_accepting);
     else if (!why->is_accepting)
         explain_add(why, "must trust the CA '%s' and allow this name; its log has the cause",

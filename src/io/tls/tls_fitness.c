@@ -43,13 +43,12 @@ static const char *fitness_usage_name(uint32_t usage)
     return (usage & XKU_SSL_CLIENT) != 0 ? "clientAuth" : "no use for TLS";
 }
 
-/* A certificate without the extension has all usages. */
 static void fitness_check_usage(const struct tls_set *set, const SSL_CTX *side, uint32_t needed)
 {
     uint32_t usage = X509_get_extended_key_usage(SSL_CTX_get0_certificate(side));
     char reason[SENTENCE_BYTES];
 
-    if ((usage & needed) != 0)
+    if (tls_certificate_has_usage(SSL_CTX_get0_certificate(side), needed))
         return;
     (void)snprintf(reason, sizeof(reason), "the extended key usage has %s, but needs %s",
                    fitness_usage_name(usage), fitness_usage_name(needed));

@@ -138,6 +138,23 @@ static void test_the_servers_names(void **state)
     assert_refused(trial, "no subject alternative name", "with a SAN for n1");
 }
 
+static void test_names_match_as_in_go(void **state)
+{
+    static const char *const good[] = {"n1.etcd", "my_pod.etcd", "N1.ETCD.", "::ffff:10.0.0.1",
+                                       "10.0.0.2"};
+    static const char *const bad[] = {"etcd",     "a.n1.etcd", "n1.etcd.test",
+                                      "n1.xetcd", "db1.test",  "::10.0.0.1"};
+    struct trial *trial = *state;
+    X509 *certificate = ISSUE(trial, trial->ca, "n1", .hosts = "*.etcd,10.0.0.1,::ffff:10.0.0.2",
+                              .is_server = true)
+                            ->pair.certificate;
+
+    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+        assert_true(tls_certificate_is_for(certificate, good[i]));
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        assert_false(tls_certificate_is_for(certificate, bad[i]));
+}
+
 static void test_key_usage_and_a_separate_client_pair(void **state)
 {
     struct trial *trial = *state;
@@ -177,13 +194,13 @@ static void test_allowed_names(void **state)
                    "(remote error: tls: bad certificate)");
 }
 
-static void test_a_zero_byte_or_two_common_names_name_nobody(void **state)
+static void test_the_last_common_name_counts_unless_it_has_a_zero_byte(void **state)
 {
     struct trial *trial = *state;
 
     for (int is_twice = 0; is_twice < 2; is_twice++) {
         const struct tls_identity *leaf = ISSUE(
-            trial, trial->ca, "alice", .common_name = is_twice ? "root" : NULL, .is_client = true);
+            trial, trial->ca, "alice", .common_name = is_twice ? "users" : NULL, .is_client = true);
 
         assert_true(X509_NAME_add_entry_by_NID(
             X509_get_subject_name(leaf->pair.certificate), NID_commonName, MBSTRING_UTF8,
@@ -191,8 +208,8 @@ static void test_a_zero_byte_or_two_common_names_name_nobody(void **state)
         sign_as_alice(trial, leaf, trial->ca);
         trial->server_settings.allowed_common_names = NULL;
         assert_true(trial_open_and_connect(trial));
-        assert_named(trial->accepted.session, "");
-        trial->server_settings.allowed_common_names = "root";
+        assert_named(trial->accepted.session, is_twice ? "root" : "");
+        trial->server_settings.allowed_common_names = is_twice ? "users" : "root";
         assert_false(trial_open_and_connect(trial));
     }
 }
@@ -359,9 +376,10 @@ int main(void)
         TRIAL_TEST(test_a_missing_certificate),
         TRIAL_TEST(test_unknown_cas),
         TRIAL_TEST(test_the_servers_names),
+        TRIAL_TEST(test_names_match_as_in_go),
         TRIAL_TEST(test_key_usage_and_a_separate_client_pair),
         TRIAL_TEST(test_allowed_names),
-        TRIAL_TEST(test_a_zero_byte_or_two_common_names_name_nobody),
+        TRIAL_TEST(test_the_last_common_name_counts_unless_it_has_a_zero_byte),
         TRIAL_TEST(test_chains_and_anchors_that_are_no_roots),
         TRIAL_TEST(test_two_cas_of_one_name),
         TRIAL_TEST(test_revocation_in_both_directions),
