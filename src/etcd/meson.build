@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store', 'watch')
+etcd_rooms = include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store', 'watch')
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
+  'files/bolt.c', 'files/crc32c.c', 'files/etcd_database.c',
   'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_service.c',
   'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c', 'lease/lessor_requests.c',

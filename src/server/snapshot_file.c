@@ -18,10 +18,6 @@
 #define TOKEN_SUM_BYTES 16u /* of the sum, in the token */
 #define PATH_BYTES 4096u
 
-/* A file of bbolt has this, little-endian, in its first page. */
-#define BBOLT_MAGIC 0xED0CDAEDu
-#define BBOLT_MAGIC_AT 16u
-
 struct snapshot_file {
     const char *path;
     FILE *file;
@@ -30,7 +26,6 @@ struct snapshot_file {
     uint8_t *portion;
     struct snapshot_reader *reader; /* one of the two */
     struct snapshot_loader *loader;
-    bool is_of_etcd;
     char *sentence;
 };
 
@@ -48,18 +43,6 @@ static const char *reason_of(const struct snapshot_file *file, uint64_t *ret_off
                                 : snapshot_reader_reason(file->reader, ret_offset);
 }
 
-static int fail_foreign(const struct snapshot_file *file)
-{
-    if (file->is_of_etcd)
-        return sentence_fail(
-            file->sentence, DECREE_INVALID,
-            "'%.500s' is a snapshot or database of etcd (a bbolt file); decree restores only its own snapshots. "
-            "Start etcd with it, and copy the keys with `decree make-mirror`",
-            file->path);
-    return sentence_fail(file->sentence, DECREE_INVALID, "'%.500s' is not a snapshot of decree",
-                         file->path);
-}
-
 static int fail_snapshot(const struct snapshot_file *file, enum snapshot_error error)
 {
     uint64_t offset;
@@ -67,7 +50,8 @@ static int fail_snapshot(const struct snapshot_file *file, enum snapshot_error e
 
     switch (error) {
     case SNAPSHOT_FOREIGN:
-        return fail_foreign(file);
+        return sentence_fail(file->sentence, DECREE_INVALID, "'%.500s' is not a snapshot of decree",
+                             file->path);
     case SNAPSHOT_VERSION:
         return sentence_fail(file->sentence, DECREE_VERSION, "'%.500s': %s", file->path, reason);
     case SNAPSHOT_DAMAGED:
@@ -125,15 +109,6 @@ static int read_bytes_of(struct snapshot_file *file, void *data, size_t size)
     return fread(data, 1, size, file->file) == size ? 0 : fail_errno(file, "read");
 }
 
-static void look_for_etcd(struct snapshot_file *file, size_t size)
-{
-    const uint8_t *at = file->portion + BBOLT_MAGIC_AT;
-
-    file->is_of_etcd = size >= BBOLT_MAGIC_AT + 4 &&
-                       ((uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 |
-                        (uint32_t)at[3] << 24) == BBOLT_MAGIC;
-}
-
 static int read_data(struct snapshot_file *file)
 {
     for (uint64_t at = 0; at < file->data_size;) {
@@ -143,8 +118,6 @@ static int read_data(struct snapshot_file *file)
 
         if (read_bytes_of(file, file->portion, size) != 0)
             return DECREE_IO;
-        if (at == 0)
-            look_for_etcd(file, size);
         sha256_add(file->sha256, file->portion, size);
         error = file->loader != NULL ? snapshot_loader_add(file->loader, file->portion, size)
                                      : snapshot_reader_add(file->reader, file->portion, size);

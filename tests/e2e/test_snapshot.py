@@ -200,25 +200,6 @@ def test_damage_is_named_with_its_place(single, tmp_path):
     assert not (tmp_path / "none").exists()
 
 
-def test_a_snapshot_of_etcd_is_called_that(tmp_path):
-    client, peer = free_ports(2)
-    etcd = subprocess.Popen(["etcd", "--data-dir", str(tmp_path / "etcd"), "--listen-client-urls", f"http://127.0.0.1:{client}",
-                             "--advertise-client-urls", f"http://127.0.0.1:{client}", "--listen-peer-urls",
-                             f"http://127.0.0.1:{peer}", "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
-                             "--initial-cluster", f"default=http://127.0.0.1:{peer}"], stdout=subprocess.DEVNULL,
-                            stderr=subprocess.DEVNULL)
-    try:
-        wait_until(lambda: subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"127.0.0.1:{client}"], check=False,
-                                          capture_output=True).returncode == 0, 60, "etcd answers")
-        told = json.loads(decree("snapshot", "save", tmp_path / "file", "--endpoints", f"127.0.0.1:{client}", "--json"))
-        assert told["totalSize"] == (tmp_path / "file").stat().st_size
-    finally:
-        etcd.kill()
-        etcd.wait()
-    text = decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", status=64)
-    assert "of etcd (a bbolt file); decree restores only its own snapshots" in text
-
-
 def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
     node = single.nodes[0]
     for i in range(10):

@@ -31,6 +31,10 @@ static const char help[] =
     "the same file: members with different snapshots refuse to connect. A snapshot\n"
     "does not contain the ordered log and the registers.\n"
     "\n"
+    "FILE may also be a snapshot of etcd 3.4 to 3.7, or the file member/snap/db of an\n"
+    "etcd that has stopped cleanly. Keys, history, revisions, leases, users and alarms\n"
+    "are taken over.\n"
+    "\n"
     "      --data=DIR             The new directory; it must be missing or empty\n"
     "                             (default ./decree.data; under the name etcdctl,\n"
     "                             ./NAME.etcd)\n"
@@ -51,8 +55,10 @@ static const char help[] =
     "      --mark-compacted       With --bump-revision: mark all earlier revisions as\n"
     "                             compacted, so that such clients start again\n"
     "\n"
+    " For a snapshot of etcd:\n"
+    "      --skip-hash-check      Restore it although its SHA-256 is wrong\n"
+    "\n"
     " Accepted without effect, like the options for servers and TLS:\n"
-    "      --skip-hash-check      Every snapshot has checksums, and they are checked\n"
     "      --wal-dir=DIR, --initial-memory-map-size=N\n"
     "\n"
     " Output:\n"
@@ -63,8 +69,8 @@ static const char help[] =
     "  decree snapshot restore backup --name n1 --cluster $C --data ./n1\n"
     "  decree serve --name n1 --cluster $C --data ./n1 --listen 127.0.0.1:2379\n"
     "\n"
-    "Exit status: 0 success; 64 wrong command line, or FILE is not a snapshot of\n"
-    "decree; 74 the disk failed, or the directory is not empty; 78 FILE is damaged.\n";
+    "Exit status: 0 success; 64 wrong command line, or FILE is not a snapshot;\n"
+    "74 the disk failed, or the directory is not empty; 78 FILE is damaged.\n";
 
 static error_t restore_parse_option(int key, char *argument, struct argp_state *state)
 {
@@ -82,7 +88,7 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         arguments->marks_compacted = command_line_bool(argument, "--mark-compacted", state);
         return 0;
     case KEY_SKIP_HASH_CHECK:
-        (void)command_line_bool(argument, "--skip-hash-check", state);
+        arguments->skips_sum = command_line_bool(argument, "--skip-hash-check", state);
         return 0;
     case KEY_MAP_SIZE:
         (void)command_line_number(argument, "--initial-memory-map-size", 0, UINT64_MAX, state);

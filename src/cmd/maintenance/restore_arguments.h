@@ -11,7 +11,7 @@ struct restore_arguments {
     struct serve_flags serve; /* has the file too */
     struct client_settings client;
     int64_t bump;
-    bool marks_compacted;
+    bool marks_compacted, skips_sum;
 };
 
 /* Ends the process after --help, and when the line makes no sense. */

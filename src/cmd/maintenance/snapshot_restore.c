@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_restore.c -- decree snapshot restore: a data directory whose member begins as a snapshot.
  *
- *     DIR/base.snapshot   the file as it is, or, with a bump, written anew
+ *     DIR/base.snapshot   the file as it is, or written anew: with a bump, or from a file of etcd
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
@@ -19,11 +19,13 @@
 #include "commands.h"
 #include "data_folder.h"
 #include "disk_journal.h"
+#include "etcd_snapshot.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
 #include "fs_util.h"
 #include "host_store.h"
 #include "output_finish.h"
+#include "progress.h"
 #include "restore_arguments.h"
 #include "serve_settings.h"
 #include "sha256.h"
@@ -36,11 +38,13 @@
 struct restoring {
     const char *file;
     int64_t bump;
+    bool is_of_etcd, skips_sum;
     bool names_cluster; /* otherwise the first start does */
     struct serve_settings settings;
     struct fs *fs;
     int out;
     uint64_t written;
+    struct progress progress;
     struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
     char sentence[SENTENCE_BYTES];
@@ -64,6 +68,7 @@ static int append(struct restoring *restoring, const uint8_t *data, size_t size)
     int error = fs_write_all(restoring->fs, restoring->out, data, size, restoring->written);
 
     restoring->written += size;
+    progress_add(&restoring->progress, size);
     return error == 0 ? 0 : fail_disk(restoring, "write " SNAPSHOT_BASE_NAME, error);
 }
 
@@ -80,6 +85,8 @@ static int write_store(struct restoring *restoring, const struct kv *kv, uint8_t
     int error = writer == NULL ? DECREE_NOMEM : 0;
 
     while (error == 0 && snapshot_writer_measure(writer)) {}
+    if (error == 0)
+        restoring->progress = progress_begin("writing the store", snapshot_writer_left(writer));
     while (error == 0 && snapshot_writer_left(writer) > 0) {
         size_t size;
 
@@ -102,6 +109,7 @@ static int copy_file(struct restoring *restoring, const struct snapshot_summary 
     if (error != 0)
         return sentence_fail(restoring->sentence, DECREE_IO, "cannot open '%.500s': %s",
                              restoring->file, strerror(-error));
+    restoring->progress = progress_begin("writing the store", data_size);
     while (error == 0 && at < data_size) {
         size_t size = data_size - at < PORTION_BYTES ? (size_t)(data_size - at) : PORTION_BYTES;
 
@@ -138,8 +146,8 @@ static int write_base(struct restoring *restoring, const struct kv *kv,
         error = fail_disk(restoring, "make " SNAPSHOT_BASE_NAME, error);
         goto out;
     }
-    error = restoring->bump > 0 ? write_store(restoring, kv, portion)
-                                : copy_file(restoring, summary, portion);
+    error = restoring->bump > 0 || restoring->is_of_etcd ? write_store(restoring, kv, portion)
+                                                         : copy_file(restoring, summary, portion);
     if (error == 0 && (error = restoring->fs->ops->sync(restoring->fs, restoring->out)) != 0)
         error = fail_disk(restoring, "sync " SNAPSHOT_BASE_NAME, error);
     restoring->fs->ops->close(restoring->fs, restoring->out);
@@ -254,18 +262,59 @@ static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
         *slash = '\0';
 }
 
+static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv)
+{
+    size_t alarm_count;
+
+    if (!snapshot->has_sum)
+        fprintf(
+            stderr,
+            "warning: this is a bare database of etcd. It has no checksum, and unless etcd has stopped cleanly, it lacks the last writes\n");
+    if (snapshot->database.missing_leases > 0)
+        fprintf(stderr,
+                "warning: keys name %" PRIu64
+                " leases that the file lacks. As in etcd, these keys do not expire\n",
+                snapshot->database.missing_leases);
+    (void)kv_alarms(kv, &alarm_count);
+    if (alarm_count > 0)
+        fprintf(
+            stderr,
+            "warning: etcd had raised an alarm, so the cluster refuses puts until `decree alarm disarm`\n");
+}
+
+static int load_etcd(struct restoring *restoring, const struct kv_options *options,
+                     struct kv **ret_kv)
+{
+    struct etcd_snapshot snapshot = {.path = restoring->file, .skips_sum = restoring->skips_sum};
+    struct kv *kv = kv_new(options);
+    int error = kv != NULL ? etcd_snapshot_read(&snapshot, kv, restoring->sentence)
+                           : sentence_explain(restoring->sentence, DECREE_NOMEM);
+
+    if (error != 0) {
+        kv_free(kv);
+        return error;
+    }
+    warn_of(&snapshot, kv);
+    restoring->is_of_etcd = true;
+    restoring->sentence[0] = '\0';
+    *ret_kv = kv;
+    return 0;
+}
+
 static int restore_with(struct restoring *restoring, struct host_store *store,
                         int64_t *ret_revision)
 {
     struct kv_slab_file_port files;
     struct kv_options options;
-    struct snapshot_summary summary;
+    struct snapshot_summary summary = {0};
     struct kv *kv;
     int error;
 
     host_store_options(store, &files, &options);
     options.out_of_memory = out_of_memory;
     error = snapshot_file_load(restoring->file, &options, &kv, &summary, restoring->sentence);
+    if (error == DECREE_INVALID)
+        error = load_etcd(restoring, &options, &kv);
     if (error != 0)
         return error;
     if (kv_revision(kv) > REVISION_MAX - restoring->bump)
@@ -308,6 +357,7 @@ static int restore_read_settings(struct restoring *restoring,
 
     restoring->file = serve->snapshot;
     restoring->bump = arguments->bump;
+    restoring->skips_sum = arguments->skips_sum;
     restoring->fs = fs_system();
     restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
                                setting_has_own(serve, SETTING(token));

@@ -8,6 +8,7 @@
 #include "client_options.h"
 #include "command_line.h"
 #include "commands.h"
+#include "etcd_snapshot.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
 #include "message_json.h"
@@ -29,7 +30,9 @@ static const char doc[] =
     "all their revisions, and the size. --native adds the oldest readable revision (-1: nothing was compacted) and "
     "the number of leases.\n"
     "\n"
-    "Exit status: 0 the snapshot is intact; 64 FILE is not a snapshot of decree, or wrong command line; 74 FILE "
+    "For a snapshot or a bare database of etcd, it prints the hash and the numbers that etcd's own command prints.\n"
+    "\n"
+    "Exit status: 0 the snapshot is intact; 64 FILE is not a snapshot, or wrong command line; 74 FILE "
     "cannot be read; 78 FILE is damaged, or has a later version.";
 
 struct status_arguments {
@@ -58,61 +61,106 @@ static error_t snapshot_status_parse_option(int key, char *argument, struct argp
     }
 }
 
-static uint32_t short_hash(const struct snapshot_summary *summary)
+struct status_row {
+    uint32_t hash;
+    int64_t revision, compacted;
+    uint64_t keys, bytes, leases, alarms;
+    char sha256[2 * SHA256_BYTES + 1];         /* of decree's snapshots only */
+    char version[ETCD_DATABASE_VERSION_BYTES]; /* of etcd's only, since 3.6 */
+};
+
+static int check_etcd(const char *path, struct status_row *ret_row, char *sentence)
 {
-    return (uint32_t)summary->sum[0] << 24 | (uint32_t)summary->sum[1] << 16 |
-           (uint32_t)summary->sum[2] << 8 | (uint32_t)summary->sum[3];
+    struct etcd_snapshot snapshot = {.path = path};
+    const struct etcd_database *database = &snapshot.database;
+    int error = etcd_snapshot_read(&snapshot, NULL, sentence);
+
+    if (error != 0)
+        return error;
+    *ret_row = (struct status_row){.hash = database->hash,
+                                   .revision = database->last_revision,
+                                   .compacted = database->compacted,
+                                   .keys = database->key_count,
+                                   .bytes = database->bytes,
+                                   .leases = database->lease_count,
+                                   .alarms = database->alarm_count};
+    memcpy(ret_row->version, database->version, sizeof(database->version));
+    return 0;
 }
 
-static void snapshot_status_print_json(const struct snapshot_summary *summary, bool native)
+static int check_file(const char *path, struct status_row *ret_row, char *sentence)
 {
-    char sum[2 * SHA256_BYTES + 1];
+    struct snapshot_summary summary;
+    const struct snapshot_header *header = &summary.header;
+    int error = snapshot_file_check(path, &summary, sentence);
 
-    short_text_hex(sum, summary->sum, SHA256_BYTES);
+    if (error != 0)
+        return error == DECREE_INVALID ? check_etcd(path, ret_row, sentence) : error;
+    *ret_row = (struct status_row){.revision = header->revision,
+                                   .compacted = header->compacted,
+                                   .keys = header->record_count,
+                                   .bytes = summary.file_bytes,
+                                   .leases = header->lease_count,
+                                   .alarms = header->alarm_count};
+    for (size_t i = 0; i < 4; i++)
+        ret_row->hash = ret_row->hash << 8 | summary.sum[i];
+    short_text_hex(ret_row->sha256, summary.sum, SHA256_BYTES);
+    return 0;
+}
+
+static void snapshot_status_print_json(const struct status_row *row, bool native)
+{
     printf("{\"hash\":%" PRIu32 ",\"revision\":%" PRId64 ",\"totalKey\":%" PRIu64
            ",\"totalSize\":%" PRIu64,
-           short_hash(summary), summary->header.revision, summary->header.record_count,
-           summary->file_bytes);
+           row->hash, row->revision, row->keys, row->bytes);
+    if (row->version[0] != '\0')
+        printf(",\"version\":\"%s\"", row->version);
     if (native)
-        printf(",\"compactRevision\":%" PRId64 ",\"leases\":%" PRIu64 ",\"alarms\":%" PRIu64
-               ",\"sha256\":\"%s\"",
-               summary->header.compacted, summary->header.lease_count, summary->header.alarm_count,
-               sum);
+        printf(",\"compactRevision\":%" PRId64 ",\"leases\":%" PRIu64 ",\"alarms\":%" PRIu64,
+               row->compacted, row->leases, row->alarms);
+    if (native && row->sha256[0] != '\0')
+        printf(",\"sha256\":\"%s\"", row->sha256);
     puts("}");
 }
 
-static void snapshot_status_print_fields(const struct snapshot_summary *summary, bool native)
+static void snapshot_status_print_fields(const struct status_row *row, bool native)
 {
     printf("\"Hash\" : %" PRIu32 "\n\"Revision\" : %" PRId64 "\n\"Keys\" : %" PRIu64
            "\n\"Size\" : %" PRIu64 "\n",
-           short_hash(summary), summary->header.revision, summary->header.record_count,
-           summary->file_bytes);
+           row->hash, row->revision, row->keys, row->bytes);
+    if (row->version[0] != '\0')
+        printf("\"Version\" : %s\n", row->version);
     if (native)
-        printf("\"Compacted\" : %" PRId64 "\n\"Leases\" : %" PRIu64 "\n", summary->header.compacted,
-               summary->header.lease_count);
+        printf("\"Compacted\" : %" PRId64 "\n\"Leases\" : %" PRIu64 "\n", row->compacted,
+               row->leases);
 }
 
-static int print_row(const struct snapshot_summary *summary, enum output_format format, bool native)
+static int print_row(const struct status_row *row, enum output_format format, bool native)
 {
-    static const char *const heads[] = {"HASH",       "REVISION",  "TOTAL KEYS",
-                                        "TOTAL SIZE", "COMPACTED", "LEASES"};
+    const char *heads[] = {"HASH",      "REVISION", "TOTAL KEYS", "TOTAL SIZE",
+                           "COMPACTED", "LEASES",   "VERSION"};
+    unsigned count = native ? 6 : 4;
     struct table table;
     char size[SHORT_TEXT_SIZE_BYTES];
 
-    short_text_size(size, sizeof(size), (double)summary->file_bytes);
-    table_init(&table, heads, native ? 6 : 4);
-    table_add(&table, "%" PRIx32, short_hash(summary));
-    table_add(&table, "%" PRId64, summary->header.revision);
-    table_add(&table, "%" PRIu64, summary->header.record_count);
+    if (row->version[0] != '\0')
+        heads[count++] = "VERSION";
+    short_text_size(size, sizeof(size), (double)row->bytes);
+    table_init(&table, heads, count);
+    table_add(&table, "%" PRIx32, row->hash);
+    table_add(&table, "%" PRId64, row->revision);
+    table_add(&table, "%" PRIu64, row->keys);
     table_add(&table, "%s", size);
     if (native) {
-        table_add(&table, "%" PRId64, summary->header.compacted);
-        table_add(&table, "%" PRIu64, summary->header.lease_count);
+        table_add(&table, "%" PRId64, row->compacted);
+        table_add(&table, "%" PRIu64, row->leases);
     }
+    if (row->version[0] != '\0')
+        table_add(&table, "%s", row->version);
     return table_print_as(&table, format, native);
 }
 
-static int snapshot_status_print(const struct snapshot_summary *summary, enum output_format format,
+static int snapshot_status_print(const struct status_row *row, enum output_format format,
                                  bool native)
 {
     int status = EXIT_OK;
@@ -120,11 +168,11 @@ static int snapshot_status_print(const struct snapshot_summary *summary, enum ou
     if (format == OUTPUT_PROTOBUF)
         status = client_options_refuse_protobuf();
     else if (format == OUTPUT_JSON)
-        snapshot_status_print_json(summary, native);
+        snapshot_status_print_json(row, native);
     else if (format == OUTPUT_FIELDS)
-        snapshot_status_print_fields(summary, native);
+        snapshot_status_print_fields(row, native);
     else
-        status = print_row(summary, format, native);
+        status = print_row(row, format, native);
     return status == EXIT_OK ? output_finish() : status;
 }
 
@@ -133,15 +181,15 @@ int snapshot_status(int argc, char **argv)
     static const struct argp argp = {
         NULL, snapshot_status_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
     struct status_arguments arguments = {.settings.access.is_unused = true};
-    struct snapshot_summary summary;
+    struct status_row row;
     char sentence[SENTENCE_BYTES];
     int error;
 
     command_line_parse(&argp, "decree snapshot status", argc, argv, &arguments);
-    error = snapshot_file_check(arguments.file, &summary, sentence);
+    error = check_file(arguments.file, &row, sentence);
     if (error != 0) {
         fprintf(stderr, "decree snapshot status: %s\n", sentence);
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
-    return snapshot_status_print(&summary, arguments.settings.format, arguments.settings.native);
+    return snapshot_status_print(&row, arguments.settings.format, arguments.settings.native);
 }

@@ -23,7 +23,7 @@
     /* The place of the folder */ \
     X(RESTORE_INCOMPLETE, DECREE_IDENTITY, "the restore of {folder} is incomplete: empty the folder, and restore again") \
     X(ETCD_DATA, DECREE_IDENTITY, "{folder} contains data of etcd, which decree cannot read: move it, or choose " \
-      "another --data-dir. `decree make-mirror` copies the keys of a running etcd") \
+      "another --data-dir. `decree snapshot restore` takes over a snapshot of etcd") \
     X(DANGLING_LINK, DECREE_IO, "the data folder '{folder}' is a link to nothing; mount or make its target") \
     X(NOT_A_FOLDER, DECREE_IO, "'{folder}' is not a folder; choose another one with --data") \
     X(FOLDER_FORBIDDEN, DECREE_IO, "user {0} may not use the data folder '{folder}', which has owner {1} and mode " \

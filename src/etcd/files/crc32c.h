@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* crc32c.h -- the checksum of etcd's hashes: CRC-32 with Castagnoli's polynomial. "123456789" gives 0xE3069283. */
+#ifndef DECREE_ETCD_CRC32C_H
+#define DECREE_ETCD_CRC32C_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct crc32c {
+    uint32_t sum;            /* of the bytes so far */
+    uint32_t tables[8][256]; /* [n][byte]: the remainder of the byte with n zeros behind it */
+};
+
+void crc32c_init(struct crc32c *crc);
+void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size);
+
+#endif

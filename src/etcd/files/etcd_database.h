@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_database.h -- makes a store of the database of etcd 3.4 to 3.7. The bytes may be anything.
+ *
+ * The buckets of the file (bolt.h) that matter. Braces are messages of Protocol Buffers; other numbers are big-endian.
+ *
+ *     alarm       {1 member, 2 type} -> nothing
+ *     auth        "authEnabled" -> 1 byte; "authRevision" -> 8 bytes
+ *     authRoles   name -> {1 name, 2 each permission {1 read, write or both, from 0; 2 key; 3 end}}
+ *     authUsers   name -> {1 name, 2 hash of the password, 3 each role, 4 {1 it has no password}}
+ *     key         revision -> {1 key, 2 create_revision, 3 mod_revision, 4 version, 5 value, 6 lease}
+ *     lease       8 bytes id -> {1 id, 2 granted seconds, 3 remaining seconds}
+ *     meta        "scheduledCompactRev" and "finishedCompactRev" -> revision; "storageVersion" -> text, since 3.6
+ *
+ *     revision    8 bytes main, '_', 8 bytes sub, and 't' if the key is deleted there
+ *
+ * The store answers as etcd would after a start on this file:
+ *
+ * - A compaction that etcd has begun is finished.
+ * - Each lease begins again with its granted time.
+ * - etcd serves a key whose lease is missing without an end. Such a key gets a lease of the longest time.
+ * - A permission for an empty range, and a user's role that does not exist, allow nothing and are left out.
+ * - The members are left out, because the store begins another cluster.
+ */
+#ifndef DECREE_ETCD_ETCD_DATABASE_H
+#define DECREE_ETCD_ETCD_DATABASE_H
+
+#include "bolt.h"
+#include "kv.h"
+
+#define ETCD_DATABASE_VERSION_BYTES 16u
+#define ETCD_DATABASE_REASON_BYTES 256u
+
+struct etcd_database {
+    /* What `etcdutl snapshot status` prints, in the version that has written the file. Only etcd_database_check() gives
+     * hash and key_count. */
+    uint32_t hash;
+    int64_t last_revision; /* of the last change that the file has; 0: it has none */
+    uint64_t key_count;    /* entries of all buckets; since 3.6, the keys that exist */
+    uint64_t bytes;
+    char version[ETCD_DATABASE_VERSION_BYTES]; /* empty before 3.6 */
+
+    int64_t revision, compacted; /* of the store */
+    uint64_t lease_count, alarm_count;
+    uint64_t missing_leases; /* only etcd_database_load() counts them */
+
+    /* After an error: */
+    char reason[ETCD_DATABASE_REASON_BYTES];
+    uint64_t reason_at; /* the byte where the page begins */
+};
+
+/* Reads all of it, and checks what can be checked without a store. Errors: INVALID (it is something else), NOMEM, those of the
+ * file, and with a reason CORRUPT, VERSION and TOO_LARGE (users or roles exceed a limit of decree). */
+int etcd_database_check(struct bolt_file file, struct etcd_database *database);
+
+/* The same, and fills a new store. After an error the store can only be freed. */
+int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
+
+#endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_build.h -- fills a new store with the contents of a file: a snapshot of decree, or a database of etcd.
+ *
+ *     kv_new -> kv_build_begin -> users, alarms, leases, changes -> kv_build_attach_leases
+ *
+ * Changes come in the order of their revisions. Each is compared with the one before it of the same key, because a store
+ * that contradicts itself would fail an assert later. After an error the store can only be freed.
+ */
+#ifndef DECREE_KV_KV_BUILD_H
+#define DECREE_KV_KV_BUILD_H
+
+#include "kv.h"
+
+/* compacted is -1 if there was no compaction. */
+void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted);
+
+/* For a file whose revisions are known only at its end. */
+void kv_build_set_revisions(struct kv *kv, int64_t revision, uint64_t auth_revision);
+
+/* Applies a change of users or roles, without counting it in their revision. since is that of a new user (kv_auth.h). */
+enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, uint64_t since);
+
+/* Both return false if the store has it already. */
+bool kv_build_alarm(struct kv *kv, const struct kv_alarm *alarm);
+bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds);
+
+/* Returns NULL, or why the change cannot follow the earlier ones. */
+const char *kv_build_change(struct kv *kv, const struct kv_change *change);
+
+/* The same for a file that may still have changes which its last compaction removes. */
+const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
+
+/* Gives each lease the keys whose last change names it. A lease that is missing is granted for stand_in_seconds. Returns the
+ * number of these. */
+uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds);
+
+#endif

@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: MIT
+"""test_certificate_forms.py -- decree and a real etcd judge the same unusual chains of certificates, and agree."""
+import http.client
+import ssl
+import subprocess
+
+import pytest
+
+from etcd_files import program
+from nodes import DECREE, free_ports
+from wait import wait_until
+
+CA = "basicConstraints=critical,CA:true"
+HOST = "subjectAltName=IP:127.0.0.1"
+CONSTRAINED = CA + ";nameConstraints=permitted~DNS:example.test,permitted~IP:127.0.0.0/255.0.0.0"
+
+# A form is a chain, from the trusted certificate to the leaf. Each has the lines of openssl's extensions, with ; between them
+# and ~ for openssl's own ;. Words of this test: subject=NAME, old (it has expired), and the kinds of second copies in issue().
+ACCEPTED = {
+    "ordinary": [CA, CA, HOST],
+    "no digitalSignature": [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"],
+    "the subject of its CA": [CA + ";subject=/CN=same", HOST + ";subject=/CN=same;authorityKeyIdentifier=none"],
+    "a renewed CA": [CA + ";renewed", HOST + ";authorityKeyIdentifier=keyid,issuer:always"],
+    "another key id": [CA + ";renewed;subjectKeyIdentifier=0102", HOST + ";2.5.29.35=DER:300480020102"],
+    "an expired copy of the intermediate is trusted": [CA, CA + ";old copy trusted", HOST],
+    "an expired copy of the intermediate is sent": [CA, CA + ";old copy sent", HOST],
+    "any usage": [CA, HOST + ";extendedKeyUsage=anyExtendedKeyUsage"],
+    "a CA with any usage": [CA + ";extendedKeyUsage=anyExtendedKeyUsage", HOST],
+    "Netscape's type": [CA, HOST + ";nsCertType=objsign"],
+    "constraints and a dot in the subject": [CONSTRAINED, HOST + ";subject=/CN=jane.doe"],
+    "constraints on mail and one in the subject": [CA + ";nameConstraints=permitted~email:example.test",
+                                                   HOST + ";subject=/CN=a/emailAddress=a@other.test"],
+    "the leaf itself is trusted": [HOST + ";nsCertType=objsign"],
+}
+# Each has a mark for which OpenSSL alone refuses it anyway, so that the rule itself must do it.
+REFUSED = {
+    "an unknown CA": ([CA + ";untrusted", HOST], "unknown CA"),
+    "a CA of the same name": ([CA + ";other key trusted", HOST], "has another key"),
+    "an expired leaf": ([CA, HOST + ";old"], "expired at"),
+    "an expired intermediate": ([CA, CA + ";old", HOST], "expired at"),
+    "an expired root": ([CA + ";old", HOST], "expired at"),
+    "a leaf as issuer": ([CA, "basicConstraints=CA:false", HOST], "is no CA"),
+    "an issuer without constraints": ([CA, "keyUsage=keyCertSign", HOST], "is no CA"),
+    "a trusted leaf as issuer": (["basicConstraints=CA:false", HOST], "is no CA"),
+    "a CA that may not sign": ([CA + ";keyUsage=cRLSign", HOST], "is no CA"),
+    "too many CAs": ([CA + ",pathlen:0", CA, HOST], "path length"),
+    "a leaf for servers": ([CA, HOST + ";extendedKeyUsage=serverAuth"], "needs clientAuth"),
+    "a CA for mail": ([CA, CA + ";extendedKeyUsage=emailProtection", HOST], "needs clientAuth"),
+    "a name outside of the constraints": ([CONSTRAINED, CA, HOST + ",DNS:other.test"], "subtree violation"),
+    "an unknown critical extension": ([CA, HOST + ";1.2.3.4=critical,ASN1:NULL"], "critical extension"),
+}
+FORMS = {**ACCEPTED, **{name: [*chain[:-1], chain[-1] + ";nsCertType=objsign"] for name, (chain, _) in REFUSED.items()}}
+OWN_WORDS = {"old", "renewed", "untrusted", "other key trusted", "old copy trusted", "old copy sent"}
+
+
+def openssl(*words):
+    return subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True, text=True).stdout
+
+
+def sign(path, subject, lines, issuer, days):
+    """Makes PATH.pem for PATH.key, which is new unless it exists."""
+    key, request, extensions = (path.with_suffix(ending) for ending in (".key", ".csr", ".ext"))
+    if not key.exists():
+        openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", key)
+    extensions.write_text("".join(line.replace("~", ";") + "\n" for line in lines))
+    openssl("req", "-new", "-key", key, "-subj", subject, "-out", request)
+    signer = ["-key", key] if issuer is None else ["-CA", issuer.with_suffix(".pem"), "-CAkey", issuer.with_suffix(".key")]
+    openssl("x509", "-req", "-in", request, *signer, "-days", days, "-extfile", extensions, "-out", path.with_suffix(".pem"))
+    return path.with_suffix(".pem").read_text()
+
+
+def issue(folder, name, chain):
+    """Writes NAME.pem with the leaf and the intermediates, and NAME.key. Returns the trusted certificates."""
+    trusted, sent, issuer = "", "", None
+    for depth, text in enumerate(chain):
+        path, words = folder / (name if depth == len(chain) - 1 else f"{name}-{depth}"), text.split(";")
+        subject = next((word.removeprefix("subject=") for word in words if word.startswith("subject=")), f"/CN={path.name}")
+        lines = [word for word in words if word not in OWN_WORDS and not word.startswith("subject=")]
+        if "old copy trusted" in words:
+            trusted += sign(path, subject, lines, issuer, 0)
+        old_copy = sign(path, subject, lines, issuer, 0) if "old copy sent" in words else ""
+        renewed = sign(path, subject, [CA], issuer, 9) if "renewed" in words else ""
+        certificate = sign(path, subject, lines, issuer, 0 if "old" in words else 9)
+        if "other key trusted" in words:
+            trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
+        elif depth == 0 and "untrusted" not in words:
+            trusted += renewed or certificate
+        if depth > 0 or len(chain) == 1:
+            sent = old_copy + certificate + sent
+        issuer = path
+    (folder / f"{name}.pem").write_text(sent)
+    return trusted
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("forms")
+    (folder / "ca.pem").write_text("".join(issue(folder, name, chain) for name, chain in FORMS.items()))
+    last = sign(folder / "last", "/CN=last", [CA], None, 0)
+    wait_until(lambda: subprocess.run(["openssl", "verify", "-CAfile", folder / "last.pem"], input=last, text=True, check=False,
+                                      capture_output=True).returncode != 0, 30, "the old certificates have expired")
+    return folder
+
+
+def is_served(port, files, name):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.load_cert_chain(files / f"{name}.pem", files / f"{name}.key")
+    connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=30, context=context)
+    try:
+        connection.request("GET", "/version")
+        return connection.getresponse().status == 200
+    except (ssl.SSLError, ConnectionError):
+        return False
+    finally:
+        connection.close()
+
+
+@pytest.fixture
+def serve(files, tmp_path):
+    processes = []
+
+    def serve(command, name="ordinary"):
+        port, peer = free_ports(2)
+        with open(tmp_path / f"{port}.log", "wb") as log:
+            processes.append(subprocess.Popen(
+                [*command, "--data-dir", tmp_path / str(port), "--listen-client-urls", f"https://127.0.0.1:{port}",
+                 "--advertise-client-urls", f"https://127.0.0.1:{port}", "--listen-peer-urls", f"http://127.0.0.1:{peer}",
+                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", f"default=http://127.0.0.1:{peer}",
+                 "--cert-file", files / f"{name}.pem", "--key-file", files / f"{name}.key", "--trusted-ca-file", files / "ca.pem",
+                 "--client-cert-auth"], stdout=log, stderr=log))
+        wait_until(lambda: is_served(port, files, "ordinary"), 60, "the server answers")
+        return port
+
+    yield serve
+    for process in processes:
+        process.kill()
+        process.wait()
+
+
+@pytest.mark.parametrize("server", ["etcd", "decree"])
+def test_clients_are_judged_alike(server, serve, files):
+    port = serve([program("etcd")] if server == "etcd" else [DECREE, "serve"])
+    assert [name for name in FORMS if is_served(port, files, name)] == list(ACCEPTED)
+
+
+def put(port, files):
+    return subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"https://127.0.0.1:{port}", "--cacert", files / "ca.pem", "--cert",
+                           files / "ordinary.pem", "--key", files / "ordinary.key"], capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("name", ACCEPTED)
+def test_servers_are_accepted(name, serve, files):
+    done = put(serve([DECREE, "serve"], name), files)
+    assert done.stdout == "OK\n", done.stderr
+
+
+@pytest.mark.parametrize("name", REFUSED)
+def test_the_log_names_the_cause(name, serve, files, tmp_path):
+    port = serve([DECREE, "serve"])
+    assert not is_served(port, files, name)
+    log = tmp_path / f"{port}.log"
+    wait_until(lambda: "the client's certificate" in log.read_text(), 30, "the refusal is logged")
+    assert REFUSED[name][1] in log.read_text()
