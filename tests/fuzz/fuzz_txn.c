@@ -24,7 +24,7 @@
 
 static jmp_buf ended;
 static bool is_running;
-static int exit_status;
+static int ended_with;
 static void *blocks[BLOCKS_MAX]; /* that the running command has allocated */
 static size_t block_count;
 
@@ -47,7 +47,7 @@ _Noreturn void __wrap_exit(int status)
 {
     if (!is_running)
         __real_exit(status);
-    exit_status = status;
+    ended_with = status;
     longjmp(ended, 1);
 }
 
@@ -127,7 +127,7 @@ static void run_command(void)
 
     is_running = true;
     if (setjmp(ended) == 0)
-        exit_status = cmd_txn(1, argv);
+        ended_with = cmd_txn(1, argv);
     is_running = false;
     while (block_count > 0)
         free(blocks[--block_count]);
@@ -173,9 +173,9 @@ bool fuzz_take(const uint8_t *data, size_t size)
     run_command();
     stderr = real;
     error_size = (size_t)ftell(captured);
-    if (exit_status == SENT)
+    if (ended_with == SENT)
         return true;
-    assert(exit_status == EXIT_USAGE);
+    assert(ended_with == EXIT_USAGE);
     assert(memmem(errors, error_size, "decree txn: line ", strlen("decree txn: line ")) != NULL);
     return false;
 }
