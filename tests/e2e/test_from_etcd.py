@@ -129,7 +129,8 @@ def test_status_prints_the_numbers_of_etcd(etcd, tmp_path):
         call(etcd.client, "Lease", "LeaseGrant", "LeaseGrant", ID=lease, TTL=3000)
     write_at_random(etcd.client, random.Random(2), 200)
     file = saved(etcd, tmp_path / "snapshot")
-    ours, theirs = (run(tool, "snapshot", "status", file, "-w", "json").stdout for tool in (DECREE, program("etcdutl", "etcdctl")))
+    ours, theirs = (run(tool, "snapshot", "status", file, "-w", "json").stdout
+                    for tool in (DECREE, program("etcdutl", "etcdctl")))
     assert json.loads(ours) == json.loads(theirs)
 
 
@@ -221,7 +222,7 @@ def test_a_range_that_a_role_lists_twice_has_both_rights(restore, tmp_path):
     role = message((1, b"r"), *((2, message((1, kind), (2, key), (3, end))) for kind, key, end in permissions))
     node = restore(written(tmp_path, authRoles=[(b"r", role)], authUsers=[(b"u", message((1, b"u"), (3, b"gone"), (3, b"r")))]))
     granted = call(node.client, "Auth", "RoleGet", "AuthRoleGet", role="r").perm
-    assert [(each.permType, each.key, each.range_end) for each in granted] == [(0, b"\0", b"b"), (1, b"k", b"l"), (2, b"k", b"m")]
+    assert [(each.permType, each.key, each.range_end) for each in granted] == [(1, b"k", b"l"), (2, b"k", b"m")]
     assert call(node.client, "Auth", "UserGet", "AuthUserGet", name="u").roles == ["r"]
 
 
@@ -234,5 +235,6 @@ def test_a_range_that_a_role_lists_twice_has_both_rights(restore, tmp_path):
     ({"authUsers": [(b"\x1b" + b"u" * 300, b"")]}, 74, "limit of decree with the user '?uuu"),
 ])
 def test_impossible_contents_are_refused(tmp_path, buckets, status, words):
-    assert words in run(DECREE, "snapshot", "restore", written(tmp_path, **buckets), "--data", tmp_path / "new", status=status).stderr
+    done = run(DECREE, "snapshot", "restore", written(tmp_path, **buckets), "--data", tmp_path / "new", status=status)
+    assert words in done.stderr
     assert not (tmp_path / "new").exists()

@@ -252,8 +252,6 @@ static int take_permission(struct reading *reading, struct kv_bytes role, struct
         return malformed(reading, "a permission makes no sense");
     if (read.type < 0 || read.type > 2)
         return 0;
-    if (read.key.size == 0 && read.end.size > 0) /* the range begins with the lowest key */
-        read.key = (struct kv_bytes){(const uint8_t *)"", 1};
     change.permission = (struct auth_permission){(enum auth_access)(read.type + 1), read.key,
                                                  read.end};
     change.permission.access = joined_access(reading->kv, &change);

@@ -18,7 +18,7 @@
  * - A compaction that etcd has begun is finished.
  * - Each lease begins again with its granted time.
  * - etcd serves a key whose lease is missing without an end. Such a key gets a lease of the longest time.
- * - A permission for an empty range, and a user's role that does not exist, allow nothing and are left out.
+ * - A permission with an empty key or range, and a user's role that does not exist, allow nothing and are left out.
  * - The members are left out, because the store begins another cluster.
  */
 #ifndef DECREE_ETCD_ETCD_DATABASE_H
