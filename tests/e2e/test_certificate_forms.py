@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_certificate_forms.py -- decree and a real etcd judge the same unusual chains of certificates, and agree."""
 import http.client
+import re
 import ssl
 import subprocess
 
@@ -47,10 +48,12 @@ REFUSED = {
     "a leaf for servers": ([CA, HOST + ";extendedKeyUsage=serverAuth"], "needs clientAuth"),
     "a CA for mail": ([CA, CA + ";extendedKeyUsage=emailProtection", HOST], "needs clientAuth"),
     "a name outside of the constraints": ([CONSTRAINED, CA, HOST + ",DNS:other.test"], "subtree violation"),
+    "a CA with a critical type": ([CA + ";nsCertType=critical,objCA", HOST], "critical extension"),
+    "a CA that the file rejects": ([CA + ";rejected", HOST], "rejected"),
     "an unknown critical extension": ([CA, HOST + ";1.2.3.4=critical,ASN1:NULL"], "critical extension"),
 }
 FORMS = {**ACCEPTED, **{name: [*chain[:-1], chain[-1] + ";nsCertType=objsign"] for name, (chain, _) in REFUSED.items()}}
-OWN_WORDS = {"old", "renewed", "untrusted", "other key trusted", "old copy trusted", "old copy sent"}
+OWN_WORDS = {"old", "rejected", "renewed", "untrusted", "other key trusted", "old copy trusted", "old copy sent"}
 
 
 def openssl(*words):
@@ -83,6 +86,8 @@ def issue(folder, name, chain):
         certificate = sign(path, subject, lines, issuer, 0 if "old" in words else 9)
         if "other key trusted" in words:
             trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
+        elif "rejected" in words:
+            trusted += openssl("x509", "-in", path.with_suffix(".pem"), "-addreject", "clientAuth", "-trustout")
         elif depth == 0 and "untrusted" not in words:
             trusted += renewed or certificate
         if depth > 0 or len(chain) == 1:
@@ -96,6 +101,9 @@ def issue(folder, name, chain):
 def files(tmp_path_factory):
     folder = tmp_path_factory.mktemp("forms")
     (folder / "ca.pem").write_text("".join(issue(folder, name, chain) for name, chain in FORMS.items()))
+    # Go cannot read entries with settings of trust.
+    plain = re.sub("(?s)-----BEGIN TRUSTED.*?END TRUSTED CERTIFICATE-----\n", "", (folder / "ca.pem").read_text())
+    (folder / "go.pem").write_text(plain)
     last = sign(folder / "last", "/CN=last", [CA], None, 0)
     wait_until(lambda: subprocess.run(["openssl", "verify", "-CAfile", folder / "last.pem"], input=last, text=True, check=False,
                                       capture_output=True).returncode != 0, 30, "the old certificates have expired")
@@ -126,9 +134,10 @@ def serve(files, tmp_path):
             processes.append(subprocess.Popen(
                 [*command, "--data-dir", tmp_path / str(port), "--listen-client-urls", f"https://127.0.0.1:{port}",
                  "--advertise-client-urls", f"https://127.0.0.1:{port}", "--listen-peer-urls", f"http://127.0.0.1:{peer}",
-                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", f"default=http://127.0.0.1:{peer}",
-                 "--cert-file", files / f"{name}.pem", "--key-file", files / f"{name}.key", "--trusted-ca-file", files / "ca.pem",
-                 "--client-cert-auth"], stdout=log, stderr=log))
+                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
+                 "--initial-cluster", f"default=http://127.0.0.1:{peer}",
+                 "--cert-file", files / f"{name}.pem", "--key-file", files / f"{name}.key", "--client-cert-auth",
+                 "--trusted-ca-file", files / ("ca.pem" if command[0] == DECREE else "go.pem")], stdout=log, stderr=log))
         wait_until(lambda: is_served(port, files, "ordinary"), 60, "the server answers")
         return port
 
@@ -145,8 +154,9 @@ def test_clients_are_judged_alike(server, serve, files):
 
 
 def put(port, files):
-    return subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"https://127.0.0.1:{port}", "--cacert", files / "ca.pem", "--cert",
-                           files / "ordinary.pem", "--key", files / "ordinary.key"], capture_output=True, text=True, check=False)
+    return subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"https://127.0.0.1:{port}", "--cacert", files / "ca.pem",
+                           "--cert", files / "ordinary.pem", "--key", files / "ordinary.key"],
+                          capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize("name", ACCEPTED)

@@ -10,7 +10,7 @@
  *     each issuer        is a CA, has keyCertSign if it has a key usage, allows as many CAs below it, and allows their
  *                        alternative names and those of the leaf
  *
- * Key ids, Netscape's extensions, the key usage of the leaf, and names in a subject do not count.
+ * An entry of the CA file that rejects the usage is refused. Key ids, Netscape's extensions, the key usage of the leaf, and names in a subject do not count.
  */
 #ifndef DECREE_TLS_TLS_CHAIN_H
 #define DECREE_TLS_TLS_CHAIN_H

@@ -15,16 +15,13 @@ static int verify_refuse(struct tls_session *state, X509 *certificate, int error
     return error;
 }
 
-/* A chain is good if OpenSSL or Go would accept it. An entry of the CA file that rejects a purpose is final. */
+/* A chain is good if OpenSSL or Go would accept it. */
 static int verify_chain(struct tls_session *state, const SSL *session, X509_STORE_CTX *store)
 {
     struct tls_chain_verdict verdict;
 
     if (X509_verify_cert(store) == 1)
         return X509_V_OK;
-    if (X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_REJECTED)
-        return verify_refuse(state, X509_STORE_CTX_get_current_cert(store),
-                             X509_V_ERR_CERT_REJECTED);
     verdict = tls_chain_find(store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
     X509_free(state->refused);
     state->refused = verdict.refused;
