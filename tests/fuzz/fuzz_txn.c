@@ -39,9 +39,8 @@ error_t __real_argp_parse(const struct argp *argp, int argc, char **argv, unsign
                           int *index, void *input);
 error_t __wrap_argp_parse(const struct argp *argp, int argc, char **argv, unsigned flags,
                           int *index, void *input);
-int __wrap_client_connect(const struct client_settings *settings, struct client **ret_client);
-enum grpc_status __wrap_client_txn(struct client *client, const Etcdserverpb__TxnRequest *request,
-                                   Etcdserverpb__TxnResponse **ret_response);
+int __wrap_client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
+                      client_print *print, const void *context);
 
 _Noreturn void __wrap_exit(int status)
 {
@@ -69,23 +68,17 @@ error_t __wrap_argp_parse(const struct argp *argp, int argc, char **argv, unsign
     return __real_argp_parse(argp, argc, argv, flags | ARGP_NO_EXIT, index, input);
 }
 
-int __wrap_client_connect(const struct client_settings *settings, struct client **ret_client)
+int __wrap_client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
+                      client_print *print, const void *context)
 {
-    (void)settings;
-    *ret_client = NULL;
-    return 0;
-}
-
-enum grpc_status __wrap_client_txn(struct client *client, const Etcdserverpb__TxnRequest *request,
-                                   Etcdserverpb__TxnResponse **ret_response)
-{
-    uint8_t *packed = malloc(protobuf_c_message_get_packed_size(&request->base));
-    size_t size = protobuf_c_message_pack(&request->base, packed);
+    uint8_t *packed = malloc(protobuf_c_message_get_packed_size(request));
+    size_t size = protobuf_c_message_pack(request, packed);
     struct txn_request *txn;
     struct arena arena;
 
-    (void)client;
-    (void)ret_response;
+    (void)settings;
+    (void)print;
+    (void)context;
     arena_init_small(&arena, 64u << 20);
     assert(txn_request_read(&arena, OPS_MAX, packed, size, &txn) != ETCD_OK || txn != NULL);
     arena_release(&arena);

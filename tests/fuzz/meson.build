@@ -33,7 +33,7 @@ foreach name, needs : {
     'wraps': ['listen_address_open', 'log_backend_propose', 'log_backend_read']},
   'snapshot': {'runs': 40000, 'source': 'fuzz_snapshot.c', 'with': fuzz_store},
   'txn': {'runs': 3000, 'source': 'fuzz_txn.c', 'with': cmd_dep,
-    'wraps': ['argp_error', 'argp_parse', 'client_connect', 'client_txn', 'exit']},
+    'wraps': ['argp_error', 'argp_parse', 'client_ask', 'exit']},
   'wire': {'runs': 2000, 'source': 'fuzz_wire.c', 'with': fuzz_node},
 }
   wraps = []

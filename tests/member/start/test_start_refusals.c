@@ -784,7 +784,7 @@ static void long_data_are_cut(void **state)
     refusal->name = refusal->other = refusal->folder = refusal->detail = path;
     (void)start_refuse(refusal, REFUSAL_ETCD_DATA);
     (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
-    assert_non_null(strstr(sentence, "of a running etcd"));
+    assert_non_null(strstr(sentence, "a snapshot of etcd"));
     (void)start_refuse(refusal, REFUSAL_OTHER_NAME);
     (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
     assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);
