@@ -55,9 +55,12 @@ static int check_sum(struct open_file *file, uint64_t size)
 {
     struct sha256 *sha256 = sha256_new();
     uint8_t *portion = malloc(PORTION_BYTES), sum[SHA256_BYTES];
-    int error = sha256 == NULL || portion == NULL ? sentence_explain(file->sentence, DECREE_NOMEM)
-                                                  : 0;
+    int error = 0;
 
+    if (sha256 == NULL || portion == NULL) {
+        error = sentence_explain(file->sentence, DECREE_NOMEM);
+        goto out;
+    }
     file->progress = progress_begin("checking the SHA-256", size);
     for (uint64_t at = 0; error == 0 && at < size; at += PORTION_BYTES) {
         size_t part = size - at < PORTION_BYTES ? (size_t)(size - at) : PORTION_BYTES;
@@ -75,6 +78,7 @@ static int check_sum(struct open_file *file, uint64_t size)
             "'%.500s' is damaged: the SHA-256 checksum at its end is wrong; use another snapshot. Without one, "
             "`snapshot restore --skip-hash-check` takes the contents as they are",
             file->path);
+out:
     sha256_free(sha256);
     free(portion);
     return error;
