@@ -143,7 +143,7 @@ struct backend_ops {
 
 /* To be called by adapters after each command: counts what it did to leases, and calls
  * on_lease_event or on_auth_command. */
-void backend_report_leases(struct backend *backend, const uint8_t *command, size_t size,
+void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 
 /* The role of a member of the roster, as far as this member knows. */

@@ -262,14 +262,16 @@ static bool append_is_in_doubt(const struct operation *operation, const struct r
 static void append_judge(struct decree_registers *registers, struct operation *operation,
                          const struct round_vote *chosen, struct operation *untried)
 {
-    if (chosen->value != NULL && append_is_in_doubt(operation, chosen))
+    bool is_lost = chosen->value != NULL
+                       ? append_is_in_doubt(operation, chosen)
+                       : operation->in_run && operation->tried < operation->cell->first;
+
+    if (is_lost)
         operation_finish_in_run(registers, operation, DECREE_LOST, NULL);
     else if (chosen->value != NULL && append_is_own(operation, chosen))
         operation_finish_in_run(registers, operation, 0, chosen);
     else if (chosen->value != NULL)
         append_try_elsewhere(registers, operation, untried);
-    else if (operation->in_run && operation->tried < operation->cell->first)
-        operation_finish_in_run(registers, operation, DECREE_LOST, NULL);
 }
 
 /* The first append's round has ended. Judges all that were tried up to the latest version, and goes on

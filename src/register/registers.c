@@ -319,12 +319,11 @@ int registers_restore_record(struct decree_registers *registers,
     } else if (record->kind == REGISTER_FENCE) {
         if (record->era >= registers->fence)
             registers->fence = registers->fence_recorded = record->era;
-    } else if (record->incarnation >= INCARNATION_MAX) {
-        return DECREE_CORRUPT; /* no further start would have a number */
+    } else if (record->incarnation >= INCARNATION_MAX || /* no further start would have a number */
+               (record->incarnation < registers->incarnation && !registers->acceptor.in_doubt)) {
+        return DECREE_CORRUPT;
     } else if (record->incarnation >= registers->incarnation) {
         registers->incarnation = record->incarnation; /* the same one comes again after a cut */
-    } else if (!registers->acceptor.in_doubt) {
-        return DECREE_CORRUPT;
     }
     return 0;
 }

@@ -21,6 +21,7 @@ static int resolve(char *numeric, const char *name)
         best = best->ai_next;
     if (best == NULL)
         best = found;
+    assert(error != 0 || best != NULL);
     if (error == 0)
         error = getnameinfo(best->ai_addr, best->ai_addrlen, numeric, NUMERIC_BYTES, NULL, 0,
                             NI_NUMERICHOST);

@@ -72,7 +72,8 @@ def test_the_functions_are_those_of_a_whole_build(build, name):
 
 
 def test_asserts_stay_in_every_layer(build):
-    layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name != "libtls.a"]  # plain channels have none
+    # Plain channels have none.
+    layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name != "libtls.a"]
     assert layers and all("__assert_fail" in run("nm", path) for path in layers)
 
 

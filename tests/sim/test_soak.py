@@ -189,7 +189,8 @@ class Soak(unittest.TestCase):
                              preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         os.close(line)
         shown = b""
-        while not re.search(rb"\r0:\d\d:\d\d, 0 found, \d+ runs/s, log [1-9]\d*, registers \d+, etcd \d+, wires \d+\x1b\[K", shown):
+        while not re.search(rb"\r0:\d\d:\d\d, 0 found, \d+ runs/s, log [1-9]\d*, registers \d+, etcd \d+, wires \d+\x1b\[K",
+                            shown):
             shown += os.read(terminal, 4096)
         os.killpg(process.pid, signal.SIGINT)
         self.assertEqual(json.loads(self.finish(process, 0)[0])["ended_by"], "signal")

@@ -41,7 +41,7 @@ void ordered_log_free(struct ordered_log *log); /* NULL is allowed */
 
 /* Applies a decided command, which is borrowed for the call. After the error NOMEM the log lacks an item, so the
  * replica cannot go on. */
-struct ordered_log_result ordered_log_apply(struct ordered_log *log, const uint8_t *command,
+struct ordered_log_result ordered_log_apply(struct ordered_log *log, const uint8_t *data,
                                             size_t size);
 
 uint64_t ordered_log_first(const struct ordered_log *log);
@@ -99,7 +99,7 @@ const uint8_t *ordered_log_command(const struct ordered_log *log, uint64_t index
 /* Makes an empty log continue at the index next. Then the dropped items are added, and then the
  * others. Errors: NOMEM; CORRUPT if the bytes are no item. */
 void ordered_log_continue(struct ordered_log *log, uint64_t next, const struct log_limits *limits);
-int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *item);
-int ordered_log_restore(struct ordered_log *log, const uint8_t *command, size_t size);
+int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *remembered);
+int ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size);
 
 #endif

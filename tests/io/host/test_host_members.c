@@ -771,6 +771,7 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
                                               .version = 1,
                                               .ballot = {1, UINT32_C(1) << 31}};
     int error = 1;
+    const int *outcome = &error; /* a turn of the loops changes it */
 
     (void)state;
     found(2);
@@ -781,7 +782,7 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
                      DECREE_FULL);
     UNTIL(host_engine(n1->host)->marks.answers);
     assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error), 0);
-    UNTIL(error == 0);
+    UNTIL(*outcome == 0);
 }
 
 static void an_incomplete_first_start_is_harmless(void **state)
