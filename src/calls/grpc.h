@@ -60,6 +60,7 @@ struct grpc_call {
     bool was_full;     /* ... but has done so before */
     bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
     bool requires_leader;
+    bool is_of_decree;            /* its user-agent is that of the program decree */
     bool has_admission;           /* set by admit() when it first writes to admission */
     uint8_t waits;                /* for the services, when they offer the call again; 0 at first */
     bool is_own;                  /* the server makes it for itself, not for a client */

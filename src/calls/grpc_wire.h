@@ -72,7 +72,7 @@ static inline void grpc_call_begin(struct grpc_call *call)
     call->answer = NULL;
     call->is_over = call->has_timeout = call->is_taken = call->was_full = false;
     call->is_once_only = call->requires_leader = call->has_admission = call->is_own = false;
-    call->bad_version = call->opened = call->has_message = call->half_closed =
+    call->is_of_decree = call->bad_version = call->opened = call->has_message = call->half_closed =
         call->wants_writable = false;
     call->waits = call->version = 0;
     call->path[0] = '\0';

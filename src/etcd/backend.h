@@ -33,6 +33,7 @@ enum backend_role {
     BACKEND_GONE      /* it was removed */
 };
 
+struct annex_source;
 struct host_metrics;
 struct member_memory;
 
@@ -55,6 +56,8 @@ struct backend {
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
     uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
+    const struct annex_source
+        *annex; /* the state beside the store, for snapshots; NULL: there is none */
     struct member_memory *memory; /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
@@ -134,6 +137,9 @@ struct backend_ops {
     /* Returns false if a member may run a release that skips the commands of users. *ret_name is then its name, or
      * NULL if the cluster only lacks its identity, which locks out such releases. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
+
+    /* Returns false if a member may run a release whose HashKV is not etcd's. */
+    bool (*all_hash_as_etcd)(struct backend *backend);
 
     /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
      * call of done: FULL, NOMEM, CLOSED. */

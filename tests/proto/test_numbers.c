@@ -68,7 +68,7 @@ static const struct {
      "journalSize=1001 checkpointSize=1002"},
     {&etcdserverpb__snapshot_response__descriptor, "header=1 remaining_bytes=2 blob=3 version=4"},
     {&etcdserverpb__hash_kvresponse__descriptor,
-     "header=1 hash=2 compact_revision=3 hash_revision=4"},
+     "header=1 hash=2 compact_revision=3 hash_revision=4 native=1001"},
     {&etcdserverpb__auth_user_add_request__descriptor,
      "name=1 password=2 options=3 hashedPassword=4"},
     {&v3lockpb__lock_request__descriptor, "name=1 lease=2"},

@@ -221,6 +221,11 @@ static bool all_know_users(struct backend *backend, const char **ret_name)
     return *ret_name == NULL;
 }
 
+static bool all_hash_as_etcd(struct backend *backend)
+{
+    return memory_of(backend)->old_member == NULL;
+}
+
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&memory_of(backend)->quota, size);
@@ -243,6 +248,7 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .progress = get_progress,
                                        .change_members = change_members,
                                        .all_know_users = all_know_users,
+                                       .all_hash_as_etcd = all_hash_as_etcd,
                                        .room = room,
                                        .hand_over = hand_over};
 

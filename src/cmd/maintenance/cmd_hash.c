@@ -33,6 +33,9 @@ static const char doc[] =
     "Each line has the endpoint, the hash, its revision, and the revision of the last compaction (-1: none). "
     "`decree endpoint hashkv` prints the first two, as etcdctl does.\n"
     "\n"
+    "The hash is the one that etcd has for the same history. --native asks for the hash of releases before 0.3.0. "
+    "Members give that one by themselves while a member may run such a release.\n"
+    "\n"
     "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer.";
 
 static error_t hash_parse_option(int key, char *argument, struct argp_state *state)
@@ -45,9 +48,22 @@ static enum grpc_status hash_ask(void *context, struct client *client,
 {
     const struct hash_arguments *arguments = context;
     Etcdserverpb__HashKVRequest request = ETCDSERVERPB__HASH_KVREQUEST__INIT;
+    Etcdserverpb__HashKVResponse *response;
+    enum grpc_status code;
 
     request.revision = arguments->revision;
-    return client_hash_kv(client, &request, (Etcdserverpb__HashKVResponse **)ret_message);
+    request.native = arguments->settings.client.names_native;
+    code = client_hash_kv(client, &request, &response);
+    if (code != GRPC_OK)
+        return code;
+    if (response->native && !request.native)
+        fprintf(
+            stderr,
+            "note: %s gives the hash of --native instead of etcd's, because a member may run a release before 0.3.0\n",
+            client_endpoint(client));
+    response->native = false; /* etcdctl prints no such field */
+    *ret_message = &response->base;
+    return GRPC_OK;
 }
 
 static void hash_add_row(struct table *table, const char *endpoint, const ProtobufCMessage *message)

@@ -21,7 +21,8 @@ struct client_settings { /* NULL and 0: not given */
     const char *endpoints;
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     enum output_format format;
-    bool native; /* decree's own output, where etcdctl's differs */
+    bool native;       /* decree's own output, where etcdctl's differs */
+    bool names_native; /* by --native itself, not by --json: decree's own hash and snapshot too */
     bool hex, debug;
     unsigned given; /* a bit for each option whose variable is overridden */
     struct srv_query discovery;

@@ -137,6 +137,8 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
         return malformed(reading, "a revision makes no sense");
     database->last_revision = change.pair.mod_revision;
     reading->last_sub = change.sub;
+    if (value.size == 0 && reading->kv != NULL)
+        kv_build_keyless(reading->kv, change.pair.mod_revision);
     if (value.size == 0) /* `restore --bump-revision` leaves a change without a key */
         return 0;
     if (value.size > COMMAND_BYTES_MAX || !wire_read(value.data, value.size, fields, 6, &pair) ||

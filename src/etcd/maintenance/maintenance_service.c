@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "etcd_hash.h"
 #include "etcd_version.h"
 #include "kept_call.h"
 #include "kv_propose.h"
@@ -204,16 +205,17 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
 
 /* ---- Hash and HashKV ----
  *
- * They hash this member's own store, as it
- * is at one moment, read in slices while the store goes on.
+ * They hash this member's own store as it is at one moment, in slices while the store goes on.
  *
- * The hashes are decree's own function over the changes in the store, cut to 32 bits. They are
- * equal on members that hold the same, and have nothing to do with the hashes of an etcd.
+ * HashKV gives etcd's number. Releases before 0.3.0 give the native hash, which is decree's own function cut to 32 bits. Tools
+ * compare the members' answers, so HashKV gives that too while a member may run such a release. Hash is always native, because
+ * etcd's covers the layout of its file.
  */
 
 struct hashing {
     struct deferred_call deferred;
-    struct kv_hasher *hasher;
+    struct kv_hasher *native; /* this or the next */
+    struct etcd_hasher *as_etcd;
     int64_t revision, compacted; /* of the store that is hashed */
     bool all;                    /* Hash, not HashKV */
 };
@@ -226,7 +228,9 @@ static void hash_reply(const struct hashing *hashing)
     Etcdserverpb__HashKVResponse response = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
 
     all.header = response.header = &header;
-    all.hash = response.hash = (uint32_t)kv_hasher_sum(hashing->hasher);
+    response.native = hashing->native != NULL;
+    all.hash = response.hash = response.native ? (uint32_t)kv_hasher_sum(hashing->native)
+                                               : etcd_hasher_sum(hashing->as_etcd);
     response.compact_revision = hashing->compacted;
     response.hash_revision = hashing->revision;
     grpc_reply(call, hashing->all ? &all.base : &response.base);
@@ -236,33 +240,36 @@ static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
 {
     struct hashing *hashing = list_owner(deferred, struct hashing, deferred);
 
-    if (!stop && kv_hasher_step(hashing->hasher))
+    if (!stop && (hashing->native != NULL ? kv_hasher_step(hashing->native)
+                                          : etcd_hasher_step(hashing->as_etcd)))
         return DEFERRED_WORKS;
     if (deferred_call_resume(deferred, stop))
         hash_reply(hashing);
-    kv_hasher_free(hashing->hasher);
+    kv_hasher_free(hashing->native);
+    etcd_hasher_free(hashing->as_etcd);
     free(hashing);
     return DEFERRED_DONE;
 }
 
 /* Revision 0: the newest. */
-static void hash_begin(struct grpc_call *call, int64_t revision, bool all)
+static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool is_native)
 {
     const struct kv *kv = call_kv(call);
     struct hashing *hashing = calloc(1, sizeof(*hashing));
-    struct kv_hasher *hasher = NULL;
-    enum kv_error error = hashing == NULL ? KV_OK : kv_hasher_new(kv, revision, &hasher);
+    enum kv_error error = KV_OK;
 
-    if (hasher == NULL) {
+    if (hashing != NULL)
+        error = is_native ? kv_hasher_new(kv, revision, &hashing->native)
+                          : etcd_hasher_new(kv, revision, &hashing->as_etcd);
+    if (hashing == NULL || (hashing->native == NULL && hashing->as_etcd == NULL)) {
         etcd_fail(call, error == KV_OK ? ETCD_NO_MEMORY : etcd_error_of_kv(error));
         free(hashing);
         return;
     }
-    *hashing = (struct hashing){.deferred = {.call = call, .step = hash_step},
-                                .hasher = hasher,
-                                .revision = revision > 0 ? revision : kv_revision(kv),
-                                .compacted = kv_compacted(kv),
-                                .all = all};
+    hashing->deferred = (struct deferred_call){.call = call, .step = hash_step};
+    hashing->revision = revision > 0 ? revision : kv_revision(kv);
+    hashing->compacted = kv_compacted(kv);
+    hashing->all = all;
     grpc_keep(call);
     grpc_lift_own_deadline(call);
     deferred_call_add(&hashing->deferred);
@@ -271,7 +278,7 @@ static void hash_begin(struct grpc_call *call, int64_t revision, bool all)
 int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     if (grpc_decode(call, &etcdserverpb__hash_request__descriptor, message, size) != NULL)
-        hash_begin(call, 0, true);
+        hash_begin(call, 0, true, true);
     return 0;
 }
 
@@ -279,11 +286,13 @@ int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t
  * revisions are not hashed. */
 int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
+    struct backend *backend = call_backend(call);
     const Etcdserverpb__HashKVRequest *request = grpc_decode(
         call, &etcdserverpb__hash_kvrequest__descriptor, message, size);
 
     if (request != NULL)
-        hash_begin(call, request->revision, false);
+        hash_begin(call, request->revision, false,
+                   request->native || !backend->ops->all_hash_as_etcd(backend));
     return 0;
 }
 

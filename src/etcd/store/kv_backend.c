@@ -162,6 +162,13 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
            engine_roster(engine)->identity != 0;
 }
 
+static bool backend_all_hash_as_etcd(struct backend *backend)
+{
+    const struct engine *engine = backend_engine(backend);
+
+    return engine != NULL && engine_started_level(engine) >= FEATURES_0_3;
+}
+
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
@@ -188,6 +195,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
                                        .all_know_users = backend_all_know_users,
+                                       .all_hash_as_etcd = backend_all_hash_as_etcd,
                                        .room = room,
                                        .hand_over = hand_over};
 

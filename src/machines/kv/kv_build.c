@@ -140,6 +140,12 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
     return NULL;
 }
 
+void kv_build_keyless(struct kv *kv, int64_t revision)
+{
+    if (revision > kv->keyless && revision <= kv->compacted)
+        kv->keyless = revision;
+}
+
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds)
 {
     static const uint8_t lowest[] = {0};

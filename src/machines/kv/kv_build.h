@@ -30,6 +30,9 @@ const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 /* The same for a file that may still have changes which its last compaction removes. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
 
+/* Notes the change of kv_keyless(). The latest counts, and only a compacted revision can have one. */
+void kv_build_keyless(struct kv *kv, int64_t revision);
+
 /* Gives each lease the keys whose last change names it. A lease that is missing is granted for stand_in_seconds. Returns the
  * number of these. */
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds);

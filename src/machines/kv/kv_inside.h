@@ -46,6 +46,7 @@ struct kv {
     int64_t revision;      /* main, of the last command that changed something */
     int64_t sub;           /* changes made by the current command */
     int64_t compacted; /* main; older revisions cannot be read; -1 before the first compaction */
+    int64_t keyless;   /* see kv_keyless() */
     int64_t trimmed;   /* main; compaction has cleaned the index of older records */
     uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
     bool trim_begun;

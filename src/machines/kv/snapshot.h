@@ -15,7 +15,8 @@
  *
  * HEADER
  *      0  8  "decreeK\n"
- *      8  4  version of the form: 1 if the store never had a user or a role, else 2
+ *      8  4  version of the form: 3 if the store has a keyless change (kv_walk.h); else 2 if it ever had a user
+ *            or a role; else 1
  *     12  4  zero
  *     16  8  bytes in all, a multiple of 512
  *     24  8  revision
@@ -26,11 +27,13 @@
  *     64  8  number of alarms
  *     72  8  number of leases
  *     80  8  number of records
- *     88  8  version 2: the auth revision, at least 2; version 1: zero
- *     96  8  version 2: number of auth entries; version 1: zero
- *    104 16  zero
+ *     88  8  the auth revision: at least 2 in version 2, and at least 1 in version 3; version 1: zero
+ *     96  8  number of auth entries; version 1: zero
+ *    104  8  version 3: the revision of the keyless change; else zero
+ *    112  8  zero
  *    120  8  checksum of bytes 0 to 119; seed 0
- *     Bytes 0 to 11 are the same in all versions. Commit 258a547 is the first that reads version 2.
+ *     Bytes 0 to 11 are the same in all versions. Commit 258a547 is the first that reads version 2, and
+ *     release 0.3.0 the first that reads version 3.
  *
  * CHUNK, one after the other until the end. A chunk is closed when it has SNAPSHOT_CHUNK_BYTES or
  * more, or when its kind is over; a kind without entries has none.
@@ -80,6 +83,9 @@ struct snapshot_writer;
 struct snapshot_writer *snapshot_writer_new(const struct kv *kv);
 void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 
+/* Before the first measure: leaves the keyless change out, so that releases before 0.3.0 can read the snapshot. */
+void snapshot_writer_stay_released(struct snapshot_writer *writer);
+
 /* A bit of the work of finding out how large it will be, a millisecond or so. True: there is more
  * to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);
@@ -109,6 +115,7 @@ struct snapshot_header {
     uint64_t lease_stamp, leases_begun;
     uint64_t member_count, alarm_count, lease_count, record_count;
     uint64_t auth_revision, auth_count; /* 1 and 0 in version 1 */
+    int64_t keyless;
 };
 
 struct snapshot_lease {

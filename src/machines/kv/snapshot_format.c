@@ -9,6 +9,7 @@
 
 #define VERSION 1u
 #define VERSION_WITH_USERS 2u
+#define VERSION_WITH_KEYLESS 3u
 #define HEADER_SUMMED 120u
 #define CHUNK_SUMMED 16u
 
@@ -18,13 +19,15 @@ enum entry_flag { TOMBSTONE = 1, HAS_SUB = 2, OVERWRITES = 4, HAS_LEASE = 8 };
 
 void snapshot_header_write(const struct snapshot_header *header, uint8_t *data)
 {
-    bool has_users = header->auth_revision > 1;
+    uint32_t version = header->keyless != 0        ? VERSION_WITH_KEYLESS
+                       : header->auth_revision > 1 ? VERSION_WITH_USERS
+                                                   : VERSION;
     struct writer writer;
 
     memset(data, 0, SNAPSHOT_HEADER_BYTES);
     writer_init(&writer, data, SNAPSHOT_HEADER_BYTES);
     write_bytes(&writer, MAGIC, sizeof(MAGIC));
-    write_u32(&writer, has_users ? VERSION_WITH_USERS : VERSION);
+    write_u32(&writer, version);
     write_u32(&writer, 0);
     write_u64(&writer, header->bytes);
     write_u64(&writer, (uint64_t)header->revision);
@@ -35,8 +38,9 @@ void snapshot_header_write(const struct snapshot_header *header, uint8_t *data)
     write_u64(&writer, header->alarm_count);
     write_u64(&writer, header->lease_count);
     write_u64(&writer, header->record_count);
-    write_u64(&writer, has_users ? header->auth_revision : 0);
+    write_u64(&writer, version != VERSION ? header->auth_revision : 0);
     write_u64(&writer, header->auth_count);
+    write_u64(&writer, (uint64_t)header->keyless);
     writer_init(&writer, data + HEADER_SUMMED, 8);
     write_u64(&writer, checksum(data, HEADER_SUMMED, 0));
     assert(!writer.failed);
@@ -52,8 +56,11 @@ uint64_t snapshot_header_checksum(const uint8_t *data)
 
 static bool header_makes_sense(const struct snapshot_header *header, uint32_t version)
 {
-    if (version == VERSION_WITH_USERS &&
-        (header->auth_revision < 2 || header->auth_revision >= (uint64_t)SNAPSHOT_NUMBER_MAX))
+    if (header->auth_revision < (version == VERSION_WITH_USERS ? 2u : 1u) ||
+        header->auth_revision >= (uint64_t)SNAPSHOT_NUMBER_MAX)
+        return false;
+    if (version == VERSION_WITH_KEYLESS &&
+        (header->keyless < 2 || header->keyless > header->compacted))
         return false;
     return header->bytes % SNAPSHOT_UNIT == 0 && header->bytes > SNAPSHOT_HEADER_BYTES &&
            header->revision >= 1 && header->revision < SNAPSHOT_NUMBER_MAX &&
@@ -74,7 +81,7 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
     reader_init(&reader, data + sizeof(MAGIC), SNAPSHOT_HEADER_BYTES - sizeof(MAGIC));
     *ret_reason = "it was written by a later version of decree";
     version = read_u32(&reader);
-    if (version != VERSION && version != VERSION_WITH_USERS)
+    if (version < VERSION || version > VERSION_WITH_KEYLESS)
         return SNAPSHOT_VERSION;
     *ret_reason = "the checksum of the header is wrong";
     if (snapshot_header_checksum(data) != checksum(data, HEADER_SUMMED, 0))
@@ -91,6 +98,7 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
     ret_header->record_count = read_u64(&reader);
     ret_header->auth_revision = version == VERSION ? 1 : read_u64(&reader);
     ret_header->auth_count = version == VERSION ? 0 : read_u64(&reader);
+    ret_header->keyless = version == VERSION_WITH_KEYLESS ? (int64_t)read_u64(&reader) : 0;
     assert(!reader.failed);
     *ret_reason = "the header contradicts itself";
     return header_makes_sense(ret_header, version) ? SNAPSHOT_OK : SNAPSHOT_DAMAGED;

@@ -17,6 +17,7 @@ static const char *take_header(void *context, const struct snapshot_header *head
     struct kv *kv = ((struct snapshot_loader *)context)->kv;
 
     kv_build_begin(kv, header->revision, header->compacted);
+    kv_build_keyless(kv, header->keyless);
     kv->lease_stamp = header->lease_stamp;
     kv->leases_begun = header->leases_begun;
     kv->accounts.revision = header->auth_revision;

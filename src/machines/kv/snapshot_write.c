@@ -411,7 +411,8 @@ struct snapshot_writer *snapshot_writer_new(const struct kv *kv)
                                               .compacted = kv->compacted,
                                               .lease_stamp = kv->lease_stamp,
                                               .leases_begun = kv->leases_begun,
-                                              .auth_revision = kv->accounts.revision};
+                                              .auth_revision = kv->accounts.revision,
+                                              .keyless = kv->keyless};
     if (!copy_leases(writer) || !copy_small(writer) || !snapshot_auth_copy(kv, &writer->auth)) {
         snapshot_writer_free(writer);
         return NULL;
@@ -428,6 +429,12 @@ struct snapshot_writer *snapshot_writer_new_bare(const struct kv *kv)
     if (writer != NULL)
         writer->is_bare = true;
     return writer;
+}
+
+void snapshot_writer_stay_released(struct snapshot_writer *writer)
+{
+    assert(!writer->measured);
+    writer->header.keyless = 0;
 }
 
 void snapshot_writer_free(struct snapshot_writer *writer)

@@ -83,6 +83,9 @@ struct engine_witness engine_witness(const struct engine *engine, decree_node_id
  * saw it. *ret_name is a member that is known to have no higher level, or else NULL. */
 enum feature_level engine_level(const struct engine *engine, const char **ret_name);
 
+/* The same without members that were added and have never started. It is for answers that a later start may change. */
+enum feature_level engine_started_level(const struct engine *engine);
+
 struct engine_recovery engine_recovery(const struct engine *engine);
 
 /* ---- changes ---- */

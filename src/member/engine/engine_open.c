@@ -362,6 +362,11 @@ enum feature_level engine_level(const struct engine *engine, const char **ret_na
     return level;
 }
 
+enum feature_level engine_started_level(const struct engine *engine)
+{
+    return peers_started_level(&engine->peers);
+}
+
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member)
 {
     const struct marks *marks = &engine->marks;

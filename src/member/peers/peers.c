@@ -208,3 +208,21 @@ enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_me
     }
     return lowest;
 }
+
+enum feature_level peers_started_level(const struct peers *peers)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    enum feature_level lowest = FEATURES_OWN;
+
+    for (uint32_t i = 0; i < peers->count; i++) {
+        const struct peer *peer = &peers->all[i];
+        const struct roster_member *member = roster_find(roster, peer->id);
+        bool is_unstarted = roster->identity != 0 && member != NULL &&
+                            (member->flags & ROSTER_STARTED) == 0 && peer->greeting.mark.run == 0 &&
+                            !peers_is_partner(peers, peer);
+
+        if (peer->is_member && !is_unstarted && peers_level_of(peers, peer) < lowest)
+            lowest = peers_level_of(peers, peer);
+    }
+    return lowest;
+}

@@ -101,6 +101,9 @@ struct roster_health peers_health(const struct peers *peers);
 /* As engine_level(). *ret_member is 0 instead of NULL. */
 enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member);
 
+/* The same without members that have never started. */
+enum feature_level peers_started_level(const struct peers *peers);
+
 /* ---- greet.c: the greetings ---- */
 
 /* Greets the peers that are due. own: what this node reports of itself to each. */

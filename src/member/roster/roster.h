@@ -36,7 +36,7 @@ enum feature_level {
         1,          /* it has no rosters and no greetings; a roster with an identity locks it out */
     FEATURES_USERS, /* it applies the commands of users, which earlier ones skip */
     FEATURES_0_2,   /* runs of a register's versions (register/run.h) */
-    FEATURES_0_3,   /* marks, samples, the sum in a checkpoint; lists and deletes of registers */
+    FEATURES_0_3, /* marks, samples, the sum in a checkpoint; lists and deletes of registers; etcd's hash */
     FEATURES_OWN = FEATURES_0_3
 };
 

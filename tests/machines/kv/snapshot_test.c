@@ -268,7 +268,7 @@ static void damage_is_called_by_name_and_place(void **state)
     bytes.data[60] ^= 1;
     expect(bytes, SNAPSHOT_DAMAGED, "the checksum of the header is wrong", 0);
     bytes.data[60] ^= 1;
-    bytes.data[8] = 3;
+    bytes.data[8] = 4;
     expect(bytes, SNAPSHOT_VERSION, "it was written by a later version of decree", 0);
     bytes.data[8] = 1;
     bytes.data[0]++;

@@ -318,6 +318,10 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
         if (memcmp(name, "hasleader", 9) == 0)
             call->requires_leader = is_word(value, value_size, "true");
         break;
+    case 10:
+        if (is_word(value, value_size, "decree") && memcmp(name, "user-agent", 10) == 0)
+            call->is_of_decree = true;
+        break;
     case 12:
         if (memcmp(name, "content-type", 12) == 0) {
             carried(call)->is_grpc = grpc_is_content_type(value, value_size);

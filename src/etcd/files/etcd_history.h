@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_history.h -- the history of a store as the entries of etcd's bucket `key` (etcd_database.h), for hashes and snapshots.
+ *
+ * The bytes are exactly those that etcd writes: fields in the order of their numbers, and none that is zero or empty. The
+ * caller pins the store.
+ */
+#ifndef DECREE_ETCD_ETCD_HISTORY_H
+#define DECREE_ETCD_ETCD_HISTORY_H
+
+#include "bytes.h"
+#include "kv_walk.h"
+
+#define ETCD_REVISION_BYTES 17u /* a deletion has one more */
+#define ETCD_ENTRY_PARTS 5u
+
+struct etcd_history { /* may be copied, as a walk */
+    struct kv_walk walk;
+    bool is_at_keyless, has_passed_keyless;
+};
+
+/* The revision, and directly after it the message. It points into itself, and is valid as the bytes of a walk are. */
+struct etcd_entry {
+    struct kv_change change; /* without a key for the change of kv_keyless() */
+    size_t revision_bytes, bytes;
+    struct kv_bytes parts[ETCD_ENTRY_PARTS];
+    uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
+};
+
+/* As kv_walk_next() and kv_walk_again(). */
+bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
+void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);
+
+/* Returns the entry's bytes from `at` on, as far as they lie together in memory, and size_max at most. */
+struct kv_bytes etcd_entry_part(const struct etcd_entry *entry, size_t at, size_t size_max);
+
+void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_t sub);
+
+static inline void big_endian_write(uint8_t *data, uint64_t number)
+{
+#pragma GCC unroll 8
+    for (unsigned i = 0; i < 8; i++)
+        data[i] = (uint8_t)(number >> (56 - 8 * i));
+}
+
+#endif

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_walk.c -- see kv_walk.h. */
+#include "kv_walk.h"
+
+#include "kv_inside.h"
+
+enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision)
+{
+    *walk = (struct kv_walk){.kv = kv,
+                             .revision = revision > 0 ? revision : kv->revision,
+                             .compacted = kv->compacted,
+                             .keyless = kv->keyless};
+    return kv_check_revision(kv, revision);
+}
+
+bool kv_walk_is_ready(const struct kv_walk *walk)
+{
+    assert(walk->kv->pins > 0);
+    return kv_settle(walk->kv, walk->revision);
+}
+
+static struct kv_change change_of(const struct record *record)
+{
+    return (struct kv_change){
+        .pair = kv_pair_of(record), .sub = record->revision.sub, .deleted = record->tombstone};
+}
+
+bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
+{
+    uint64_t next = walk->next;
+    struct record record;
+    struct kv_bytes raw;
+
+    if (!store_next(&walk->kv->store, &next, &record, &raw) ||
+        record.revision.main > walk->revision)
+        return false;
+    walk->place = next - raw.size;
+    walk->next = next;
+    *ret_change = change_of(&record);
+    return true;
+}
+
+void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change)
+{
+    struct record record;
+
+    store_read(&walk->kv->store, walk->place, &record);
+    *ret_change = change_of(&record);
+}
+
+bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key)
+{
+    return kv_is_needed(walk->kv, key, walk->place, walk->compacted);
+}
+
+bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key)
+{
+    const struct kv *kv = walk->kv;
+    struct horizon horizon = store_horizon(&kv->store, walk->revision);
+    struct index_cursor cursor;
+    uint64_t place;
+
+    return index_seek(&kv->index, key, &cursor) &&
+           key_index_get(*index_at(&kv->index, &cursor), &kv->store, &horizon, &place) &&
+           place == walk->place;
+}
+
+int64_t kv_keyless(const struct kv *kv)
+{
+    return kv->keyless;
+}

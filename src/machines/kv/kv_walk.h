@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_walk.h -- goes through the history of a store in the order of revisions, while the store goes on.
+ *
+ * A walk shows the history as it was when the walk began. The caller pins the store (kv_pin()) for as long as it walks. A copy
+ * of a walk is a walk of its own, which continues from the same place.
+ */
+#ifndef DECREE_KV_KV_WALK_H
+#define DECREE_KV_KV_WALK_H
+
+#include "kv.h"
+
+struct kv_walk {
+    const struct kv *kv;
+    int64_t revision, compacted;
+    int64_t keyless;      /* see kv_keyless() */
+    uint64_t place, next; /* of the change that was returned last, and of the one after it */
+};
+
+/* A revision of 0 or less is the current one. Errors: as kv_range(). */
+enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision);
+
+/* Writes a slice of the tombstones that large deletions still owe. The walk may begin when this has returned true. */
+bool kv_walk_is_ready(const struct kv_walk *walk);
+
+/* Returns false at the end. Changes that compaction has given up come too, unless kv_tidy() has freed them. Bytes are valid
+ * until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change later. */
+bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
+void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
+
+/* Questions about the last change, whose key the caller passes. Each takes a search in the index. The first asks whether the
+ * compaction keeps it, and the second whether a read at the walk's revision returns it. */
+bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
+bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);
+
+/* `etcdutl snapshot restore --bump-revision` leaves a change without a key in etcd's history. No client can read it, but
+ * etcd's hashes cover it for ever. Returns its revision, which is compacted, or 0 if the store has none. */
+int64_t kv_keyless(const struct kv *kv);
+
+#endif
