@@ -713,6 +713,59 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
     }
 }
 
+/* ---- detours ---- */
+
+int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
+                    const struct grpc_stream_handler *stream)
+{
+    server->detours = calloc(server->methods.count + 1, sizeof(*server->detours));
+    if (server->detours == NULL)
+        return DECREE_NOMEM;
+    server->detour_streams[0] = server->detour_streams[1] = *stream;
+    server->detour_streams[1].answers_once = true;
+    for (size_t i = 0; i < server->methods.count; i++) {
+        struct grpc_method *twin = &server->detours[i];
+
+        *twin = server->methods.methods[i];
+        if (twin->stream != NULL)
+            twin->stream = &server->detour_streams[twin->stream->answers_once];
+        else
+            twin->handle = handle;
+    }
+    return 0;
+}
+
+void grpc_detour(struct grpc_call *call)
+{
+    assert(call->counted && !call->opened);
+    call->method = &call->server->detours[call->method_index];
+}
+
+void grpc_end_detour(struct grpc_call *call)
+{
+    assert(!call->opened || !call->has_message);
+    call->method = &call->server->methods.methods[call->method_index];
+    if (call->opened)
+        list_remove(&call->stream_link);
+    else
+        grpc_restore_own_deadline(call);
+    call->opened = false;
+    grpc_offer_again(call);
+}
+
+void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call))
+{
+    struct list_link *next;
+
+    for (struct list_link *link = server->streams.next; link != &server->streams; link = next) {
+        struct grpc_call *call = list_owner(link, struct grpc_call, stream_link);
+
+        next = link->next;
+        if (!call->is_over && call->method == &server->methods.methods[call->method_index])
+            visit(call);
+    }
+}
+
 /* ---- the server ---- */
 
 const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
@@ -772,6 +825,7 @@ void grpc_server_free(struct grpc_server *server)
     task_cancel(&server->tick);
     grpc_spare_tokens_free(server);
     grpc_counters_release(&server->counters);
+    free(server->detours);
     grpc_methods_release(&server->methods);
     arena_release(&server->arena);
     free(server);

@@ -165,6 +165,22 @@ bool grpc_is_stream(const struct grpc_call *call);
 /* Visits the calls that are streams and were not ended yet. visit may end them. */
 void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call *call));
 
+/* ---- detours: other handlers serve a call for a while ---- */
+
+/* The handlers for all methods. stream is copied. Errors: NOMEM. */
+int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
+                    const struct grpc_stream_handler *stream);
+
+/* For admit(): the call goes to these handlers. */
+void grpc_detour(struct grpc_call *call);
+
+/* The call passes admit() again, on its way to its own handler. It is not kept, and if it is a stream, no message was taken; its
+ * gone() does not come. */
+void grpc_end_detour(struct grpc_call *call);
+
+/* As grpc_each_stream(), with those that answer once, and without those on a detour. */
+void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call));
+
 /* What a method takes and gives. NULL: no service has it. */
 const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
                                                         const char *path);

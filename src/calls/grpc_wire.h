@@ -45,6 +45,8 @@ struct grpc_counters {
 struct grpc_server {
     struct grpc_options options;
     struct grpc_methods methods;
+    struct grpc_method *detours;                  /* a twin for each method; NULL: there are none */
+    struct grpc_stream_handler detour_streams[2]; /* by answers_once */
     struct grpc_counters counters;
     struct tasks *tasks;
     struct task tick; /* queued while the wheel has deadlines */

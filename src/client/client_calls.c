@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "client_inside.h"
+#include "migration.pb-c.h"
 
 #define REPEAT true /* twice is the same as once */
 #define ONCE false
@@ -69,6 +70,10 @@ static const struct {
     MEMBERS_METHOD("Replace", replace, ONCE),
     MEMBERS_METHOD("Set", set, ONCE),
     MEMBERS_METHOD("Settle", settle, ONCE),
+    ROW("/decree.v1.Migration/Order", decree__v1__migration_order, decree__v1__migration_report,
+        REPEAT),
+    ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
+        decree__v1__migration_report, REPEAT),
     ROW("/decree.v1.Synod/GetValue", decree__v1__empty, decree__v1__chosen_value, REPEAT),
 };
 

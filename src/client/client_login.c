@@ -80,7 +80,9 @@ static bool login_take_reply(struct client *client, const struct reply *reply,
 static bool login_ask(struct client *client, uint64_t timeout_ms, struct reply *failure)
 {
     Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
-    struct grpc_client_call call = {.path = "/etcdserverpb.Auth/Authenticate"};
+    struct grpc_client_call call = {.path = client->login->path != NULL
+                                                ? client->login->path
+                                                : "/etcdserverpb.Auth/Authenticate"};
     uint8_t *body;
     bool may_call;
 

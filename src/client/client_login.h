@@ -17,6 +17,7 @@
 
 struct client_login {
     const char *user, *password; /* borrowed */
+    const char *path;            /* of the method that logs in; NULL: etcd's */
     pthread_mutex_t mutex;       /* guards the token */
     char token[CLIENT_TOKEN_BYTES];
 };

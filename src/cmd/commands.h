@@ -28,6 +28,7 @@
     X("recover", recover, "make a new cluster of one member, after a majority is lost")    \
     X("move-leader", move_leader, "make another member the leader")                        \
     X("make-mirror", make_mirror, "copy keys and their changes to another cluster")        \
+    X("migrate", migrate, "move a running etcd into this cluster, or back")                \
     X("check", check, "test a cluster's speed or memory under load")                       \
     X("defrag", defrag, "defragment servers of etcd; decree's do not need it")             \
     X("user", user, "add, list and delete users, and give them roles")                     \

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
 # The tests and the mutants link these into a program of their own.
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
@@ -26,6 +26,7 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
+  'migrate/cmd_migrate.c', 'migrate/migrate_arguments.c', 'migrate/migrate_print.c',
   'mirror/cmd_make_mirror.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',

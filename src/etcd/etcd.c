@@ -13,6 +13,7 @@
 #include "members_service.h"
 #include "publisher.h"
 #include "register_load.h"
+#include "relay.h"
 #include "rights.h"
 #include "services.h"
 #include "snapshot_service.h"
@@ -37,6 +38,7 @@ struct etcd {
     struct snapshot_pump snapshots;
     struct members_observers members_observers;
     struct register_load register_load;
+    struct relay relay;
     struct publisher publisher;
     struct auto_compactor compactor;
     struct task leader_check;
@@ -115,6 +117,8 @@ static bool finds_leader(struct grpc_call *call)
 /* Every call passes here before its handler. */
 static bool admit(struct grpc_call *call)
 {
+    struct relay *relay = call_services(call)->relay;
+
     if (call->bad_version) {
         etcd_fail(call, ETCD_API_VERSION);
         return false;
@@ -125,6 +129,10 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_LEADER);
         return false;
     }
+    if (relay->is_active && relay_takes(relay, call))
+        return true;
+    if (relay->is_active && relay_refuses_snapshot(relay, call))
+        return false;
     return call_identify(call) && rights_admit(call);
 }
 
@@ -146,6 +154,7 @@ static void fill_services(struct etcd *etcd)
         .large_answers = &etcd->large_answers,
         .members_observers = &etcd->members_observers,
         .register_load = &etcd->register_load,
+        .relay = &etcd->relay,
         .shared_flags = options->shared_flags,
         .lease_seconds_min = options->lease_seconds_min > 0 ? options->lease_seconds_min
                                                             : LEASE_SECONDS_MIN,
@@ -223,6 +232,8 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
     error = make_parts(etcd);
     if (error == 0)
         error = make_calls(etcd);
+    if (error == 0)
+        error = relay_init(&etcd->relay, &etcd->services, etcd->calls, &options->relay);
     if (error != 0) {
         tasks_stop(&etcd->tasks);
         etcd_free(etcd);
@@ -270,6 +281,7 @@ static void stop_if_lessor_is_closed(struct etcd *etcd)
 {
     if (!lessor_is_closed(etcd->services.lessor))
         return;
+    relay_stop(&etcd->relay);
     tasks_stop(&etcd->tasks);
     rights_barrier_close(&etcd->rights.barrier);
     watch_hub_stop(etcd->services.watch_hub);
@@ -279,6 +291,7 @@ void etcd_follow(struct etcd *etcd)
 {
     if (etcd_has_stopped(etcd))
         return;
+    relay_turn(&etcd->relay);
     watch_hub_turn(etcd->services.watch_hub);
     lessor_turn(etcd->services.lessor);
     members_observers_turn(&etcd->services);

@@ -28,6 +28,7 @@
 #include "etcd_ports.h"
 #include "grpc_local.h"
 #include "logger.h"
+#include "relay_port.h"
 #include "setting_table.h"
 
 struct etcd;
@@ -36,6 +37,7 @@ struct services;
 struct etcd_options { /* copied; what they point to is borrowed until etcd_free() */
     struct backend *backend;
     struct etcd_ports ports;
+    struct relay_port relay; /* all zero: the member cannot migrate */
     struct settings
         settings; /* begins as {SETTINGS_DEFAULTS}; the files that it names are the driver's matter */
     const struct logger *logger;    /* NULL: silent */

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "migration.h"
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
@@ -61,13 +62,25 @@ int kept_call_offered_change(struct grpc_call *call, int error)
     return 0;
 }
 
+bool kept_call_follows_store(struct grpc_call *call)
+{
+    if (migration_serves(kv_migration(call_kv(call))) || call->is_own ||
+        !method_moves_with_store(call_method(call)))
+        return false;
+    if (call_method(call)->stream == NULL)
+        grpc_offer_again(call);
+    else
+        etcd_fail(call, ETCD_MIGRATING);
+    return true;
+}
+
 static void kept_call_on_read(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
 
     (void)slot;
     (void)result;
-    if (kept_call_resume(call, error))
+    if (kept_call_resume(call, error) && !kept_call_follows_store(call))
         ((kept_call_then *)call->then)(call);
 }
 

@@ -43,6 +43,10 @@ int kept_call_read(struct grpc_call *call, kept_call_then *then);
  * was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
+/* For a resumed call that has changed nothing. Returns true if a migration has closed the store meanwhile: the call then passes
+ * admit() again, which sends it to the side that serves. */
+bool kept_call_follows_store(struct grpc_call *call);
+
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
 
 /* How long a call of a register may still wait for a quorum. The time ends a little before the

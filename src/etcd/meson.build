@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store', 'watch')
+etcd_rooms = include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'mover', 'registers', 'relay', 'rights', 'store', 'watch')
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'spool.c',
@@ -15,6 +15,10 @@ etcd_lib = static_library('etcd',
   'maintenance/auto_compactor.c', 'maintenance/cluster_service.c',
   'maintenance/maintenance_service.c', 'maintenance/members_service.c', 'maintenance/publisher.c',   'maintenance/snapshot_service.c',
   'registers/paxoskv_service.c', 'registers/register_errors.c', 'registers/register_load.c', 'registers/register_service.c',
+  'mover/first_copy.c', 'mover/metrics_page.c', 'mover/migration_check.c', 'mover/move_back.c', 'mover/move_in.c', 'mover/mover.c',
+  'mover/mover_base.c', 'mover/mover_leases.c', 'mover/other_clients.c', 'mover/remote.c', 'mover/remote_users.c', 'mover/replay.c',
+  'mover/return_users.c',
+  'relay/migration_service.c', 'relay/relay.c', 'relay/relay_rights.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
   'store/kv_backend.c', 'store/kv_quota.c', 'store/kv_stores.c',

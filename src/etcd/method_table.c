@@ -6,6 +6,7 @@
 #include "health.pb-c.h"
 #include "lock.pb-c.h"
 #include "members.pb-c.h"
+#include "migration.pb-c.h"
 #include "paxoskv.pb-c.h"
 #include "reflection.pb-c.h"
 #include "reflection_v1alpha.pb-c.h"
@@ -22,6 +23,7 @@ const ProtobufCServiceDescriptor *const method_services[] = {
     &v3lockpb__lock__descriptor,
     &v3electionpb__election__descriptor,
     &decree__v1__members__descriptor,
+    &decree__v1__migration__descriptor,
     &decree__v1__register__descriptor,
     &paxoskv__paxos_kv__descriptor,
     &grpc__health__v1__health__descriptor,

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define METHOD_JSON_PATHS_MAX 2u
 
@@ -68,6 +69,21 @@ struct method {
     enum method_metric metric;
     const char *audit; /* its event in the audit log; NULL: it has none */
 };
+
+/* Whether a path is one of keys, watches, leases or locks. */
+static inline bool method_path_has_data(const char *path)
+{
+    return strncmp(path, "/etcdserverpb.KV/", 17) == 0 || strncmp(path, "/v3", 3) == 0 ||
+           strncmp(path, "/etcdserverpb.Watch/", 20) == 0 ||
+           strncmp(path, "/etcdserverpb.Lease/", 20) == 0;
+}
+
+/* Whether etcd answers the method while it has the data of a migration. */
+static inline bool method_moves_with_store(const struct method *method)
+{
+    return method_path_has_data(method->path) ||
+           strncmp(method->path, "/etcdserverpb.Auth/", 19) == 0;
+}
 
 /* clang-format off */
 #define METHOD_TABLE(UNARY, STREAM, UNSERVED)                                                      \
@@ -201,6 +217,12 @@ struct method {
     UNARY("/decree.v1.Members/Settle", members_settle_call, .need = RIGHTS_ROOT,                   \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
         .json = {"members/settle"})                                                                \
+                                                                                                   \
+    UNARY("/decree.v1.Migration/Order", migration_order_call, .need = RIGHTS_ROOT)                 \
+    UNARY("/decree.v1.Migration/Status", migration_status_call, .need = RIGHTS_ROOT,               \
+        .on_learner = true)                                                                        \
+    UNARY("/decree.v1.Migration/Login", migration_login_call, .need = RIGHTS_NOBODY,               \
+        .on_learner = true, .reads_first = true, .audit = "login")                                 \
                                                                                                    \
     UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
         .wait = RIGHTS_WAIT_QUORUM)                                                                \

@@ -18,6 +18,7 @@ struct snapshot_pump;
 struct lock_contenders;
 struct large_answers;
 struct members_observers;
+struct relay;
 
 struct services {
     struct backend *backend;
@@ -32,6 +33,7 @@ struct services {
     struct lock_contenders *contenders;
     struct large_answers *large_answers;
     struct members_observers *members_observers;
+    struct relay *relay;
     const char *shared_flags; /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;

@@ -8,6 +8,7 @@
 
 #include "grpc_port.h"
 #include "memory_budget.h"
+#include "migration_host.h"
 #include "request_inflate.h"
 #include "sentence.h"
 #include "system_ports.h"
@@ -22,6 +23,7 @@ struct etcd_front {
     struct etcd *etcd;
     struct task_loop task_loop;
     struct system_ports system;
+    struct migration_host migration;
     struct grpc_port *grpc;
     struct web web;
     unsigned closing_ports;
@@ -55,6 +57,8 @@ static int make_services(struct etcd_front *front, uv_loop_t *loop,
 
     etcd.ports.clock = task_loop_init(&front->task_loop, loop);
     etcd.stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0;
+    etcd.relay = migration_host_init(&front->migration, loop, etcd.backend, options->data_dir,
+                                     etcd.logger);
     error = system_ports_init(&front->system, loop, &etcd, error_text);
     if (error != 0)
         return error;
@@ -74,6 +78,7 @@ static void free_services(struct etcd_front *front)
         etcd_stop(front->etcd, ETCD_STOP_AT_ONCE);
     etcd_free(front->etcd);
     system_ports_release(&front->system);
+    migration_host_release(&front->migration);
 }
 
 /* Called for a front that did not open. */
@@ -120,6 +125,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
      * each turn, and the ports write last, when the services have answered. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
+    migration_host_start(&front->migration);
     web_serve(&front->web, front->etcd, front->grpc, &front->system);
     *ret_front = front;
     return 0;
@@ -163,7 +169,7 @@ static void await_services(struct task *task)
         return;
     }
     system_ports_close(&front->system);
-    front->closed(front->closed_context);
+    migration_host_close(&front->migration, front->closed, front->closed_context);
 }
 
 static void on_port_closed(void *context)

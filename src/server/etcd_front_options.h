@@ -13,7 +13,7 @@ struct etcd_front_options {
     const struct http2_limits *limits; /* copied; NULL: the defaults */
     uint32_t descriptors_taken;        /* at most, by clients of other ports of this process */
     const struct page *console;        /* borrowed; NULL: the console is off */
-    const char *data_dir;              /* for the metrics; borrowed, may be NULL */
+    const char *data_dir;              /* for the metrics and a migration; borrowed, may be NULL */
     const struct tls_context *client_tls, *peer_tls; /* for the metrics; borrowed, may be NULL */
 };
 

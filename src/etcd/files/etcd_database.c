@@ -35,7 +35,8 @@ struct key_set {
 struct reading {
     struct bolt bolt;
     struct etcd_database *database;
-    struct kv *kv; /* NULL: the file is only checked */
+    struct kv *kv;                      /* NULL: the file is only checked */
+    const struct etcd_changes *changes; /* NULL: they go into the store */
     int (*take)(struct reading *reading, struct kv_bytes key,
                 struct kv_bytes value); /* of this bucket; may be NULL */
     bool has_keys, has_meta, is_auth_enabled;
@@ -153,6 +154,8 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
         change.pair.key = pair.key;
     else
         change.pair = pair;
+    if (reading->changes != NULL)
+        return reading->changes->take(reading->changes->context, &change);
     reason = kv_build_loose_change(reading->kv, &change);
     return reason == NULL ? 0 : malformed(reading, reason);
 }
@@ -370,7 +373,8 @@ static bool enters_contents(void *context, struct kv_bytes bucket)
                     : is_text(bucket, "lease")     ? take_lease
                                                    : NULL;
     crc32c_add(&reading->crc, bucket.data, bucket.size);
-    return true;
+    return reading->take != take_change || reading->changes == NULL ||
+           reading->changes->take != NULL;
 }
 
 static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes value)
@@ -407,9 +411,11 @@ static int read_buckets(struct reading *reading)
     return error;
 }
 
-static int read_database(struct bolt_file file, struct etcd_database *database, struct kv *kv)
+static int read_database(struct bolt_file file, struct etcd_database *database, struct kv *kv,
+                         const struct etcd_changes *changes)
 {
-    struct reading reading = {.database = database, .kv = kv, .auth_revision = 1};
+    struct reading reading = {
+        .database = database, .kv = kv, .changes = changes, .auth_revision = 1};
     int error = bolt_open(&reading.bolt, file);
 
     *database = (struct etcd_database){.compacted = -1,
@@ -436,10 +442,16 @@ static int read_database(struct bolt_file file, struct etcd_database *database, 
 
 int etcd_database_check(struct bolt_file file, struct etcd_database *database)
 {
-    return read_database(file, database, NULL);
+    return read_database(file, database, NULL, NULL);
 }
 
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv)
 {
-    return read_database(file, database, kv);
+    return read_database(file, database, kv, NULL);
+}
+
+int etcd_database_stream(struct bolt_file file, struct etcd_database *database, struct kv *kv,
+                         const struct etcd_changes *changes)
+{
+    return read_database(file, database, kv, changes);
 }

@@ -55,4 +55,15 @@ int etcd_database_check(struct bolt_file file, struct etcd_database *database);
 /* The same, and fills a new store. After an error the store can only be freed. */
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
 
+struct etcd_changes {
+    void *context;
+    int (*take)(
+        void *context,
+        const struct kv_change *change); /* an error ends the reading; NULL: they are skipped */
+};
+
+/* The same, but hands the changes of keys out in their order. The store gets all the rest. */
+int etcd_database_stream(struct bolt_file file, struct etcd_database *database, struct kv *kv,
+                         const struct etcd_changes *changes);
+
 #endif

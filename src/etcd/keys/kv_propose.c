@@ -131,6 +131,8 @@ const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *res
         return NULL;
     if (outcome->error == KV_OK)
         return outcome;
+    if (outcome->error == KV_MIGRATING && kept_call_follows_store(call))
+        return NULL;
     if (call_method(call)->wording == RIGHTS_BARE)
         etcd_fail_bare(call, etcd_error_of_kv(outcome->error));
     else

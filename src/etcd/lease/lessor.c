@@ -7,6 +7,7 @@
 
 #include "kv_propose.h"
 #include "lessor_inside.h"
+#include "migration.h"
 
 /* ---- the state ----
  *
@@ -149,6 +150,11 @@ static void lessor_update_state(struct lessor *lessor)
     bool leads = is_leader(lessor, &term);
 
     check_store(lessor);
+    /* A migration brings leases without events, and nothing may end them before it serves. */
+    if (!migration_serves(kv_migration(lessor_kv(lessor)))) {
+        lessor->entries_missing = true;
+        leads = false;
+    }
     if (has_ended(lessor, leads, term))
         lessor->state = LESSOR_FOLLOWS;
     lessor->must_begin_again = false;

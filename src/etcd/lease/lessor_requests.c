@@ -60,9 +60,10 @@ static void finish_batch(struct renewal_batch *batch, int error)
 
 static void on_batch_applied(void *argument, int error, decree_slot slot, void *result)
 {
+    const struct kv_result *outcome = result;
+
     (void)slot;
-    (void)result;
-    finish_batch(argument, error);
+    finish_batch(argument, error == 0 && outcome->error == KV_MIGRATING ? DECREE_LOST : error);
 }
 
 /* Takes as many renewals as a command may have. Returns NULL when out of memory. */

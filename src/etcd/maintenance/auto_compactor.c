@@ -9,6 +9,7 @@
 #include <decree/error.h>
 
 #include "kv_propose.h"
+#include "migration.h"
 #include "rights.h"
 
 /* ---- the rule ---- */
@@ -162,9 +163,11 @@ static void check_compaction(struct task *task)
 {
     struct auto_compactor *compactor = list_owner(task, struct auto_compactor, check);
     struct backend *backend = compactor->backend;
-    int64_t revision = auto_compaction_tick(&compactor->compaction, tasks_now_ms(compactor->tasks),
-                                            kv_revision(backend->ops->kv(backend)),
-                                            leads(compactor) && compactor->revision == 0);
+    int64_t revision = auto_compaction_tick(
+        &compactor->compaction, tasks_now_ms(compactor->tasks),
+        kv_revision(backend->ops->kv(backend)),
+        leads(compactor) && compactor->revision == 0 &&
+            migration_serves(kv_migration(backend->ops->kv(backend))));
 
     tasks_add_in(compactor->tasks, task, auto_compaction_interval_ms(&compactor->compaction));
     if (revision > 0)

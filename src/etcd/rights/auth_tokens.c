@@ -3,6 +3,7 @@
 #include "auth_tokens.h"
 
 #include "checksum.h"
+#include "migration.h"
 #include "simple_token.h"
 
 #define SIMPLE_TOKENS_MAX 131072u
@@ -49,6 +50,9 @@ static enum etcd_error tokens_find_simple(struct auth_tokens *tokens, const stru
     tokens_follow_store(tokens);
     token = simple_token_use(&tokens->table, tokens->ports->crypto, text, tokens_uptime_ms(tokens),
                              tokens->life_ms);
+    if (token == NULL && kv_migration(kv)->attempt != 0)
+        token = simple_token_use_adopted(&tokens->table, tokens->ports->crypto, text,
+                                         tokens_uptime_ms(tokens), tokens->life_ms);
     if (token == NULL ||
         !kv_user(kv, (struct kv_bytes){token->account->name, token->account->name_size}, &user) ||
         user.since > token->revision)
@@ -149,7 +153,7 @@ bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes tex
     const struct known_token *token;
 
     if (!auth_tokens_are_jwts(tokens))
-        return simple_token_has_form(text);
+        return simple_token_has_form(text) || migration_relays(kv_migration(kv));
     if (!tokens->ports->jwt.has_form(text))
         return false;
     token = tokens_cached_jwt(tokens, text);

@@ -12,14 +12,14 @@
 
 #define RANDOM_DIGITS 48u
 
-static bool simple_token_digest(const struct etcd_crypto *crypto, const void *text,
+static bool simple_token_digest(const struct etcd_crypto *crypto, const void *text, size_t size,
                                 uint8_t *ret_digest)
 {
     struct sha256 *sum = crypto->sum_new();
 
     if (sum == NULL)
         return false;
-    crypto->sum_add(sum, text, RANDOM_DIGITS);
+    crypto->sum_add(sum, text, size);
     crypto->sum_end(sum, ret_digest);
     crypto->sum_free(sum);
     return true;
@@ -43,7 +43,7 @@ int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_t
     for (size_t i = 0; i < sizeof(noise); i++)
         (void)snprintf(ret_token->text + 2 * i, 3, "%02x", noise[i]);
     explicit_bzero(noise, sizeof(noise));
-    if (!simple_token_digest(ports->crypto, ret_token->text, ret_token->record))
+    if (!simple_token_digest(ports->crypto, ret_token->text, RANDOM_DIGITS, ret_token->record))
         return DECREE_NOMEM;
     (void)snprintf(ret_token->text + RANDOM_DIGITS, sizeof(ret_token->text) - RANDOM_DIGITS,
                    ".%016" PRIx64, record_number(ret_token->record));
@@ -74,6 +74,41 @@ bool simple_token_has_form(struct kv_bytes text)
     uint64_t key;
 
     return simple_token_key(text, &key);
+}
+
+/* The digits of an own token have the same digest, but are no token. */
+static bool may_be_adopted(struct kv_bytes text)
+{
+    return text.size > 0 && text.size != RANDOM_DIGITS;
+}
+
+bool simple_token_adopt(const struct etcd_ports *ports, struct kv_bytes text,
+                        uint8_t ret_record[SIMPLE_TOKEN_RECORD_BYTES])
+{
+    struct writer writer;
+
+    writer_init(&writer, ret_record + TOKEN_DIGEST_BYTES, sizeof(uint64_t));
+    write_u64(&writer, etcd_wall_ms(ports));
+    return may_be_adopted(text) &&
+           simple_token_digest(ports->crypto, text.data, text.size, ret_record);
+}
+
+struct known_token *simple_token_use_adopted(struct token_table *table,
+                                             const struct etcd_crypto *crypto, struct kv_bytes text,
+                                             uint64_t uptime_ms, uint64_t life_ms)
+{
+    uint8_t digest[TOKEN_DIGEST_BYTES];
+    struct known_token *token = may_be_adopted(text) &&
+                                        simple_token_digest(crypto, text.data, text.size, digest)
+                                    ? token_table_find(table, record_number(digest))
+                                    : NULL;
+
+    if (token == NULL || token->expires_ms <= uptime_ms ||
+        !secrets_are_equal(digest, token->digest, sizeof(digest)))
+        return NULL;
+    token->expires_ms = uptime_ms + life_ms;
+    known_token_note_use(token);
+    return token;
 }
 
 void simple_token_note(struct token_table *table, const struct command *login, uint64_t wall_ms,
@@ -107,7 +142,7 @@ static bool simple_token_verify(struct known_token *token, const struct etcd_cry
     assert(text.size == SIMPLE_TOKEN_BYTES);
     if (token->text_size > 0)
         return known_token_has_text(token, text);
-    if (!simple_token_digest(crypto, text.data, digest) ||
+    if (!simple_token_digest(crypto, text.data, RANDOM_DIGITS, digest) ||
         !secrets_are_equal(digest, token->digest, sizeof(digest)))
         return false;
     memcpy(token->text, text.data, text.size);

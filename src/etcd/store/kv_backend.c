@@ -10,11 +10,13 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "image.h"
 #include "kv_digest.h"
 #include "memory_budget.h"
+#include "migration.h"
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {
@@ -210,6 +212,19 @@ static void note_skipped(struct kv_backend *backend, decree_slot slot)
     backend->has_skipped = true;
 }
 
+/* A replica that skips a command is no replica, so the member ends if it cannot have the new store. */
+static void renew_store(struct kv_backend *backend)
+{
+    if (kv_stores_renew(&backend->stores) != 0) {
+        log_error(
+            backend->stores.logger, "out_of_memory",
+            "reason=\"there is no room for the new store of a migration; the member must stop\"");
+        abort();
+    }
+    backend->result = (struct kv_result){.revision = kv_revision(backend->stores.kv)};
+    backend->base.store_changes++;
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
@@ -222,6 +237,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         backend->apply(backend, data, size);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
+    if (size > 1 && data[1] == COMMAND_MIGRATION && kv_migration(backend->stores.kv)->needs_store)
+        renew_store(backend);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }

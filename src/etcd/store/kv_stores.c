@@ -8,6 +8,7 @@
 #include <decree/error.h>
 
 #include "image.h"
+#include "migration.h"
 
 struct kv_old_store {
     struct kv_old_store *next;
@@ -92,6 +93,23 @@ bool kv_stores_free_some(struct kv_stores *stores)
     return false;
 }
 
+int kv_stores_renew(struct kv_stores *stores)
+{
+    struct kv_old_store *old = malloc(sizeof(*old));
+    struct kv_stores fresh;
+
+    if (old == NULL || kv_stores_init(&fresh, &stores->port, stores->logger) != 0) {
+        free(old);
+        return DECREE_NOMEM;
+    }
+    migration_pass_on(stores->kv, fresh.kv);
+    kv_continue_counters(fresh.kv, stores->kv);
+    retire(stores, old, stores->kv, stores->files);
+    stores->kv = fresh.kv;
+    stores->files = fresh.files;
+    return 0;
+}
+
 /* ---- loading ---- */
 
 static void loading_free(const struct kv_stores *stores, struct kv_loading *loading)
@@ -143,10 +161,11 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
 }
 
 /* Watches and other readers hold revisions of the present store, so no older one may take its
- * place. */
+ * place. A migration has ended all readers before it begins a new copy. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
-    if (kv_revision(kv) >= kv_revision(stores->kv))
+    if (kv_revision(kv) >= kv_revision(stores->kv) ||
+        kv_migration(kv)->attempt > kv_migration(stores->kv)->attempt)
         return 0;
     log_error(stores->logger, "image_refused",
               "revision=%" PRId64 " present=%" PRId64 " reason=\"it is older than the store\"",

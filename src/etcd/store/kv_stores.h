@@ -44,6 +44,9 @@ void kv_stores_release(struct kv_stores *stores);
 /* Frees a slice of old stores. Returns true if there is more to free now. */
 bool kv_stores_free_some(struct kv_stores *stores);
 
+/* For a store whose migration needs a new one: that takes its place, as after loading. Errors: NOMEM. */
+int kv_stores_renew(struct kv_stores *stores);
+
 /* See struct decree_machine. After kv_stores_load_end() has returned 0 with accept, stores->kv is
  * another one, and nothing may use pointers into the one before, except what pins it. */
 struct kv_loading;

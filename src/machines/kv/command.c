@@ -66,6 +66,15 @@ static size_t auth_size(const struct command_auth *auth)
            span_size(auth->permission.key, auth->permission.range_end);
 }
 
+static size_t migration_size(const struct command_migration *migration)
+{
+    size_t size = 1 + varint_bytes(migration->attempt) + sized_bytes_size(migration->data);
+
+    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
+        size += varint_bytes(migration->numbers[i]);
+    return size;
+}
+
 static size_t caller_size(const struct command_caller *caller)
 {
     if (caller->kind == CALLER_USER)
@@ -109,6 +118,8 @@ static size_t body_size(const struct command *op)
         return varint_bytes(op->u.lease_ids.id_count) + op->u.lease_ids.id_count * NUMBER_BYTES;
     case COMMAND_AUTH:
         return auth_size(&op->u.auth);
+    case COMMAND_MIGRATION:
+        return migration_size(&op->u.migration);
     }
     assert(false);
     return 0;
@@ -163,6 +174,7 @@ static unsigned flags_of(const struct command *op)
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_AUTH:
+    case COMMAND_MIGRATION:
         return 0;
     }
     assert(false);
@@ -262,6 +274,15 @@ static void write_auth(struct writer *writer, const struct command_auth *auth)
     write_sized_bytes(writer, auth->permission.range_end);
 }
 
+static void write_migration(struct writer *writer, const struct command_migration *migration)
+{
+    write_u8(writer, migration->kind);
+    write_varint(writer, migration->attempt);
+    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
+        write_varint(writer, migration->numbers[i]);
+    write_sized_bytes(writer, migration->data);
+}
+
 static void write_caller(struct writer *writer, const struct command_caller *caller)
 {
     write_u8(writer, (uint8_t)caller->kind);
@@ -322,6 +343,9 @@ static void write_op(struct writer *writer, const struct command *op, unsigned d
         break;
     case COMMAND_AUTH:
         write_auth(writer, &op->u.auth);
+        break;
+    case COMMAND_MIGRATION:
+        write_migration(writer, &op->u.migration);
         break;
     }
     if (has_caller)

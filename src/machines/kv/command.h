@@ -27,6 +27,7 @@
  *   auth           byte enum auth_action, BYTES user, BYTES role, BYTES secret, byte no_password (0, 1),
  *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
  *                  action ignores the fields that it does not use
+ *   migration      byte kind, varint attempt, 3 varints, BYTES data; see migration.h
  *
  *   CALLER     byte enum command_caller_kind, not 0; for a user: BYTES name, varint revision
  *   COMPARE    byte enum compare_target, byte enum compare_result, BYTES key, BYTES range_end, and
@@ -66,7 +67,8 @@ enum command_op {
     COMMAND_MEMBER,
     COMMAND_LEASE_RENEWALS,
     COMMAND_LEASE_QUESTION,
-    COMMAND_AUTH
+    COMMAND_AUTH,
+    COMMAND_MIGRATION
 };
 
 enum command_flag {
@@ -230,6 +232,15 @@ struct command_auth {
     struct auth_permission permission;
 };
 
+#define COMMAND_MIGRATION_NUMBERS 3u
+
+struct command_migration {
+    uint8_t kind; /* enum migration_kind */
+    uint64_t attempt;
+    uint64_t numbers[COMMAND_MIGRATION_NUMBERS];
+    struct kv_bytes data;
+};
+
 enum command_caller_kind { CALLER_NOBODY = 0, CALLER_USER, CALLER_SERVER };
 
 struct command_caller {
@@ -256,6 +267,7 @@ struct command {
         struct command_lease_expire lease_expire;
         struct command_member member;
         struct command_auth auth;
+        struct command_migration migration;
         struct command_ids lease_ids; /* renewals, question */
     } u;
 };

@@ -176,6 +176,15 @@ static void read_auth(struct reader *reader, struct command_auth *ret_auth)
         reader->failed = true;
 }
 
+static void read_migration(struct reader *reader, struct command_migration *ret_migration)
+{
+    ret_migration->kind = read_u8(reader);
+    ret_migration->attempt = read_varint(reader);
+    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
+        ret_migration->numbers[i] = read_varint(reader);
+    ret_migration->data = read_sized_bytes(reader);
+}
+
 static void read_caller(struct reader *reader, struct command_caller *ret_caller)
 {
     ret_caller->kind = (enum command_caller_kind)read_u8(reader);
@@ -265,6 +274,9 @@ static struct command read_op(struct reader *reader, unsigned depth)
         break;
     case COMMAND_AUTH:
         read_auth(reader, &command.u.auth);
+        break;
+    case COMMAND_MIGRATION:
+        read_migration(reader, &command.u.migration);
         break;
     default: /* no op of ours */
         reader->failed = true;

@@ -11,6 +11,8 @@
  *              there can have obsolete records; these leave the index and count as waste
  *     sweep    copies slabs with much waste without it
  *
+ * A migration can hold this back, because the way back to etcd needs the history (migration.h).
+ *
  * No answer of the store depends on how far this is. A reader that works in slices, such as a
  * snapshot, pins the store: then all records stay in place. They do so too until all tombstones of
  * large deletions are written (deletion.c), which comes first.
@@ -22,17 +24,33 @@
 #define TRIMS_PER_TIDY 1024u   /* keys checked in one slice */
 #define WASTES_PER_TIDY 16384u /* records removed in one slice */
 
+void kv_forget(struct kv *kv)
+{
+    int64_t floor = (int64_t)kv->migration.floor - 1;
+    int64_t revision = kv->migration.holds != 0 && floor < kv->compacted ? floor : kv->compacted;
+
+    if (revision <= kv->forgotten)
+        return;
+    if (kv->trimmed > kv->forgotten)
+        kv->trimmed = kv->forgotten;
+    kv->trim_begun = false;
+    kv->forgotten = revision;
+    kv->swept = 0;
+}
+
+int64_t kv_forgotten(const struct kv *kv)
+{
+    return kv->forgotten;
+}
+
 enum kv_error kv_compact(struct kv *kv, int64_t revision)
 {
     if (revision <= kv->compacted)
         return KV_COMPACTED;
     if (revision > kv->revision)
         return KV_FUTURE_REVISION;
-    if (kv->trimmed > kv->compacted)
-        kv->trimmed = kv->compacted;
-    kv->trim_begun = false;
     kv->compacted = revision;
-    kv->swept = 0;
+    kv_forget(kv);
     return KV_OK;
 }
 
@@ -126,7 +144,7 @@ static uint32_t trim_key(struct kv *kv, struct kv_bytes key, uint32_t count_max)
     if (!index_seek(&kv->index, key, &cursor))
         return 0;
     key_index = index_at(&kv->index, &cursor);
-    count = kv_obsolete_count(kv, *key_index, kv->compacted);
+    count = kv_obsolete_count(kv, *key_index, kv->forgotten);
     count = count < count_max ? count : count_max;
     for (uint32_t i = 0; i < count; i++)
         store_waste(&kv->store, key_index_at(*key_index, i));
@@ -148,8 +166,8 @@ static void trim_some(struct kv *kv)
     kv->trim_begun = true;
     for (uint32_t trims = 0; trims < TRIMS_PER_TIDY && wastes_left > 0; trims++) {
         kv->trim_at = next;
-        if (!store_next(&kv->store, &next, &record, NULL) || record.revision.main > kv->compacted) {
-            kv->trimmed = kv->compacted + 1;
+        if (!store_next(&kv->store, &next, &record, NULL) || record.revision.main > kv->forgotten) {
+            kv->trimmed = kv->forgotten + 1;
             kv->trim_begun = false;
             return;
         }
@@ -222,9 +240,9 @@ bool kv_tidy(struct kv *kv)
         (void)kv_delete_some(kv);
         return true; /* also after the last one: watches get its changes before they are trimmed */
     }
-    if (kv->compacted < 0 || kv->pins > 0)
+    if (kv->forgotten < 0 || kv->pins > 0)
         return false;
-    if (kv->trimmed <= kv->compacted)
+    if (kv->trimmed <= kv->forgotten)
         trim_some(kv);
     else
         sweep_one(kv);
@@ -233,6 +251,6 @@ bool kv_tidy(struct kv *kv)
 
 bool kv_is_tidy(const struct kv *kv)
 {
-    return kv->deletions == NULL && (kv->compacted < 0 || (kv->trimmed > kv->compacted &&
+    return kv->deletions == NULL && (kv->forgotten < 0 || (kv->trimmed > kv->forgotten &&
                                                            kv->swept >= kv->store.slab_count));
 }

@@ -18,13 +18,13 @@
  *
  * HEADER
  *      0  8  "decreeI\n"
- *      8  4  version of the format: 1
+ *      8  4  version of the format: 2 if it has a chunk of kind 6, else 1
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
  * CHUNK, one after the other until the end
  *      0  4  bytes of its contents, at least 1
- *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end
+ *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 migration
  *      5  3  zero
  *      8  8  checksum of bytes 0 to 7 and of the contents; seeded with that of the chunk before, of
  *            the first with the header's
@@ -33,6 +33,8 @@
  * CONTENTS, in this order
  *     rest      the next part of a snapshot of the store that has no records (snapshot.h). It holds
  *               the users, so its version makes builds without users refuse the image
+ *     migration its state (migration.h), in one chunk; only if the cluster has ever had one. The image
+ *               then has the records that a migration holds back from compaction
  *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full
  *     records   the next part of the slab: records (kv_record.h) by revision, without gaps. A record
  *               may begin in one chunk and end in another

@@ -12,6 +12,7 @@
 
 #define IMAGE_MAGIC "decreeI\n"
 #define IMAGE_VERSION 1u
+#define IMAGE_VERSION_WITH_MIGRATION 2u
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u
@@ -22,7 +23,14 @@
 #define IMAGE_RECORDS_BYTES (64u << 10) /* of a chunk's contents, at most */
 #define IMAGE_LEAVES_BYTES (32u << 10)  /* a chunk with so many is complete */
 
-enum image_kind { IMAGE_REST = 1, IMAGE_SLAB, IMAGE_RECORDS, IMAGE_LEAVES, IMAGE_END };
+enum image_kind {
+    IMAGE_REST = 1,
+    IMAGE_SLAB,
+    IMAGE_RECORDS,
+    IMAGE_LEAVES,
+    IMAGE_END,
+    IMAGE_MIGRATION
+};
 
 /* Compilers make one instruction of each. */
 

@@ -28,8 +28,8 @@ void image_leaves_init(struct image_leaves *leaves, const struct kv *kv, struct 
 {
     *leaves = (struct image_leaves){.kv = kv,
                                     .slabs = slabs,
-                                    .compacted = kv->compacted,
-                                    .is_trimmed = kv->compacted < 0 || kv->trimmed > kv->compacted};
+                                    .compacted = kv->forgotten,
+                                    .is_trimmed = kv->forgotten < 0 || kv->trimmed > kv->forgotten};
 }
 
 /* ---- walks ---- */

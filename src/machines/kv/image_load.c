@@ -124,6 +124,10 @@ static enum snapshot_error take_contents(struct image_loader *loader)
     switch (loader->kind) {
     case IMAGE_REST:
         return add_rest(loader);
+    case IMAGE_MIGRATION:
+        if (!migration_load_image(loader->kv, loader->contents, loader->size))
+            reason = "the state of the migration makes no sense";
+        break;
     case IMAGE_SLAB:
         reason = image_records_begin_slab(&loader->records, loader->contents, loader->size);
         break;
@@ -151,7 +155,8 @@ static enum snapshot_error read_header(struct image_loader *loader)
 {
     if (memcmp(loader->head, IMAGE_MAGIC, sizeof(IMAGE_MAGIC) - 1) != 0)
         return fail(loader, SNAPSHOT_FOREIGN, "this is no image of decree");
-    if (image_get_u32(loader->head + 8) != IMAGE_VERSION)
+    if (image_get_u32(loader->head + 8) != IMAGE_VERSION &&
+        image_get_u32(loader->head + 8) != IMAGE_VERSION_WITH_MIGRATION)
         return fail(loader, SNAPSHOT_VERSION, "it was written by a later version of decree");
     loader->checksum = checksum(loader->head, IMAGE_HEADER_SUMMED, 0);
     if (image_get_u64(loader->head + IMAGE_HEADER_SUMMED) != loader->checksum)
@@ -165,6 +170,10 @@ static enum snapshot_error read_header(struct image_loader *loader)
 /* Kinds come in their order, except that the next slab follows the records of the last. */
 static bool can_follow(const struct image_loader *loader, unsigned kind)
 {
+    if (kind == IMAGE_MIGRATION)
+        return loader->kind == IMAGE_REST;
+    if (loader->kind == IMAGE_MIGRATION)
+        return kind > IMAGE_REST && kind <= IMAGE_END;
     if (kind < IMAGE_REST || kind > IMAGE_END || (loader->kind == 0 && kind != IMAGE_REST))
         return false;
     return kind >= loader->kind || (kind == IMAGE_SLAB && loader->kind == IMAGE_RECORDS);

@@ -26,14 +26,14 @@ static bool make_room(struct image_out *out, size_t needed)
     return true;
 }
 
-void image_out_init(struct image_out *out)
+void image_out_init(struct image_out *out, uint32_t version)
 {
     *out = (struct image_out){0};
     if (!make_room(out, IMAGE_HEADER_BYTES))
         return;
     memset(out->data, 0, IMAGE_HEADER_BYTES);
     memcpy(out->data, IMAGE_MAGIC, sizeof(IMAGE_MAGIC) - 1);
-    image_put_u32(out->data + 8, IMAGE_VERSION);
+    image_put_u32(out->data + 8, version);
     out->checksum = checksum(out->data, IMAGE_HEADER_SUMMED, 0);
     image_put_u64(out->data + IMAGE_HEADER_SUMMED, out->checksum);
     out->ready = IMAGE_HEADER_BYTES;

@@ -21,7 +21,7 @@ struct image_out {
 };
 
 /* Begins with the header. */
-void image_out_init(struct image_out *out);
+void image_out_init(struct image_out *out, uint32_t version);
 void image_out_release(struct image_out *out);
 
 /* Adds so many bytes to the contents of the chunk. Returns NULL when out of memory. */

@@ -13,6 +13,7 @@
 enum image_phase {
     PHASE_MEASURE = 1, /* the snapshot without records learns its size */
     PHASE_REST,
+    PHASE_MIGRATION,
     PHASE_SURVEY,
     PHASE_SLABS,
     PHASE_LEAVES,
@@ -24,11 +25,30 @@ struct image_writer {
     const struct kv *kv;
     enum image_phase phase;
     struct snapshot_writer *rest;
+    uint8_t *migration; /* NULL: the cluster has never had one */
+    size_t migration_bytes;
     struct image_slabs slabs;
     struct slabs_check check;
     struct image_leaves leaves;
     struct image_out out;
 };
+
+/* Returns false when out of memory. */
+static bool copy_migration(struct image_writer *writer)
+{
+    size_t room = migration_image_bytes(&writer->kv->migration);
+    struct writer bytes;
+
+    if (writer->kv->migration.attempt == 0)
+        return true;
+    writer->migration = malloc(room);
+    if (writer->migration == NULL)
+        return false;
+    writer_init(&bytes, writer->migration, room);
+    migration_write_image(&bytes, &writer->kv->migration);
+    writer->migration_bytes = (size_t)(bytes.at - writer->migration);
+    return true;
+}
 
 struct image_writer *image_writer_new(const struct kv *kv)
 {
@@ -40,9 +60,10 @@ struct image_writer *image_writer_new(const struct kv *kv)
     writer->kv = kv;
     writer->phase = PHASE_MEASURE;
     writer->rest = snapshot_writer_new_bare(kv);
-    image_out_init(&writer->out);
+    image_out_init(&writer->out,
+                   kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION : IMAGE_VERSION);
     if (!image_slabs_init(&writer->slabs, &kv->store) || writer->rest == NULL ||
-        writer->out.failed) {
+        writer->out.failed || !copy_migration(writer)) {
         image_writer_free(writer);
         return NULL;
     }
@@ -58,6 +79,7 @@ void image_writer_free(struct image_writer *writer)
     snapshot_writer_free(writer->rest);
     image_slabs_release(&writer->slabs);
     image_out_release(&writer->out);
+    free(writer->migration);
     free(writer);
 }
 
@@ -89,6 +111,19 @@ static bool write_rest(struct image_writer *writer)
         return true;
     snapshot_writer_free(writer->rest); /* it pins the slabs in memory */
     writer->rest = NULL;
+    return false;
+}
+
+static bool write_migration(struct image_writer *writer)
+{
+    uint8_t *data;
+
+    if (writer->migration == NULL)
+        return false;
+    data = image_out_add(&writer->out, writer->migration_bytes);
+    if (data != NULL)
+        memcpy(data, writer->migration, writer->migration_bytes);
+    image_out_complete(&writer->out, IMAGE_MIGRATION);
     return false;
 }
 
@@ -126,6 +161,8 @@ static bool work_on_phase(struct image_writer *writer)
         return measure_rest(writer);
     case PHASE_REST:
         return write_rest(writer);
+    case PHASE_MIGRATION:
+        return write_migration(writer);
     case PHASE_SURVEY:
         return image_leaves_survey(&writer->leaves, &writer->out);
     case PHASE_SLABS:

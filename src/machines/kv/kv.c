@@ -40,7 +40,7 @@ struct kv *kv_new(const struct kv_options *options)
     kv = allocator.resize(allocator.context, NULL, sizeof(*kv));
     if (kv == NULL)
         return NULL;
-    *kv = (struct kv){.allocator = allocator, .revision = 1, .compacted = -1};
+    *kv = (struct kv){.allocator = allocator, .revision = 1, .compacted = -1, .forgotten = -1};
     kv->allocator.bytes = sizeof(*kv);
     kv->deletions_end = &kv->deletions;
     kv->keys_per_step = KEYS_PER_STEP;
@@ -79,6 +79,7 @@ void kv_free(struct kv *kv)
     free_ops(kv);
     kv_forget_deletions(kv);
     allocator_free(&kv->allocator, kv->alarms, kv->alarm_capacity * sizeof(kv->alarms[0]));
+    migration_release(kv);
     accounts_release(&kv->accounts);
     members_release(&kv->members);
     leases_release(&kv->leases);
@@ -184,6 +185,8 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
         return KV_OK;
     case COMMAND_AUTH:
         return accounts_change(&kv->accounts, &command->u.auth);
+    case COMMAND_MIGRATION:
+        return migration_apply(kv, &command->u.migration);
     case COMMAND_RANGE:
         break;
     }
@@ -198,6 +201,8 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     begin_command(kv);
     if (command_decode(data, size, &command)) {
         ret_result->error = kv_check_alarms(kv, &command);
+        if (kv->migration.phase != MIGRATION_NONE && !migration_allows(kv, &command))
+            ret_result->error = KV_MIGRATING;
         if (ret_result->error == KV_OK && kv->accounts.is_enabled)
             ret_result->error = kv_judge(kv, &command);
         if (ret_result->error == KV_OK)

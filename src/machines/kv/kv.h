@@ -19,6 +19,7 @@
  *     compaction    removes the past, in slices                         compaction.c
  *     members       the addresses where clients reach each member       member_list.c
  *     auth          users, roles, and the judgement of commands         kv_auth.h
+ *     migration     the live migration from etcd and back               migration.h
  *     index         an ordered B+-tree from keys to their key_index     index.c
  *     key_index     one key's revisions, as positions in the store      key_index.c
  *     store         all changes as records, in slabs of memory          store.c
@@ -67,7 +68,9 @@
     X(TOO_MANY_NAMES, -24, "limit of 10000 users or roles is reached; delete some")        \
     X(TOO_MANY_ROLES, -25, "limit of 256 roles for a user is reached; revoke some")        \
     X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
-    X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")
+    X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")             \
+    X(MIGRATING, -28, "the store does not serve during this phase of a migration")         \
+    X(OUT_OF_TURN, -29, "the migration is in another phase")
 
 enum kv_error {
     KV_OK = 0,

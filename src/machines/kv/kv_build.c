@@ -8,7 +8,7 @@ void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted)
 {
     assert(compacted >= -1 && compacted <= revision);
     kv->revision = revision;
-    kv->compacted = compacted;
+    kv->compacted = kv->forgotten = compacted;
     kv->trimmed = compacted + 1;
 }
 

@@ -97,7 +97,7 @@ static uint64_t digest_cluster(uint64_t digest, const struct kv *kv)
 /* Returns true if the store has exactly the records that can be read, beside its waste. */
 static bool digest_is_trimmed(const struct kv *kv)
 {
-    return kv->deletions == NULL && (kv->compacted < 0 || kv->trimmed > kv->compacted);
+    return kv->deletions == NULL && (kv->forgotten < 0 || kv->trimmed > kv->forgotten);
 }
 
 uint64_t kv_digest(const struct kv *kv)
@@ -117,6 +117,8 @@ uint64_t kv_digest(const struct kv *kv)
     digest = digest_number(digest, (uint64_t)kv->compacted);
     digest = digest_number(digest, kv->index.alive);
     digest = digest_accounts(digest_leases(digest, kv), &kv->accounts);
+    if (kv->migration.attempt != 0)
+        digest = digest_number(digest_number(digest, kv->migration.attempt), kv->migration.phase);
     return digest_cluster(digest, kv) | 1;
 }
 
@@ -126,11 +128,11 @@ bool kv_digest_prepare(struct kv *kv)
     struct kv_scrub *scrub = &kv->scrub;
     uint64_t work = WASTE_WORK;
 
-    if (scrub->summed_compacted == kv->compacted + 1 || !kv_is_tidy(kv))
+    if (scrub->summed_compacted == kv->forgotten + 1 || !kv_is_tidy(kv))
         return false;
     for (uint32_t i = 0; i < kv->store.slab_count; i++)
         if (!slab_sum_waste(&kv->store.slabs[i], &work))
             return true;
-    scrub->summed_compacted = kv->compacted + 1;
+    scrub->summed_compacted = kv->forgotten + 1;
     return false;
 }

@@ -19,6 +19,11 @@ bool kv_walk_is_ready(const struct kv_walk *walk)
     return kv_settle(walk->kv, walk->revision);
 }
 
+void kv_walk_seek(struct kv_walk *walk, int64_t revision)
+{
+    walk->next = store_seek(&walk->kv->store, revision);
+}
+
 static struct kv_change change_of(const struct record *record)
 {
     return (struct kv_change){

@@ -493,6 +493,7 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
     case COMMAND_LEASE_QUESTION:
     case COMMAND_ALARM:
     case COMMAND_MEMBER:
+    case COMMAND_MIGRATION:
         break;
     }
     return KV_OK;

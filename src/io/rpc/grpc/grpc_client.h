@@ -44,9 +44,10 @@ struct grpc_client_call {
     const char *path;    /* "/package.Service/Method" */
     const uint8_t *body; /* the framed message; of a stream the first one, or NULL */
     size_t body_size;
-    uint64_t timeout_ms;  /* sent to the server; the caller has its own timer; 0: none */
-    bool requires_leader; /* a member that knows no leader refuses the call */
-    const char *token;    /* of a login; copied by grpc_client_start(); NULL or empty: none */
+    uint64_t timeout_ms;     /* sent to the server; the caller has its own timer; 0: none */
+    bool requires_leader;    /* a member that knows no leader refuses the call */
+    const char *token;       /* of a login; copied by grpc_client_start(); NULL or empty: none */
+    const char *api_version; /* the metadata client-api-version; NULL: none */
     void (*done)(struct grpc_client_call *call);
     void *context;
 

@@ -1,0 +1,431 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_migrate.c -- decree migrate: checks etcd, gives the cluster an order, and shows its progress until the goal is reached.
+ *
+ * The command keeps no state, and each order may be repeated. So running it again after any interruption only goes on waiting.
+ */
+#include <stdlib.h>
+
+#include <uv.h>
+
+#include "client_connection.h"
+#include "commands.h"
+#include "etcd_link.h"
+#include "member_report.h"
+#include "migrate_arguments.h"
+#include "migrate_print.h"
+#include "migration_check.h"
+#include "output_finish.h"
+
+#define POLL_MS 50u
+#define LINE_MS 1000u
+#define LOST_MS 120000u /* without an answer of decree */
+
+struct run {
+    struct migrate_arguments arguments;
+    struct client *client;
+    Decree__V1__MigrationReport *report; /* the latest */
+    struct remote remote;                /* owns the source */
+    char line[MIGRATE_LINE_BYTES];       /* of progress, the last one printed */
+    uint64_t line_ms;
+};
+
+static uint64_t now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+static bool is_in(const struct run *run, const char *phases)
+{
+    return strstr(phases, run->report->phase) != NULL;
+}
+
+static enum grpc_status ask(struct run *run, const ProtobufCMessage *request)
+{
+    ProtobufCMessage *response;
+    enum grpc_status code = client_request(run->client, request, &response);
+
+    if (code == GRPC_OK) {
+        remote_free(run->report);
+        run->report = (Decree__V1__MigrationReport *)response;
+    }
+    return code;
+}
+
+static enum grpc_status ask_status(struct run *run)
+{
+    Decree__V1__MigrationStatusRequest request = DECREE__V1__MIGRATION_STATUS_REQUEST__INIT;
+
+    request.linearizable = true;
+    return ask(run, &request.base);
+}
+
+static int fail_call(const struct run *run, enum grpc_status code)
+{
+    if (code != GRPC_UNIMPLEMENTED)
+        return client_failure(run->client, code);
+    return command_fail(
+        EXIT_FAILED,
+        "decree migrate: %s cannot migrate; --endpoints must name decree 0.3.0 or later, and --from etcd\n",
+        client_endpoint(run->client));
+}
+
+static int show(const struct run *run)
+{
+    if (run->arguments.client.format == OUTPUT_JSON)
+        migrate_print_json(run->report);
+    else
+        migrate_print_status(run->report);
+    return output_finish();
+}
+
+static int refuse(const struct run *run, const char *text)
+{
+    (void)show(run);
+    migrate_print_line(stderr, "decree migrate: ", text);
+    return EXIT_FAILED;
+}
+
+/* ---- the checks ---- */
+
+static void print_finding(void *context, enum finding_kind kind, const char *text)
+{
+    (void)context;
+    migrate_print_line(stderr,
+                       kind == FINDING_OBSTACLE  ? "obstacle: "
+                       : kind == FINDING_WARNING ? "warning: "
+                                                 : "",
+                       text);
+}
+
+static Decree__V1__MigrationReport *ask_member(const struct run *run,
+                                               const Decree__V1__MemberReport *member)
+{
+    Decree__V1__MigrationStatusRequest request = DECREE__V1__MIGRATION_STATUS_REQUEST__INIT;
+    struct client_settings settings = run->arguments.client;
+    ProtobufCMessage *report = NULL;
+    struct client *client = NULL;
+
+    settings.chosen = member->n_client_urls > 0
+                          ? client_choose_url(&settings, member->client_urls, member->n_client_urls)
+                          : NULL;
+    if (settings.chosen != NULL && client_connect(&settings, &client) == EXIT_OK)
+        (void)client_request(client, &request.base, &report);
+    client_free(client);
+    if (report == NULL || ((Decree__V1__MigrationReport *)report)->room == NULL) {
+        migrate_print_line(stderr, "warning: the limits of this member of decree are unknown: ",
+                           member_label(member));
+        remote_free(report);
+        return NULL;
+    }
+    return (Decree__V1__MigrationReport *)report;
+}
+
+static int run_checks(struct run *run, struct migration_check *check)
+{
+    const struct remote *remote = &run->remote;
+
+    if (!migration_check_run(check)) {
+        migrate_print_line(stderr, "decree migrate: cannot ask etcd: ", remote->text);
+        if (remote_says(remote, "user name") || remote_says(remote, "permission denied") ||
+            remote_says(remote, "authentication"))
+            fprintf(stderr,
+                    "A migration needs a user of etcd with the role root; see --etcd-user.\n");
+        else if (remote_says(remote, "certificate") || remote_says(remote, "TLS"))
+            fprintf(stderr, "See --etcd-cacert, --etcd-cert and --etcd-key.\n");
+        return remote->status == GRPC_UNAVAILABLE || remote->status == GRPC_DEADLINE_EXCEEDED
+                   ? EXIT_UNAVAILABLE
+                   : EXIT_FAILED;
+    }
+    if (check->obstacles > 0 && !run->arguments.is_forced)
+        return command_fail(EXIT_FAILED,
+                            "decree migrate: etcd does not fit; nothing was changed\n");
+    if (check->obstacles == 0)
+        fprintf(stderr, "etcd fits into decree\n");
+    return EXIT_OK;
+}
+
+static int check_etcd(struct run *run)
+{
+    struct checked_member members[ENDPOINTS_MAX] = {{"decree", run->report->room}};
+    Decree__V1__MigrationReport *reports[ENDPOINTS_MAX];
+    struct migration_check check = {.remote = &run->remote,
+                                    .members = members,
+                                    .must_be_empty = is_in(run, "none"),
+                                    .found = print_finding};
+    Decree__V1__MembersReport *roster;
+    enum grpc_status code = client_members_status(run->client, false, &roster);
+    size_t count = 0;
+    int status;
+
+    if (code != GRPC_OK)
+        return fail_call(run, code);
+    for (size_t i = 0; i < roster->n_members && count < ENDPOINTS_MAX; i++) {
+        reports[count] = ask_member(run, roster->members[i]);
+        if (reports[count] == NULL)
+            continue;
+        members[count] = (struct checked_member){member_label(roster->members[i]),
+                                                 reports[count]->room};
+        count++;
+    }
+    check.member_count = count > 0 ? count : 1;
+    status = run_checks(run, &check);
+    for (size_t i = 0; i < count; i++)
+        remote_free(reports[i]);
+    report_free(roster);
+    return status;
+}
+
+/* ---- orders ---- */
+
+static void print_progress(struct run *run)
+{
+    char line[MIGRATE_LINE_BYTES];
+    size_t activity;
+
+    migrate_describe_progress(run->report, line);
+    activity = strcspn(line, ":");
+    if (strcmp(line, run->line) == 0 ||
+        (strncmp(line, run->line, activity + 1) == 0 && now_ms() < run->line_ms + LINE_MS))
+        return;
+    memcpy(run->line, line, sizeof(line));
+    run->line_ms = now_ms();
+    migrate_print_line(stderr, "", line);
+}
+
+/* Members may die and elect meanwhile. */
+static int ask_patiently(struct run *run, const ProtobufCMessage *order)
+{
+    uint64_t began_ms = now_ms();
+
+    for (bool is_first = true;; is_first = false, uv_sleep(4 * POLL_MS)) {
+        enum grpc_status code = order != NULL ? ask(run, order) : ask_status(run);
+
+        if (code == GRPC_FAILED_PRECONDITION && order != NULL &&
+            strstr(client_error_text(run->client), "phase") != NULL)
+            return ask_patiently(run, NULL); /* the caller judges the phase */
+        if (code == GRPC_OK)
+            return EXIT_OK;
+        if ((code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) ||
+            now_ms() - began_ms > LOST_MS) {
+            fprintf(
+                stderr,
+                "decree migrate: the members go on without this command; run it again to see the end\n");
+            return fail_call(run, code);
+        }
+        if (is_first)
+            migrate_print_line(stderr, "waiting for decree: ", client_error_text(run->client));
+    }
+}
+
+static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
+{
+    Decree__V1__MigrationOrder order = DECREE__V1__MIGRATION_ORDER__INIT;
+
+    order.kind = kind;
+    order.source = kind == DECREE__V1__MIGRATION_ORDER__KIND__CUT_OVER ? NULL : run->remote.source;
+    order.cluster_id = run->remote.cluster_id;
+    order.pause_ms = run->arguments.pause_ms;
+    order.quiet_ms = run->arguments.quiet_ms;
+    order.ignore_clients = run->arguments.ignores_clients;
+    return ask_patiently(run, &order.base);
+}
+
+/* Waits while the migration is in one of the phases, and is_under_way() says so too. That may be NULL. */
+static int await_end(struct run *run, const char *phases,
+                     bool (*is_under_way)(const struct run *run))
+{
+    int status = EXIT_OK;
+
+    while (status == EXIT_OK && is_in(run, phases) && (is_under_way == NULL || is_under_way(run))) {
+        print_progress(run);
+        uv_sleep(POLL_MS);
+        status = ask_patiently(run, NULL);
+    }
+    return status;
+}
+
+/* The leader notes the length of a pause a moment after its end. */
+static int conclude(struct run *run, const char *goals, const char *otherwise)
+{
+    for (unsigned i = 0; i < 20 && is_in(run, "serving passing") && run->report->progress != NULL &&
+                         run->report->progress->activity[0] != '\0';
+         i++) {
+        uv_sleep(POLL_MS);
+        (void)ask_status(run);
+    }
+    if (is_in(run, goals))
+        return show(run);
+    return refuse(run, run->report->failure[0] != '\0' ? run->report->failure : otherwise);
+}
+
+static bool lacks_proof(const struct run *run)
+{
+    const Decree__V1__MigrationProgress *progress = run->report->progress;
+
+    return !is_in(run, "following") || progress == NULL || progress->equal_revision == 0 ||
+           progress->equal_order != run->report->order;
+}
+
+static bool wants_cut_over(const struct run *run)
+{
+    return run->report->wants_cut_over || is_in(run, "lifting");
+}
+
+static int cut_over(struct run *run)
+{
+    int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__CUT_OVER);
+
+    if (status == EXIT_OK)
+        status = await_end(run, "copying following fenced lifting", wants_cut_over);
+    return status != EXIT_OK ? status
+                             : conclude(run, "serving recalling",
+                                        "decree does not follow an etcd; begin with --from");
+}
+
+/* A migration that is under way may have fenced etcd, so only a new one is checked. */
+static int begin_to_follow(struct run *run)
+{
+    if (!is_in(run, "none passing") && !run->arguments.only_checks &&
+        remote_connect(&run->remote) && run->remote.cluster_id != run->report->etcd_cluster_id)
+        return refuse(run, "decree has a migration from another etcd; see --cancel");
+    if (is_in(run, "none passing") || run->arguments.only_checks) {
+        int status = check_etcd(run);
+
+        if (status != EXIT_OK || run->arguments.only_checks)
+            return status;
+    }
+    if (run->remote.is_connected || is_in(run, "none passing"))
+        return give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW);
+    migrate_print_line(
+        stderr, "warning: the members keep the earlier access to etcd, because this one fails: ",
+        run->remote.text);
+    return EXIT_OK;
+}
+
+static int follow(struct run *run)
+{
+    struct etcd_link *link;
+    int status;
+
+    if (is_in(run, "serving recalling") && !run->arguments.only_checks)
+        return show(run);
+    if (is_in(run, "returning closed opening") && !run->arguments.only_checks)
+        return refuse(run, "decree is on the way back to etcd; wait for its end, or see --cancel");
+    link = etcd_link_new(".");
+    if (link == NULL)
+        return command_fail(EXIT_FAILED, "decree migrate: out of memory\n");
+    run->remote.link = etcd_link_port(link);
+    status = begin_to_follow(run);
+    etcd_link_free(link);
+    if (status != EXIT_OK || run->arguments.only_checks)
+        return status;
+    if (is_in(run, "none"))
+        return refuse(run, "decree is not empty");
+    if (run->arguments.cuts_over)
+        return cut_over(run);
+    status = await_end(run, "copying following fenced lifting", lacks_proof);
+    return status != EXIT_OK ? status
+                             : conclude(run, "following serving", "the migration was called off");
+}
+
+static int go_back(struct run *run)
+{
+    int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__BACK);
+
+    if (status == EXIT_OK && is_in(run, "copying following fenced"))
+        return refuse(run, "etcd still serves; --cancel calls the migration off");
+    if (status == EXIT_OK)
+        status = await_end(run, "returning closed opening lifting", NULL);
+    if (status == EXIT_OK && is_in(run, "recalling") && run->report->failure[0] != '\0')
+        migrate_print_line(stderr, "giving up: ", run->report->failure);
+    if (status == EXIT_OK)
+        status = await_end(run, "recalling", NULL);
+    return status != EXIT_OK
+               ? status
+               : conclude(run, "passing",
+                          is_in(run, "none") ? "decree knows no etcd; name one with --to"
+                                             : "the way back was called off");
+}
+
+/* After a commit there is nothing to call off, and the side that serves is not the one that the operator expects. */
+static int cancel(struct run *run)
+{
+    bool was_outward = is_in(run, "returning closed opening recalling");
+    int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__CANCEL);
+
+    if (status == EXIT_OK)
+        status = await_end(run, "lifting recalling opening", NULL);
+    if (status != EXIT_OK)
+        return status;
+    return conclude(run, was_outward ? "serving" : "passing none",
+                    was_outward ? "too late: etcd serves again"
+                                : "no move is under way, and decree serves; see --back");
+}
+
+static int finish(struct run *run)
+{
+    int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__FINISH);
+
+    return status != EXIT_OK
+               ? status
+               : conclude(run, "none",
+                          "only a migration after which decree serves can be finished");
+}
+
+static int keep_showing(struct run *run)
+{
+    int status = EXIT_OK;
+
+    command_end_on_signal();
+    while (status == EXIT_OK) {
+        uv_sleep(LINE_MS);
+        status = ask_patiently(run, NULL);
+        migrate_describe_progress(run->report, run->line);
+        if (run->arguments.client.format == OUTPUT_JSON)
+            migrate_print_json(run->report);
+        else
+            migrate_print_line(stdout, "", run->line);
+        status = status == EXIT_OK ? output_finish() : status;
+    }
+    return status;
+}
+
+static int carry_out(struct run *run)
+{
+    const struct migrate_arguments *arguments = &run->arguments;
+    enum grpc_status code = ask_status(run);
+
+    if (code == GRPC_OK && (run->report->room == NULL || run->report->phase[0] == '\0'))
+        code = GRPC_UNIMPLEMENTED;
+    if (code != GRPC_OK)
+        return fail_call(run, code);
+    if (arguments->from != NULL)
+        return follow(run);
+    return arguments->cuts_over   ? cut_over(run)
+           : arguments->goes_back ? go_back(run)
+           : arguments->cancels   ? cancel(run)
+           : arguments->finishes  ? finish(run)
+                                  : show(run);
+}
+
+int cmd_migrate(int argc, char **argv)
+{
+    static struct run run;
+    Decree__V1__MigrationSource *source = NULL;
+    int status = EXIT_OK;
+
+    migrate_arguments_parse(argc, argv, &run.arguments);
+    if (run.arguments.from != NULL || run.arguments.to != NULL)
+        status = migrate_arguments_source(&run.arguments, &source);
+    remote_set_source(&run.remote, source);
+    if (status == EXIT_OK)
+        status = client_connect(&run.arguments.client, &run.client);
+    if (status == EXIT_OK)
+        status = carry_out(&run);
+    if (status == EXIT_OK && run.arguments.follows)
+        status = keep_showing(&run);
+    remote_set_source(&run.remote, NULL);
+    remote_free(run.report);
+    client_free(run.client);
+    return status;
+}

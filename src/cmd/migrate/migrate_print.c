@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+/* migrate_print.c -- see migrate_print.h. */
+#include "migrate_print.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "message_json.h"
+#include "short_text.h"
+
+static const struct {
+    const char *phase, *meaning, *next;
+} PHASES[] = {
+    {"none", "decree serves, and has no migration.", NULL},
+    {"copying", "etcd serves, and decree copies it.", NULL},
+    {"following", "etcd serves, and decree follows it.",
+     "Point all clients at decree, which passes their calls on to etcd. Then run\n`decree migrate --cut-over`."},
+    {"fenced", "Clients wait while decree takes the last changes from etcd.", NULL},
+    {"serving", "decree serves.",
+     "etcd still answers reads with old data, so stop it, but keep its folders.\n`decree migrate --back` returns to it, and "
+     "`decree migrate --finish` forgets it."},
+    {"returning", "decree serves, and brings etcd up to date.", NULL},
+    {"closed", "Clients wait while etcd gets the last changes.", NULL},
+    {"opening", "etcd has all data. Clients wait until it is unlocked.", NULL},
+    {"passing", "etcd serves, and decree only passes calls on to it.",
+     "Point all clients at etcd. Then stop decree."},
+    {"lifting", "etcd has all data, and decree lifts its fence there.", NULL},
+    {"recalling", "decree serves, and fences etcd again.", NULL},
+};
+
+static const Decree__V1__MigrationProgress *progress_of(const Decree__V1__MigrationReport *report)
+{
+    static const Decree__V1__MigrationProgress none = DECREE__V1__MIGRATION_PROGRESS__INIT;
+
+    return report->progress != NULL ? report->progress : &none;
+}
+
+/* Of the side that follows. etcd's revision is noted only twice a second. */
+static int64_t lag_of(const Decree__V1__MigrationReport *report)
+{
+    int64_t lag = progress_of(report)->etcd_revision - report->revision;
+
+    if (strcmp(report->phase, "returning") == 0)
+        return progress_of(report)->etcd_revision > 0 && lag < 0 ? -lag : 0;
+    return strcmp(report->phase, "following") == 0 && lag > 0 ? lag : 0;
+}
+
+static bool has_lag(const Decree__V1__MigrationReport *report)
+{
+    return strcmp(report->phase, "following") == 0 ||
+           (strcmp(report->phase, "returning") == 0 && progress_of(report)->etcd_revision > 0);
+}
+
+void migrate_print_line(FILE *stream, const char *prefix, const char *text)
+{
+    fputs(prefix, stream);
+    for (; *text != '\0'; text++)
+        fputc(*text >= ' ' && *text <= '~' ? *text : '?', stream);
+    fputc('\n', stream);
+}
+
+void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line)
+{
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+    const char *activity = progress->activity[0] != '\0' ? progress->activity : report->phase;
+    char done[SHORT_TEXT_SIZE_BYTES], total[SHORT_TEXT_SIZE_BYTES];
+
+    short_text_size(done, sizeof(done), (double)progress->done_bytes);
+    short_text_size(total, sizeof(total), (double)progress->total_bytes);
+    if (progress->trouble[0] != '\0')
+        (void)snprintf(line, MIGRATE_LINE_BYTES, "%s; it tries again after: %s", activity,
+                       progress->trouble);
+    else if (progress->total_bytes > 0)
+        (void)snprintf(line, MIGRATE_LINE_BYTES, "%s: %s of %s", activity, done, total);
+    else if (has_lag(report))
+        (void)snprintf(line, MIGRATE_LINE_BYTES, "%s: revision %" PRId64 ", lag %" PRId64, activity,
+                       report->revision, lag_of(report));
+    else
+        (void)snprintf(line, MIGRATE_LINE_BYTES, "%s", activity);
+}
+
+void migrate_print_status(const Decree__V1__MigrationReport *report)
+{
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+    char line[MIGRATE_LINE_BYTES];
+    size_t at = 0;
+
+    while (at < sizeof(PHASES) / sizeof(PHASES[0]) && strcmp(PHASES[at].phase, report->phase) != 0)
+        at++;
+    migrate_print_line(
+        stdout, "", at < sizeof(PHASES) / sizeof(PHASES[0]) ? PHASES[at].meaning : report->phase);
+    short_text_list(line, sizeof(line), report->etcd_urls, report->n_etcd_urls);
+    if (report->n_etcd_urls > 0)
+        migrate_print_line(stdout, "etcd:    ", line);
+    migrate_describe_progress(report, line);
+    if (progress->activity[0] != '\0' || progress->trouble[0] != '\0')
+        migrate_print_line(stdout, "now:     ", line);
+    if (progress->equal_revision > 0)
+        printf("equal:   both had the hash %" PRIu32 " at revision %" PRId64 "\n",
+               progress->equal_hash, progress->equal_revision);
+    if (progress->paused_ms > 0)
+        printf("pause:   %" PRIu64 " ms\n", progress->paused_ms);
+    if (report->failure[0] != '\0')
+        migrate_print_line(stdout, "failure: ", report->failure);
+    if (report->relay_trouble[0] != '\0')
+        migrate_print_line(stdout, "warning: this member cannot pass calls on to ",
+                           report->relay_trouble);
+    if (strcmp(report->phase, "serving") == 0 && !report->keeps_history)
+        printf(
+            "warning: decree has freed the history that etcd lacks, so the way back needs --to\n");
+    if (at < sizeof(PHASES) / sizeof(PHASES[0]) && PHASES[at].next != NULL &&
+        !report->wants_cut_over)
+        printf("%s\n", PHASES[at].next);
+}
+
+static void print_text(const char *name, const char *text)
+{
+    printf(",\"%s\":", name);
+    string_json_print(stdout, text);
+}
+
+void migrate_print_json(const Decree__V1__MigrationReport *report)
+{
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+
+    printf("{\"attempt\":%" PRIu64, report->attempt);
+    print_text("phase", report->phase);
+    print_text("serves", report->serves);
+    print_text("activity", progress->activity);
+    print_text("trouble", progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
+    print_text("failure", report->failure);
+    printf(",\"revision\":%" PRId64 ",\"lag\":%" PRId64 ",\"equal_revision\":%" PRId64
+           ",\"equal_hash\":%" PRIu32 ",\"paused_ms\":%" PRIu64
+           ",\"wants_cut_over\":%s,\"keeps_history\":%s}\n",
+           report->revision, lag_of(report), progress->equal_revision, progress->equal_hash,
+           progress->paused_ms, report->wants_cut_over ? "true" : "false",
+           report->keeps_history ? "true" : "false");
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* migrate_print.h -- the state of a migration, for people and for programs. */
+#ifndef DECREE_CMD_MIGRATE_PRINT_H
+#define DECREE_CMD_MIGRATE_PRINT_H
+
+#include <stdio.h>
+
+#include "migration.pb-c.h"
+
+#define MIGRATE_LINE_BYTES 2048u
+
+/* Prints the text after the prefix, with a question mark for each byte that a terminal might obey. */
+void migrate_print_line(FILE *stream, const char *prefix, const char *text);
+
+/* What the leader does, with its lag or its trouble. line holds MIGRATE_LINE_BYTES. */
+void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line);
+
+/* Which side serves, and what the operator does next. */
+void migrate_print_status(const Decree__V1__MigrationReport *report);
+void migrate_print_json(const Decree__V1__MigrationReport *report);
+
+#endif

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT */
+/* first_copy.c -- turns a snapshot of etcd into steps, and has the batches that following uses too; see mover_inside.h.
+ *
+ * The snapshot waits in a file, and is walked twice: for users, leases and the compacted revision, and then for the changes.
+ * No call of etcd returns the hash of a password, so each change of users takes a snapshot too.
+ */
+#include <decree/error.h>
+#include <inttypes.h>
+
+#include "etcd_database.h"
+#include "kv_walk.h"
+#include "mover_inside.h"
+#include "users_difference.h"
+
+#define DOWNLOADING "taking a snapshot of etcd"
+#define COPYING "copying the snapshot"
+#define PAUSE_SNAPSHOT_BYTES_MAX (UINT64_C(16) << 20)
+
+/* ---- batches ---- */
+
+static bool send_batch(struct mover *mover, enum migration_kind kind, uint64_t first,
+                       uint64_t second)
+{
+    bool is_sent = mover_propose(mover, kind, first, second, 0,
+                                 (struct kv_bytes){mover->batch.data, mover->batch.size});
+
+    byte_buffer_reset(&mover->batch, 2 * MOVER_BATCH_BYTES);
+    return is_sent;
+}
+
+bool first_copy_flush(struct mover *mover, bool is_partial)
+{
+    int64_t quota = mover->view.quota_bytes;
+
+    if (mover->batch.size == 0)
+        return true;
+    if (quota >= 0 && mover->record_bytes + mover->batch.size > (uint64_t)quota)
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd's keys and history exceed decree's quota of %" PRId64
+                          " bytes; compact etcd, or raise "
+                          "--quota-backend-bytes on all members of decree",
+                          quota);
+    if (mover->view.is_memory_full)
+        return mover_fail(
+            mover, MOVER_GIVES_UP,
+            "the index of etcd's keys exceeds its part of decree's memory; compact etcd, or give the members "
+            "of decree more memory");
+    return send_batch(mover, MIGRATION_CHANGES, is_partial, 0) && mover_is_current(mover);
+}
+
+/* last_main is the revision of the change before it. */
+bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main)
+{
+    size_t bytes = migration_change_bytes_max(change);
+    struct writer writer;
+
+    if (mover->batch.size + bytes > MOVER_BATCH_BYTES &&
+        !first_copy_flush(mover, change->pair.mod_revision == last_main))
+        return false;
+    if (mover_write(mover, &writer, bytes) == NULL)
+        return false;
+    migration_write_change(&writer, change);
+    mover_wrote(mover, &writer);
+    return true;
+}
+
+bool first_copy_leases(struct mover *mover, const struct lease_rows *rows)
+{
+    struct writer writer;
+
+    for (size_t i = 0; i < rows->count; i++) {
+        int64_t seconds = rows->all[i].number;
+
+        if (mover_write(mover, &writer, 8 + VARINT_BYTES_MAX) == NULL)
+            return false;
+        write_u64(&writer, (uint64_t)rows->all[i].id);
+        write_varint(&writer,
+                     (uint64_t)(seconds < 0 || seconds > MIGRATION_ENDLESS_SECONDS ? 0 : seconds));
+        mover_wrote(mover, &writer);
+        if ((mover->batch.size >= MOVER_BATCH_BYTES / 4 || i + 1 == rows->count) &&
+            !send_batch(mover, MIGRATION_LEASES, 0, 0))
+            return false;
+    }
+    return true;
+}
+
+/* ---- the snapshot ---- */
+
+struct copy {
+    struct mover *mover;
+    struct bolt_file file;
+    struct kv *rest; /* all but the changes */
+    int64_t last_main;
+};
+
+static bool add_user_change(void *context, const struct command_auth *change)
+{
+    struct copy *copy = context;
+    struct mover *mover = copy->mover;
+    const struct command command = {.op = COMMAND_AUTH, .u.auth = *change};
+    size_t size = command_size(&command);
+    struct writer writer;
+
+    if (mover->batch.size > 0 && mover->batch.size + size > MOVER_BATCH_BYTES &&
+        !send_batch(mover, MIGRATION_USERS, kv_auth_revision(copy->rest), 0))
+        return false;
+    if (mover_write(mover, &writer, VARINT_BYTES_MAX + size) == NULL)
+        return false;
+    write_varint(&writer, size);
+    command_encode(&command, writer.at, size);
+    writer.at += size;
+    mover_wrote(mover, &writer);
+    return true;
+}
+
+static bool copy_users(struct copy *copy, uint64_t mark)
+{
+    struct kv *present = mover_copy_users(copy->mover);
+    bool is_done = present != NULL &&
+                   users_difference(present, copy->rest, add_user_change, copy) &&
+                   send_batch(copy->mover, MIGRATION_USERS, kv_auth_revision(copy->rest), mark);
+
+    kv_free(present);
+    return is_done;
+}
+
+static bool copy_leases(struct copy *copy)
+{
+    struct lease_rows rows = {0};
+    struct kv_lease lease;
+    bool is_done = true;
+
+    for (size_t at = 0; is_done && kv_next_lease(copy->rest, &at, &lease);)
+        is_done = lease_rows_add(&rows, lease.id, lease.granted) || mover_fail_memory(copy->mover);
+    is_done = is_done && first_copy_leases(copy->mover, &rows);
+    lease_rows_release(&rows);
+    return is_done;
+}
+
+static int read_counting(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    struct copy *copy = context;
+    Decree__V1__MigrationProgress *progress = &copy->mover->progress;
+
+    progress->done_bytes += progress->done_bytes + size <= progress->total_bytes ? size : 0;
+    return copy->file.read(copy->file.context, at, data, size);
+}
+
+static int take_change(void *context, const struct kv_change *change)
+{
+    struct copy *copy = context;
+    size_t size = copy->mover->batch.size;
+
+    if (!first_copy_add(copy->mover, change, copy->last_main) ||
+        (copy->mover->batch.size <= size && !mover_note(copy->mover, COPYING)))
+        return DECREE_CLOSED;
+    copy->last_main = change->pair.mod_revision;
+    return 0;
+}
+
+static bool walk(struct copy *copy, bool takes_changes, struct etcd_database *database)
+{
+    const struct bolt_file file = {copy, copy->file.size, read_counting};
+    const struct etcd_changes changes = {copy, takes_changes ? take_change : NULL};
+    int error;
+
+    kv_free(copy->rest);
+    copy->rest = kv_new(NULL);
+    copy->mover->progress.done_bytes = 0;
+    error = copy->rest != NULL ? etcd_database_stream(file, database, copy->rest, &changes)
+                               : DECREE_NOMEM;
+    if (error == 0 || error == DECREE_CLOSED)
+        return error == 0;
+    if (error == DECREE_TOO_LARGE)
+        return mover_fail(copy->mover, MOVER_GIVES_UP, "etcd exceeds a limit of decree with %s",
+                          database->reason);
+    if (error == DECREE_CORRUPT || error == DECREE_VERSION || error == DECREE_INVALID)
+        return mover_fail(copy->mover, MOVER_COPIES_AGAIN, "decree cannot read etcd's snapshot: %s",
+                          error == DECREE_INVALID ? "it is no database of etcd" : database->reason);
+    return mover_fail(copy->mover, MOVER_TRIES_AGAIN, "cannot read the copy of etcd's snapshot: %s",
+                      decree_error_text(error));
+}
+
+static bool copy_all(struct copy *copy, uint64_t mark, struct etcd_database *database)
+{
+    struct mover *mover = copy->mover;
+
+    mover->progress.equal_revision = 0;
+    return mover_propose(mover, MIGRATION_RENEW, (uint64_t)(database->compacted + 1), 0, 0,
+                         (struct kv_bytes){0}) &&
+           copy_users(copy, mark) && mover_note(mover, COPYING) && walk(copy, true, database) &&
+           first_copy_flush(mover, false) && copy_leases(copy) &&
+           mover_propose(mover, MIGRATION_COMPACT, 0, (uint64_t)kv_keyless(copy->rest), 0,
+                         (struct kv_bytes){0}) &&
+           mover_enter(mover, MIGRATION_FOLLOWING, 0);
+}
+
+static bool on_download(void *argument, uint64_t bytes, uint64_t total_bytes)
+{
+    struct mover *mover = argument;
+
+    mover->progress.done_bytes = bytes;
+    mover->progress.total_bytes = total_bytes;
+    if (mover->remote.deadline_ms != 0 && total_bytes > PAUSE_SNAPSHOT_BYTES_MAX)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users have changed at the last moment");
+    return mover_is_current(mover) &&
+           (mover->remote.deadline_ms != 0 || mover_note(mover, DOWNLOADING));
+}
+
+/* The mark is older than the snapshot, so a change in between only causes another one. */
+bool first_copy_run(struct mover *mover, bool takes_keys)
+{
+    const struct link_port *link = &mover->remote.link;
+    struct copy copy = {.mover = mover};
+    struct etcd_database database;
+    char reason[LINK_TEXT_BYTES] = "";
+    bool is_enabled = true, is_done;
+    uint64_t mark;
+
+    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(mover);
+    is_done = link->snapshot(link->context, mover->remote.token, on_download, mover, &copy.file,
+                             reason);
+    if (!is_done && reason[0] != '\0') {
+        (void)mover_fail(mover, MOVER_TRIES_AGAIN, "%s: Snapshot: %s",
+                         mover->remote.urls[mover->remote.at], reason);
+        remote_leave(&mover->remote);
+    }
+    mover->progress.total_bytes = copy.file.size;
+    is_done = is_done && walk(&copy, false, &database) &&
+              (takes_keys ? copy_all(&copy, mark, &database) : copy_users(&copy, mark));
+    link->snapshot_close(link->context);
+    kv_free(copy.rest);
+    mover->progress.done_bytes = mover->progress.total_bytes = 0;
+    return is_done;
+}

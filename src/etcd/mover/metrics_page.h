@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* metrics_page.h -- reads what a migration has to know from the page /metrics of a member of etcd. The bytes may be anything. */
+#ifndef DECREE_ETCD_METRICS_PAGE_H
+#define DECREE_ETCD_METRICS_PAGE_H
+
+#include "command.h"
+
+#define METRICS_PEERS_MAX 16u
+
+struct metrics_page {
+    uint64_t member_id;                /* 0: this is no page of etcd */
+    uint64_t peers[METRICS_PEERS_MAX]; /* the members that it is connected to */
+    size_t peer_count;
+    uint64_t started;       /* seconds since 1970 */
+    uint64_t auth_revision; /* plus 1; 0: the page lacks it */
+    bool counts_clients;    /* it has the counters for the next two */
+    int64_t
+        foreign_calls; /* for keys, watches, leases and locks since its start, without those of decree */
+    int64_t open_streams; /* of watches, renewals and observers, with those of decree */
+};
+
+struct metrics_page metrics_page_read(struct kv_bytes text);
+
+#endif

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: MIT */
+/* migration_check.c -- see migration_check.h. */
+#include "migration_check.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "remote_users.h"
+
+#define MINOR_MIN 4u
+#define MINOR_MAX 7u
+#define KEY_BYTES 24u    /* of memory, in the index */
+#define LEASE_BYTES 200u /* likewise, with its deadline */
+#define DISK_MARGIN_BYTES (UINT64_C(256) << 20)
+#define PROBED_BYTES_MAX (UINT64_C(64) << 20)
+#define PROBED_OPS_MAX 4096u
+#define COUNT_MS 60000u
+
+struct etcd_size {
+    uint64_t file_bytes, used_bytes, quota_bytes, keys, leases;
+};
+
+__attribute__((format(printf, 3, 4))) static void report(struct migration_check *check,
+                                                         enum finding_kind kind, const char *format,
+                                                         ...)
+{
+    char text[2 * REMOTE_TEXT_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    check->obstacles += kind == FINDING_OBSTACLE;
+    check->found(check->context, kind, text);
+}
+
+static uint64_t megabytes(uint64_t bytes)
+{
+    return (bytes + 999999) / 1000000;
+}
+
+/* ---- etcd ---- */
+
+static void check_endpoints(struct migration_check *check)
+{
+    struct remote *remote = check->remote;
+    uint64_t cluster_id = remote->cluster_id;
+    size_t first = remote->at;
+    struct metrics_page page;
+
+    for (size_t i = 0; i < remote->url_count; i++) {
+        if (!remote_connect_to(remote, i))
+            report(check, FINDING_WARNING, "%s", remote->text);
+        else if (remote->cluster_id != cluster_id)
+            report(check, FINDING_OBSTACLE, "%s and %s belong to different clusters",
+                   remote->urls[first], remote->urls[i]);
+        else if (remote->minor < MINOR_MIN || remote->minor > MINOR_MAX)
+            report(check, FINDING_OBSTACLE,
+                   "%s has version %s, and decree follows etcd 3.%u to 3.%u", remote->urls[i],
+                   remote->version, MINOR_MIN, MINOR_MAX);
+        else if (cluster_id == check->members[0].room->cluster_id)
+            report(check, FINDING_OBSTACLE,
+                   "%s has decree's cluster id; --from names etcd, and --endpoints decree",
+                   remote->urls[i]);
+        else if (!remote_metrics(remote, i, &page))
+            report(check, remote->minor < 5 ? FINDING_OBSTACLE : FINDING_WARNING,
+                   "%s; decree needs that page to see %s", remote->text,
+                   remote->minor < 5 ? "changes of users"
+                                     : "etcd's clients, so the cut-over needs --ignore-clients");
+    }
+    remote->wanted_id = cluster_id;
+    (void)remote_connect_to(remote, first);
+}
+
+static bool check_alarms(struct migration_check *check)
+{
+    Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
+    Etcdserverpb__AlarmResponse *response = remote_ask(check->remote, &request.base);
+
+    for (size_t i = 0; response != NULL && i < response->n_alarms; i++)
+        report(check, FINDING_OBSTACLE, "etcd has the alarm %s of the member %" PRIx64 "; %s",
+               response->alarms[i]->alarm == ETCDSERVERPB__ALARM_TYPE__NOSPACE ? "NOSPACE"
+                                                                               : "CORRUPT",
+               response->alarms[i]->memberid,
+               response->alarms[i]->memberid >> 52 == 0xdec
+                   ? "it is the fence of a migration, so a cluster of decree may serve these data"
+                   : "end its cause, and run `etcdctl alarm disarm`");
+    remote_free(response);
+    return response != NULL;
+}
+
+/* Only root may list the users, so this checks the rights too. */
+static bool check_users(struct migration_check *check)
+{
+    struct kv *users = kv_new(NULL);
+    bool is_read = users != NULL && remote_users_read(check->remote, users);
+
+    kv_free(users);
+    if (is_read || check->remote->status != GRPC_OUT_OF_RANGE)
+        return is_read;
+    report(check, FINDING_OBSTACLE, "etcd exceeds a limit of decree with %s", check->remote->text);
+    return true;
+}
+
+static bool measure(struct migration_check *check, struct etcd_size *size)
+{
+    Etcdserverpb__StatusRequest status_request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    Etcdserverpb__LeaseLeasesRequest leases_request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
+    Etcdserverpb__StatusResponse *status = remote_ask(check->remote, &status_request.base);
+    Etcdserverpb__LeaseLeasesResponse *leases = status != NULL ? remote_ask(check->remote,
+                                                                            &leases_request.base)
+                                                               : NULL;
+    int64_t keys;
+    bool is_done;
+
+    check->remote->timeout_ms = COUNT_MS;
+    is_done = leases != NULL && remote_count(check->remote, REMOTE_ZERO, REMOTE_ZERO, &keys);
+    check->remote->timeout_ms = 0;
+    if (is_done) {
+        *size = (struct etcd_size){(uint64_t)status->dbsize, (uint64_t)status->dbsizeinuse,
+                                   (uint64_t)status->dbsizequota, (uint64_t)keys, leases->n_leases};
+        report(check, FINDING_FACT,
+               "etcd %s: revision %" PRId64 ", %" PRIu64 " keys, %" PRIu64 " leases, %" PRIu64
+               " MB",
+               status->version, status->header->revision, size->keys, size->leases,
+               megabytes(size->used_bytes));
+    }
+    remote_free(status);
+    remote_free(leases);
+    return is_done;
+}
+
+/* No call shows etcd's limits, so it gets a txn that is just too large for decree. That txn can change nothing: no key has a
+ * negative version. It has no put either, which could raise the alarm of a nearly full etcd. */
+static bool takes_txn(struct remote *remote, size_t bytes, size_t op_count)
+{
+    Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
+    Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT, *ops[PROBED_OPS_MAX];
+    Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+    bool is_taken;
+
+    never.key = remote_bytes(REMOTE_ZERO);
+    never.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
+    never.version = -1;
+    deletion.key = (ProtobufCBinaryData){bytes, calloc(1, bytes)};
+    op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+    op.request_delete_range = &deletion;
+    for (size_t i = 0; i < op_count; i++)
+        ops[i] = &op;
+    txn.compare = &compares;
+    txn.n_compare = 1;
+    txn.success = ops;
+    txn.n_success = op_count;
+    is_taken = deletion.key.data != NULL && remote_tell(remote, &txn.base);
+    free(deletion.key.data);
+    return is_taken;
+}
+
+/* ---- decree ---- */
+
+static void check_requests(struct migration_check *check)
+{
+    const struct checked_member *bytes = check->members, *ops = check->members;
+
+    for (size_t i = 1; i < check->member_count; i++) {
+        bytes = check->members[i].room->request_bytes < bytes->room->request_bytes
+                    ? &check->members[i]
+                    : bytes;
+        ops = check->members[i].room->txn_ops < ops->room->txn_ops ? &check->members[i] : ops;
+    }
+    if (bytes->room->request_bytes < PROBED_BYTES_MAX &&
+        takes_txn(check->remote, bytes->room->request_bytes + 1, 1))
+        report(check, FINDING_OBSTACLE,
+               "etcd takes requests above the %" PRIu64 " bytes that %s takes; give decree etcd's "
+               "--max-request-bytes",
+               bytes->room->request_bytes, bytes->name);
+    if (ops->room->txn_ops < PROBED_OPS_MAX && takes_txn(check->remote, 1, ops->room->txn_ops + 1))
+        report(check, FINDING_OBSTACLE,
+               "etcd takes txns above the %" PRIu64 " ops that %s takes; give decree etcd's "
+               "--max-txn-ops",
+               ops->room->txn_ops, ops->name);
+}
+
+/* The leader keeps etcd's snapshot, and each member has the store in its journal, a checkpoint and slab files. */
+static void check_room(struct migration_check *check, const struct checked_member *member,
+                       const struct etcd_size *size)
+{
+    const Decree__V1__MigrationRoom *room = member->room;
+    uint64_t memory_bytes = size->keys * KEY_BYTES + size->leases * LEASE_BYTES;
+    uint64_t disk_bytes = size->file_bytes + 3 * size->used_bytes + DISK_MARGIN_BYTES;
+
+    if (room->quota_bytes >= 0 && size->used_bytes > (uint64_t)room->quota_bytes)
+        report(check, FINDING_OBSTACLE,
+               "etcd uses %" PRIu64 " MB, and the quota of %s is %" PRIu64
+               " MB; compact etcd, or raise "
+               "--quota-backend-bytes",
+               megabytes(size->used_bytes), member->name, megabytes((uint64_t)room->quota_bytes));
+    else if (room->quota_bytes >= 0 && size->quota_bytes > (uint64_t)room->quota_bytes)
+        report(check, FINDING_WARNING,
+               "etcd's quota is %" PRIu64 " MB, and that of %s only %" PRIu64 " MB",
+               megabytes(size->quota_bytes), member->name, megabytes((uint64_t)room->quota_bytes));
+    if (room->state_bytes > 0 && memory_bytes > room->state_bytes)
+        report(check, FINDING_OBSTACLE,
+               "etcd's keys and leases need about %" PRIu64 " MB of memory, and %s has %" PRIu64
+               " MB for "
+               "them; raise its limit of memory",
+               megabytes(memory_bytes), member->name, megabytes(room->state_bytes));
+    if (disk_bytes > room->disk_bytes)
+        report(check, FINDING_OBSTACLE,
+               "the copy needs about %" PRIu64 " MB of disk, and %s has %" PRIu64 " MB free",
+               megabytes(disk_bytes), member->name, megabytes(room->disk_bytes));
+}
+
+static void check_target(struct migration_check *check)
+{
+    const Decree__V1__MigrationRoom *room = check->members[0].room;
+
+    if (check->must_be_empty && (room->keys > 0 || room->leases > 0))
+        report(check, FINDING_OBSTACLE,
+               "decree is not empty: it has %" PRIu64 " keys and %" PRIu64
+               " leases; start it on new data "
+               "folders, or delete these",
+               room->keys, room->leases);
+    if (check->must_be_empty && room->has_users)
+        report(check, FINDING_WARNING,
+               "etcd's users, and its switch of authentication, will replace those of decree");
+    if (room->alarms > 0)
+        report(check, FINDING_OBSTACLE, "decree has an alarm; see `decree alarm list`");
+    if (!room->all_can_migrate)
+        report(check, FINDING_OBSTACLE,
+               "a member of decree may run a release before 0.3.0; start or upgrade all members");
+}
+
+bool migration_check_run(struct migration_check *check)
+{
+    struct etcd_size size;
+
+    if (!remote_connect(check->remote))
+        return false;
+    check_endpoints(check);
+    if (check->obstacles > 0)
+        return true;
+    if (!check_users(check) || !measure(check, &size) || !check_alarms(check))
+        return false;
+    check_requests(check);
+    for (size_t i = 0; i < check->member_count; i++)
+        check_room(check, &check->members[i], &size);
+    check_target(check);
+    return true;
+}

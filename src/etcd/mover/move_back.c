@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: MIT */
+/* move_back.c -- brings an etcd with an earlier state of the store up to date, and hands over to it; see mover_inside.h.
+ *
+ *     check etcd -> lock it -> lift the fence -> rounds of changes, leases and compactions -> compare the hashes
+ *                -> close decree -> the last round -> commit -> unlock etcd
+ */
+#include <inttypes.h>
+
+#include "kv_walk.h"
+#include "mover_inside.h"
+
+#define REPLAYING "sending decree's changes to etcd"
+#define SAMPLE_KEYS 16
+#define RETRY_MS 1000u
+#define MISMATCHES_MAX 3u
+#define SHORT_LEASE_SECONDS 60
+#define REVOKED_MS 200u /* in which a former leader's revocations have failed at the fence */
+#define RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
+
+/* ---- is it an earlier state of this store? ---- */
+
+struct sample {
+    const Mvccpb__KeyValue *pair;
+    struct kv_walk walk;
+    bool is_pinned, is_over, is_found;
+};
+
+static bool is_same(struct kv_bytes bytes, ProtobufCBinaryData other)
+{
+    return bytes.size == other.len &&
+           (bytes.size == 0 || memcmp(bytes.data, other.data, bytes.size) == 0);
+}
+
+static void look_for_sample(void *argument, const struct member_view *view)
+{
+    struct sample *sample = argument;
+    struct kv_change change;
+
+    if (!sample->is_pinned) {
+        (void)kv_walk_init(&sample->walk, view->kv, 0);
+        kv_pin(view->kv);
+        sample->is_pinned = true;
+    }
+    if (!kv_walk_is_ready(&sample->walk))
+        return;
+    if (sample->walk.next == 0)
+        kv_walk_seek(&sample->walk, sample->pair->mod_revision);
+    for (unsigned i = 0; i < 1024 && !sample->is_over; i++) {
+        sample->is_over = !kv_walk_next(&sample->walk, &change) ||
+                          change.pair.mod_revision != sample->pair->mod_revision;
+        sample->is_found = !sample->is_over && is_same(change.pair.key, sample->pair->key) &&
+                           is_same(change.pair.value, sample->pair->value) &&
+                           change.pair.version == sample->pair->version;
+        sample->is_over |= sample->is_found;
+    }
+    if (sample->is_over)
+        kv_unpin(sample->walk.kv);
+}
+
+/* The hash proves it later. Some keys are enough to keep the mover from changing a stranger's etcd. */
+static bool check_keys(struct mover *mover)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *response;
+    bool is_ours = true;
+
+    request.key = request.range_end = remote_bytes(REMOTE_ZERO);
+    request.limit = SAMPLE_KEYS;
+    mover->remote.timeout_ms = MOVER_HASH_MS; /* etcd counts all keys */
+    response = remote_ask(&mover->remote, &request.base);
+    mover->remote.timeout_ms = 0;
+    if (response == NULL)
+        return mover_fail_remote(mover);
+    for (size_t i = 0; i < response->n_kvs && is_ours; i++) {
+        struct sample sample = {.pair = response->kvs[i]};
+
+        while (!sample.is_over)
+            (void)mover_visit(mover, look_for_sample, &sample);
+        is_ours = sample.is_found;
+    }
+    remote_free(response);
+    return mover_is_current(mover) &&
+           (is_ours ||
+            mover_fail(mover, MOVER_GIVES_UP, "etcd has keys that decree has never had" RESTORE));
+}
+
+static bool find_position(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+
+    if (!remote_revision(&mover->remote, &work->position))
+        return mover_fail_remote(mover);
+    if (!mover_may_act(mover))
+        return false;
+    mover->progress.etcd_revision = work->position;
+    if (mover->remote.minor < 4 || mover->remote.cluster_id == mover->view.cluster_id)
+        return mover_fail(mover, MOVER_GIVES_UP, "%s is %s", mover->remote.urls[mover->remote.at],
+                          mover->remote.minor < 4 ? "older than etcd 3.4"
+                                                  : "this cluster of decree");
+    if (work->position > mover->revision)
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd is at revision %" PRId64 ", which decree has not reached" RESTORE,
+                          work->position);
+    if (work->position < mover->forgotten)
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd is at revision %" PRId64
+                          ", and decree has compacted up to %" PRId64 RESTORE,
+                          work->position, mover->forgotten);
+    work->is_proven = false; /* the last revisions may be somebody else's */
+    work->knows_position = true;
+    return mover_list_leases_of_etcd(mover, &mover->leases);
+}
+
+/* ---- unfencing ---- */
+
+/* A new leader gives all leases their time again. The call has to go to the old one. */
+static bool change_leader(struct mover *mover)
+{
+    Etcdserverpb__MoveLeaderRequest request = ETCDSERVERPB__MOVE_LEADER_REQUEST__INIT;
+    struct remote *remote = &mover->remote;
+
+    remote_free(remote_members(remote));
+    for (size_t i = 0; i < 2 * remote->url_count; i++) {
+        if (!mover_may_act(mover))
+            return false;
+        if (!remote_connect_to(remote, i % remote->url_count) ||
+            request.targetid == remote->member_id)
+            continue;
+        if (request.targetid != 0 && remote_tell(remote, &request.base)) {
+            mover_rest(mover, REVOKED_MS);
+            return mover_fail(mover, MOVER_TRIES_AGAIN,
+                              "leases had run out in etcd, so it has got a new leader");
+        }
+        request.targetid = remote->member_id;
+    }
+    return mover_fail(
+        mover, MOVER_TRIES_AGAIN,
+        "leases have run out in etcd, and it would delete their keys; restart etcd, which renews them");
+}
+
+/* Without the fence, etcd would end a lease that has run out, and so make a revision that decree lacks. */
+static bool check_leases(struct mover *mover)
+{
+    struct lease_rows rows = {0};
+    bool is_fine = mover_list_leases_of_etcd(mover, &rows) &&
+                   mover_call_for_leases(mover, LEASES_ASK_LEFT, &rows);
+    bool has_run_out = false;
+
+    for (size_t i = 0; is_fine && i < rows.count; i++)
+        has_run_out |= rows.all[i].number <= 0;
+    is_fine = is_fine && (has_run_out ? change_leader(mover)
+                                      : mover_call_for_leases(mover, LEASES_RENEW, &rows));
+    lease_rows_release(&rows);
+    return is_fine;
+}
+
+/* An etcd without the fence comes from a snapshot. In 3.4, its auth revision says which passwords it has. */
+static bool touch(struct mover *mover, bool is_fenced)
+{
+    uint64_t mark, passwords_revision = mover->state.passwords_revision;
+    bool is_enabled = false;
+
+    if (mover->state.touch != MIGRATION_UNTOUCHED)
+        return return_users_can_travel(mover, passwords_revision);
+    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(mover);
+    if (!is_fenced)
+        passwords_revision = mover->remote.minor >= 5 ? 0 : mark - 1;
+    return return_users_can_travel(mover, passwords_revision) &&
+           mover_propose(mover, MIGRATION_TOUCH,
+                         is_enabled ? MIGRATION_HAD_USERS : MIGRATION_WAS_OPEN, passwords_revision,
+                         0, (struct kv_bytes){0});
+}
+
+static bool prepare(struct mover *mover)
+{
+    struct fences fences;
+
+    if (!mover_note(mover, "waiting for etcd") || !find_position(mover) || !check_keys(mover) ||
+        !mover_find_fences(mover, &fences))
+        return false;
+    if (fences.has_other_alarm)
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd has an alarm; see `etcdctl alarm list`, and end its cause");
+    mover->work.is_prepared = (!fences.has_own || check_leases(mover)) &&
+                              touch(mover, fences.has_own) &&
+                              return_users_set(mover, USERS_LOCKED) &&
+                              (!fences.has_own || check_leases(mover)) && mover_may_act(mover) &&
+                              mover_lift_fences(mover, mover->attempt);
+    return mover->work.is_prepared;
+}
+
+/* ---- rounds ---- */
+
+static bool compact_etcd(struct mover *mover, int64_t revision)
+{
+    Etcdserverpb__CompactionRequest request = ETCDSERVERPB__COMPACTION_REQUEST__INIT;
+
+    if (revision <= mover->work.etcd_compacted || revision > mover->work.position)
+        return true;
+    request.revision = revision;
+    if (!mover_may_act(mover))
+        return false;
+    if (!remote_tell(&mover->remote, &request.base) &&
+        !remote_says(&mover->remote, "has been compacted"))
+        return mover_fail_remote(mover);
+    mover->work.etcd_compacted = revision;
+    return true;
+}
+
+static bool call_for_missing(struct mover *mover, enum lease_action action,
+                             const struct lease_rows *one, const struct lease_rows *other)
+{
+    struct lease_rows rows = {0};
+    bool is_done = true;
+
+    for (size_t i = 0; is_done && i < one->count; i++)
+        if (lease_rows_find(other, one->all[i].id) == NULL)
+            is_done = lease_rows_add(&rows, one->all[i].id, one->all[i].number) ||
+                      mover_fail_memory(mover);
+    is_done = is_done && mover_call_for_leases(mover, action, &rows);
+    lease_rows_release(&rows);
+    return is_done;
+}
+
+/* etcd gets the store as it is now. At that revision, a lease that decree lacks has no keys in etcd either. */
+static bool run_round(struct mover *mover)
+{
+    struct lease_rows here = {0};
+    int64_t revision, reached;
+    bool is_done = mover_list_leases_here(mover, &here, &revision) &&
+                   replay_up_to(mover, revision) &&
+                   (remote_revision(&mover->remote, &reached) || mover_fail_remote(mover)) &&
+                   (reached == revision ||
+                    mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected")) &&
+                   mover_list_leases_of_etcd(mover, &mover->leases) &&
+                   call_for_missing(mover, LEASES_REVOKE, &mover->leases, &here) &&
+                   call_for_missing(mover, LEASES_GRANT, &here, &mover->leases) &&
+                   compact_etcd(mover, mover->compacted);
+
+    lease_rows_release(&mover->leases);
+    mover->leases = here;
+    mover->progress.etcd_revision = mover->work.position;
+    return is_done;
+}
+
+static bool prove(struct mover *mover)
+{
+    struct store_hash here, there;
+
+    if (!mover_note(mover, "comparing the hashes") || !mover_hash_here(mover, 0, &here) ||
+        !replay_up_to(mover, here.revision) || !compact_etcd(mover, here.compacted) ||
+        !mover_hash_etcd(mover, &there))
+        return false;
+    if (there.compacted > here.compacted && there.compacted > 0)
+        return mover_propose(mover, MIGRATION_COMPACT, (uint64_t)there.compacted, 0, 0,
+                             (struct kv_bytes){0});
+    if (here.hash == there.hash && here.revision == there.revision)
+        return mover_note_proof(mover, here, mover->state.order);
+    return mover_fail(
+        mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_GIVES_UP,
+        "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
+        " in decree" RESTORE,
+        here.revision, there.hash, here.hash);
+}
+
+/* ---- handing over ---- */
+
+/* Clients count from their last renewal in decree, so etcd has to count from a later time. */
+static bool renew_leases(struct mover *mover, bool are_short)
+{
+    struct lease_rows rows = {0};
+    int64_t revision;
+    size_t count = 0;
+    bool is_done = mover_list_leases_here(mover, &rows, &revision);
+
+    for (size_t i = 0; i < rows.count; i++)
+        if ((rows.all[i].number <= SHORT_LEASE_SECONDS) == are_short)
+            rows.all[count++] = rows.all[i];
+    rows.count = count;
+    is_done = is_done && mover_call_for_leases(mover, LEASES_RENEW, &rows);
+    lease_rows_release(&rows);
+    return is_done;
+}
+
+static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
+{
+    mover->remote.lacks_own_user = false;
+    if ((!renew_leases(mover, true) && !mover->remote.lacks_own_user) ||
+        !return_users_set(mover, USERS_OPEN) || !mover_enter(mover, MIGRATION_PASSING, 0))
+        return false;
+    mover->progress.paused_ms = paused_since_ms != 0 ? mover_now_ms(mover) - paused_since_ms : 0;
+    mover->work = (struct mover_work){0};
+    return mover_note(mover, "") && renew_leases(mover, false);
+}
+
+static bool send_the_rest(struct mover *mover)
+{
+    int64_t revision;
+
+    if (!run_round(mover) || !return_users_can_travel(mover, mover->state.passwords_revision))
+        return false;
+    if (!remote_revision(&mover->remote, &revision))
+        return mover_fail_remote(mover);
+    if (revision != mover->revision || !mover->work.is_proven)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd needs another comparison");
+    return mover_is_current(mover);
+}
+
+static bool hand_over(struct mover *mover)
+{
+    uint64_t began_ms = mover_now_ms(mover), delay_ms = mover->state.delay_ms;
+    struct mover_work *work = &mover->work;
+    enum mover_verdict verdict;
+    char trouble[MOVER_TEXT_BYTES];
+    bool has_all;
+
+    if (!mover_enter(mover, MIGRATION_CLOSED, 0))
+        return false;
+    mover->remote.deadline_ms = began_ms + mover->state.pause_ms;
+    has_all = send_the_rest(mover);
+    mover->remote.deadline_ms = 0;
+    if (has_all && mover_enter(mover, MIGRATION_OPENING, work->position))
+        return open_etcd(mover, began_ms);
+    verdict = ++work->tries >= MOVER_TRIES_MAX ? MOVER_GIVES_UP : mover->verdict;
+    memcpy(trouble, mover->trouble, sizeof(trouble));
+    if (mover_enter(mover, MIGRATION_RETURNING, 0) && delay_ms > 0)
+        (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, delay_ms, 0,
+                            (struct kv_bytes){0});
+    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
+}
+
+/* The last round is about as long as the one before it. If rounds never get short, the try itself shows whether it is too long. */
+static bool go_back(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+    uint64_t began_ms;
+
+    if (!work->is_prepared ? !prepare(mover) : !work->knows_position && !find_position(mover))
+        return false;
+    if (!mover_note(mover, REPLAYING))
+        return false;
+    began_ms = mover_now_ms(mover);
+    if (!run_round(mover))
+        return false;
+    if (!work->is_proven)
+        return prove(mover);
+    if (mover_now_ms(mover) < work->next_try_ms) {
+        mover_rest(mover, 50);
+        return true;
+    }
+    return mover_now_ms(mover) - began_ms >
+               mover->state.pause_ms / 3 + (uint64_t)work->rounds++ * 10 ||
+           hand_over(mover);
+}
+
+/* A mover that finds the phase CLOSED has not entered it itself, and knows nothing of that try. */
+bool move_back_step(struct mover *mover)
+{
+    bool is_fine;
+
+    if (mover->state.phase == MIGRATION_OPENING)
+        return open_etcd(mover, 0);
+    if (mover->state.phase == MIGRATION_CLOSED)
+        return mover_enter(mover, MIGRATION_RETURNING, 0);
+    if (mover->state.phase == MIGRATION_RECALLING) {
+        mover->remote.lacks_own_user = false;
+        return mover_note(mover, "fencing etcd again") &&
+               (mover_fence(mover) || mover->remote.lacks_own_user) &&
+               return_users_set(mover, USERS_AS_BEFORE) &&
+               mover_enter(mover, MIGRATION_SERVING, 0) && mover_note(mover, "");
+    }
+    is_fine = go_back(mover);
+    mover->work.knows_position = mover->work.knows_position && is_fine;
+    return is_fine;
+}

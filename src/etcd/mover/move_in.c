@@ -1,0 +1,363 @@
+/* SPDX-License-Identifier: MIT */
+/* move_in.c -- follows etcd, proves that the stores are equal, and cuts over; see mover_inside.h.
+ *
+ * A watch of all keys brings the changes. It begins before the snapshot, and the link keeps its messages, so no compaction
+ * during the first copy can pass it. What a watch does not show is asked for in chores: compactions, leases and users.
+ */
+#include <inttypes.h>
+
+#include "mover_inside.h"
+
+#define FOLLOWING "following etcd"
+#define PUMP_MS 50u
+#define CHORES_MS 500u
+#define SILENCE_MS 5000u /* of a watch that owes changes */
+#define RETRY_MS 1000u
+#define COPIES_MAX 3u /* without a proof in between */
+#define MISMATCHES_MAX 3u
+#define LEASES_ASKED_AGAIN_MAX 256u
+
+/* ---- the watch ---- */
+
+static void close_watch(struct mover *mover)
+{
+    mover->remote.link.watch_close(mover->remote.link.context);
+    mover->work.is_watching = false;
+    byte_buffer_reset(&mover->batch, 0);
+}
+
+/* Before 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks its deletions. So it needs a new proof. */
+static bool open_watch(struct mover *mover, int64_t revision)
+{
+    Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+    Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
+    uint8_t bytes[64];
+    int64_t present;
+
+    close_watch(mover);
+    if (!remote_revision(&mover->remote, &present))
+        return mover_fail_remote(mover);
+    create.key = create.range_end = remote_bytes(REMOTE_ZERO);
+    create.start_revision = revision > 0 ? revision : present + 1;
+    create.fragment = true;
+    request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+    request.create_request = &create;
+    mover->remote.link.watch_open(
+        mover->remote.link.context,
+        (struct kv_bytes){bytes, etcdserverpb__watch_request__pack(&request, bytes)},
+        mover->remote.token);
+    mover->work.is_watching = true;
+    mover->work.watched_member = mover->remote.member_id;
+    mover->work.watch_main = 0;
+    mover->work.is_proven = false;
+    return true;
+}
+
+static bool has_change(const struct mover *mover, const struct kv_change *change)
+{
+    if (change->pair.mod_revision != mover->revision)
+        return change->pair.mod_revision < mover->revision;
+    return mover->state.is_partial == 0 || (uint64_t)change->sub <= mover->state.last_sub;
+}
+
+/* The place of an event in its revision is its sub revision. */
+static bool take_event(struct mover *mover, const Mvccpb__Event *event)
+{
+    const Mvccpb__KeyValue *pair = event->kv;
+    struct mover_work *work = &mover->work;
+    int64_t last_main = work->watch_main;
+    struct kv_change change;
+
+    if (pair == NULL)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's watch has sent an event without a key");
+    work->watch_sub = pair->mod_revision == last_main ? work->watch_sub + 1 : 0;
+    work->watch_main = pair->mod_revision;
+    change = (struct kv_change){{remote_kv_bytes(pair->key), remote_kv_bytes(pair->value),
+                                 pair->create_revision, pair->mod_revision, pair->version,
+                                 pair->lease},
+                                work->watch_sub,
+                                event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE};
+    return has_change(mover, &change) || first_copy_add(mover, &change, last_main);
+}
+
+static bool take_response(struct mover *mover, struct kv_bytes message, bool *ret_goes_on)
+{
+    Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, message.size,
+                                                                                 message.data);
+    bool is_taken = response != NULL ||
+                    mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's watch is malformed");
+
+    if (is_taken && response->compact_revision > 0)
+        is_taken = mover_fail(mover, MOVER_COPIES_AGAIN,
+                              "etcd has compacted changes that decree lacks");
+    if (is_taken && response->canceled)
+        is_taken = mover_fail(mover, MOVER_TRIES_AGAIN, "etcd has ended the watch: %s",
+                              response->cancel_reason);
+    for (size_t i = 0; is_taken && i < response->n_events; i++)
+        is_taken = take_event(mover, response->events[i]);
+    *ret_goes_on = is_taken && response->fragment;
+    remote_free(response);
+    return is_taken;
+}
+
+/* Copies what the watch has, for about as long as it would wait for the first message. */
+static bool pump(struct mover *mover, uint64_t wait_ms)
+{
+    const struct link_port *link = &mover->remote.link;
+    uint64_t until_ms = mover_now_ms(mover) + PUMP_MS;
+    char reason[LINK_TEXT_BYTES];
+    struct kv_bytes message;
+    bool is_fine = true, goes_on = false;
+
+    if (!mover->work.is_watching &&
+        !open_watch(mover, mover->revision + (mover->state.is_partial == 0)))
+        return false;
+    for (; is_fine; wait_ms = goes_on ? remote_left_ms(&mover->remote, SILENCE_MS) : 0) {
+        enum link_news news = link->watch_next(link->context, wait_ms, &message, reason);
+
+        if (news == LINK_MESSAGE)
+            is_fine = take_response(mover, message, &goes_on);
+        else if (goes_on || (news == LINK_END && mover->batch.size == 0))
+            is_fine = mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd has ended: %s",
+                                 news == LINK_END ? reason : "it is silent");
+        if (!goes_on && (news != LINK_MESSAGE || mover_now_ms(mover) >= until_ms))
+            break;
+    }
+    if (is_fine && first_copy_flush(mover, false))
+        return true;
+    close_watch(mover);
+    return false;
+}
+
+static bool catch_up(struct mover *mover, int64_t revision)
+{
+    uint64_t moved_ms = mover_now_ms(mover);
+
+    mover->progress.etcd_revision = revision;
+    while (mover->revision - (int64_t)mover->state.is_partial < revision) {
+        int64_t main = mover->work.watch_main, sub = mover->work.watch_sub;
+
+        if (!pump(mover, remote_left_ms(&mover->remote, PUMP_MS)) || !mover_is_current(mover))
+            return false;
+        if (main != mover->work.watch_main || sub != mover->work.watch_sub)
+            moved_ms = mover_now_ms(mover);
+        if (mover_now_ms(mover) - moved_ms > SILENCE_MS) {
+            close_watch(mover);
+            remote_leave(&mover->remote);
+            return mover_fail(mover,
+                              ++mover->work.refusals > 2 ? MOVER_COPIES_AGAIN : MOVER_TRIES_AGAIN,
+                              "etcd's watch does not send the revision %" PRId64, revision);
+        }
+    }
+    return true;
+}
+
+/* ---- chores ---- */
+
+static bool compact_to(struct mover *mover, int64_t revision)
+{
+    return revision <= mover->compacted ||
+           mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
+}
+
+/* A client can revoke a lease and grant its id again with another time. Only a question finds that, so the last chores ask for
+ * all leases, unless that would lengthen the pause. */
+static bool follow_leases(struct mover *mover, bool is_last)
+{
+    struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
+    int64_t revision;
+    bool is_done = mover_list_leases_of_etcd(mover, there) &&
+                   mover_list_leases_here(mover, &here, &revision);
+
+    for (size_t i = 0; is_done && i < there->count; i++) {
+        const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
+
+        if (row == NULL || row->number == MIGRATION_ENDLESS_SECONDS ||
+            (is_last && there->count <= LEASES_ASKED_AGAIN_MAX))
+            is_done = lease_rows_add(&changed, there->all[i].id, 0) || mover_fail_memory(mover);
+    }
+    is_done = is_done && mover_call_for_leases(mover, LEASES_ASK, &changed);
+    for (size_t i = 0; is_done && i < here.count; i++)
+        if (lease_rows_find(there, here.all[i].id) == NULL)
+            is_done = lease_rows_add(&changed, here.all[i].id, 0) || mover_fail_memory(mover);
+    is_done = is_done && first_copy_leases(mover, &changed);
+    lease_rows_release(&here);
+    lease_rows_release(&changed);
+    return is_done;
+}
+
+static bool follow_users(struct mover *mover)
+{
+    bool is_enabled = mover->is_auth_enabled;
+    uint64_t mark;
+
+    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(mover);
+    return (mark == mover->state.users_mark && is_enabled == mover->is_auth_enabled) ||
+           first_copy_run(mover, false);
+}
+
+/* Under the fence, the store then has all that etcd has. */
+static bool do_chores(struct mover *mover, bool is_last)
+{
+    int64_t revision, compacted;
+
+    if (!remote_revision(&mover->remote, &revision))
+        return mover_fail_remote(mover);
+    if (revision < mover->revision)
+        return mover_fail(mover, MOVER_COPIES_AGAIN, "etcd's revision has fallen to %" PRId64,
+                          revision);
+    if (!catch_up(mover, revision))
+        return false;
+    if (!remote_compacted(&mover->remote, mover->compacted, revision, &compacted))
+        return mover_fail_remote(mover);
+    return compact_to(mover, compacted) && follow_leases(mover, is_last) && follow_users(mover);
+}
+
+/* Hashes differ for a moment if etcd compacts a store without keys, so one mismatch means nothing. */
+static bool prove(struct mover *mover)
+{
+    uint64_t order = mover->state.order;
+    struct store_hash there, here;
+
+    if (!mover_note(mover, "comparing the hashes") || !mover_hash_etcd(mover, &there) ||
+        !catch_up(mover, there.revision) || !compact_to(mover, there.compacted) ||
+        !mover_hash_here(mover, there.revision, &here))
+        return false;
+    if (here.hash == there.hash &&
+        (here.compacted == there.compacted || (here.compacted < 1 && there.compacted < 1)))
+        return mover_note_proof(mover, here, order);
+    return mover_fail(
+        mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_COPIES_AGAIN,
+        "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
+        " in decree; check that etcd's "
+        "members agree, with `etcdctl endpoint hashkv`",
+        there.revision, there.hash, here.hash);
+}
+
+/* ---- the cut-over ---- */
+
+static bool check_alarms(struct mover *mover, bool needs_fence)
+{
+    struct fences fences;
+
+    if (!mover_find_fences(mover, &fences))
+        return false;
+    if (fences.has_other_alarm)
+        return mover_fail(mover, MOVER_DROPS_WISH,
+                          "etcd has an alarm; see `etcdctl alarm list`, and end its cause");
+    return fences.has_present || !needs_fence ||
+           mover_fail(mover, MOVER_TRIES_AGAIN, "somebody has disarmed the alarm that fences etcd");
+}
+
+/* The last look at the alarms shows that the fence stood all the time, and that no other cluster takes over too. */
+static bool take_the_rest(struct mover *mover)
+{
+    return mover_fence(mover) && do_chores(mover, true) && other_clients_stay_away(mover) &&
+           check_alarms(mover, true) && mover_is_current(mover) &&
+           (mover->work.is_proven ||
+            mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
+}
+
+static bool withdraw(struct mover *mover)
+{
+    return mover_enter(mover, MIGRATION_FOLLOWING, 0) && mover_lift_fences(mover, mover->attempt);
+}
+
+static bool cut_over(struct mover *mover)
+{
+    uint64_t began_ms;
+    struct mover_work *work = &mover->work;
+    enum mover_verdict verdict;
+    char trouble[MOVER_TEXT_BYTES];
+    bool has_all;
+
+    if (!mover_note(mover, "cutting over") || !check_alarms(mover, false) ||
+        !do_chores(mover, false))
+        return false;
+    began_ms = mover_now_ms(mover);
+    if (!mover_enter(mover, MIGRATION_FENCED, 0))
+        return false;
+    mover->remote.deadline_ms = began_ms + mover->state.pause_ms;
+    has_all = take_the_rest(mover);
+    mover->remote.deadline_ms = 0;
+    if (has_all && mover_enter(mover, MIGRATION_SERVING, mover->progress.etcd_revision)) {
+        mover->progress.paused_ms = mover_now_ms(mover) - began_ms;
+        close_watch(mover);
+        *work = (struct mover_work){0};
+        return mover_note(mover, "");
+    }
+    verdict = ++work->tries >= MOVER_TRIES_MAX && mover->verdict == MOVER_TRIES_AGAIN
+                  ? MOVER_DROPS_WISH
+                  : mover->verdict;
+    memcpy(trouble, mover->trouble, sizeof(trouble));
+    (void)withdraw(mover);
+    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    return mover_fail(mover, verdict, "the cut-over was taken back: %s", trouble);
+}
+
+/* ---- steps ---- */
+
+static bool follow(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+    uint64_t began_ms;
+    bool is_alone;
+
+    if (!pump(mover, PUMP_MS))
+        return false;
+    began_ms = mover_now_ms(mover);
+    if (began_ms >= work->next_chores_ms) {
+        if (!do_chores(mover, false))
+            return false;
+        work->chores_ms = mover_now_ms(mover) - began_ms;
+        work->next_chores_ms = mover_now_ms(mover) + CHORES_MS +
+                               (work->chores_ms < RETRY_MS ? work->chores_ms : RETRY_MS);
+    }
+    if ((mover->progress.equal_order != mover->state.order || mover->progress.equal_revision == 0 ||
+         (mover->state.wants_cut_over != 0 && !work->is_proven)) &&
+        !prove(mover))
+        return false;
+    if (mover->state.wants_cut_over == 0 || mover_now_ms(mover) < work->next_try_ms)
+        return mover_note(mover, FOLLOWING);
+    if (work->order != mover->state.order) {
+        work->order = mover->state.order;
+        work->tries = 0;
+        work->clients = (struct other_clients){0};
+    }
+    if (!other_clients_are_gone(mover, &is_alone))
+        return false;
+    if (is_alone)
+        return cut_over(mover);
+    return mover_note(mover, "checking that etcd has no clients of its own");
+}
+
+static bool copy(struct mover *mover)
+{
+    if (!open_watch(mover, 0) || !first_copy_run(mover, true))
+        return false;
+    mover->work.mismatches = mover->work.refusals = 0;
+    mover->work.next_chores_ms = 0;
+    return true;
+}
+
+/* A mover that finds the phase FENCED has not entered it itself, and knows nothing of that try. */
+bool move_in_step(struct mover *mover)
+{
+    char trouble[MOVER_TEXT_BYTES];
+    bool is_fine;
+
+    if (mover->state.phase == MIGRATION_LIFTING)
+        return mover_lift_fences(mover, mover->attempt) &&
+               mover_enter(mover, MIGRATION_PASSING, 0) && mover_note(mover, "");
+    if (mover->state.phase == MIGRATION_FENCED)
+        return withdraw(mover);
+    is_fine = mover->state.phase == MIGRATION_COPYING ? copy(mover) : follow(mover);
+    if (is_fine || mover->verdict != MOVER_COPIES_AGAIN)
+        return is_fine;
+    memcpy(trouble, mover->trouble, sizeof(trouble));
+    if (++mover->work.copies > COPIES_MAX)
+        return mover_fail(mover, MOVER_GIVES_UP, "%u copies have failed; the last one because %s",
+                          COPIES_MAX, trouble);
+    return mover->state.phase == MIGRATION_FOLLOWING && copy(mover);
+}

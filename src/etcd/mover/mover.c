@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: MIT */
+/* mover.c -- see mover.h; mover_inside.h has the map of the mover's files. */
+#include <inttypes.h>
+
+#include "checksum.h"
+#include "mover_inside.h"
+
+#define IDLE_MS 1000u
+#define RETRY_MS 200u
+#define HISTORY_BYTES_MAX (UINT64_C(8) << 30) /* of a store without a quota */
+#define TEND_MS 250u
+#define LIST_MS 500u
+#define FENCED_LIST_MS 5000u
+#define RENEW_MS 1000u       /* for a call */
+#define LEADERLESS_MS 60000u /* then a member may have missed the end of the migration */
+
+struct mover *mover_new(const struct link_port *link, const struct member_port *member,
+                        const struct logger *logger)
+{
+    struct mover *mover = calloc(1, sizeof(*mover));
+
+    if (mover == NULL)
+        return NULL;
+    mover->remote.link = *link;
+    mover->member = *member;
+    mover->logger = logger;
+    decree__v1__migration_progress__init(&mover->progress);
+    return mover;
+}
+
+void mover_free(struct mover *mover)
+{
+    if (mover == NULL)
+        return;
+    remote_set_source(&mover->remote, NULL);
+    if (mover->source.size > 0)
+        explicit_bzero(mover->source.data, mover->source.size);
+    byte_buffer_release(&mover->source);
+    byte_buffer_release(&mover->batch);
+    lease_rows_release(&mover->leases);
+    free(mover);
+}
+
+/* ---- steps ---- */
+
+static void forget_work(struct mover *mover)
+{
+    if (mover->work.is_watching)
+        mover->remote.link.watch_close(mover->remote.link.context);
+    mover->work = (struct mover_work){0};
+    mover->confirmed_ms = mover->noted_sum = 0;
+    decree__v1__migration_progress__init(&mover->progress);
+    lease_rows_release(&mover->leases);
+}
+
+/* The history that the way back needs must not be the reason why writes fail. */
+static bool bound_history(struct mover *mover)
+{
+    uint64_t most = mover->view.quota_bytes < 0 ? HISTORY_BYTES_MAX
+                                                : (uint64_t)mover->view.quota_bytes / 3 * 2;
+
+    if (mover->state.holds == 0 || mover->compacted <= mover->forgotten ||
+        (mover->record_bytes <= most && !mover->view.is_memory_tight))
+        return true;
+    return mover_propose(mover, MIGRATION_HOLD, 0, 0, true, (struct kv_bytes){0});
+}
+
+static bool work_in_phase(struct mover *mover)
+{
+    switch ((enum migration_phase)mover->state.phase) {
+    case MIGRATION_COPYING:
+    case MIGRATION_FOLLOWING:
+    case MIGRATION_FENCED:
+    case MIGRATION_LIFTING:
+        return move_in_step(mover);
+    case MIGRATION_RETURNING:
+        return bound_history(mover) && move_back_step(mover);
+    case MIGRATION_CLOSED:
+    case MIGRATION_OPENING:
+    case MIGRATION_RECALLING:
+        return move_back_step(mover);
+    case MIGRATION_SERVING:
+        (void)bound_history(mover);
+        break;
+    case MIGRATION_NONE:
+    case MIGRATION_PASSING:
+        break;
+    }
+    mover_rest(mover, IDLE_MS);
+    return true;
+}
+
+static void log_trouble(void *argument, const struct member_view *view)
+{
+    const struct mover *mover = argument;
+
+    (void)view;
+    log_warn(mover->logger, "migration_trouble", "attempt=%" PRIu64 " gives_up=%d reason=\"%s\"",
+             mover->attempt, mover->verdict >= MOVER_DROPS_WISH, mover->trouble);
+}
+
+static void report_trouble(struct mover *mover)
+{
+    const struct kv_bytes text = {(const uint8_t *)mover->trouble, strlen(mover->trouble)};
+    enum migration_phase phase = (enum migration_phase)mover->state.phase;
+    bool is_inward = phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
+                     phase == MIGRATION_FENCED;
+    bool is_outward = phase == MIGRATION_RETURNING || phase == MIGRATION_CLOSED;
+
+    if (checksum(text.data, text.size, 0) != mover->logged_sum)
+        (void)mover_visit(mover, log_trouble, mover);
+    mover->logged_sum = checksum(text.data, text.size, 0);
+    if (mover->verdict == MOVER_GIVES_UP && (is_inward || is_outward)) {
+        (void)mover_propose(mover, MIGRATION_ENTER,
+                            is_inward ? MIGRATION_LIFTING : MIGRATION_RECALLING, 0, true, text);
+        forget_work(mover);
+    } else if (mover->verdict == MOVER_DROPS_WISH && phase != MIGRATION_COPYING) {
+        (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true, text);
+    } else {
+        if (mover->state.delay_ms > 0) /* no writer waits for an etcd that takes nothing */
+            (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, 0, 0,
+                                (struct kv_bytes){0});
+        (void)mover_note(mover, mover->progress.activity);
+        mover_rest(mover, RETRY_MS);
+    }
+}
+
+bool mover_step(struct mover *mover)
+{
+    if (!mover_look(mover))
+        return false;
+    if (mover->state.attempt != mover->attempt || (mover->view.has_leader && !mover->view.leads))
+        forget_work(mover);
+    mover->attempt = mover->state.attempt;
+    mover->verdict = MOVER_TRIES_AGAIN;
+    mover->trouble[0] = '\0';
+    byte_buffer_reset(&mover->batch, 0);
+    if (!mover->view.leads)
+        mover_rest(mover, RETRY_MS / 4);
+    else if (!work_in_phase(mover) && mover_look(mover) && mover->state.attempt == mover->attempt &&
+             mover->view.leads)
+        report_trouble(mover);
+    return !mover->is_stopping;
+}
+
+/* ---- tending ---- */
+
+static bool list_leases(struct mover *mover)
+{
+    struct lease_rows rows = {0};
+    bool is_done = mover_list_leases_of_etcd(mover, &rows);
+
+    for (size_t i = 0; is_done && i < rows.count; i++) {
+        const struct lease_row *known = lease_rows_find(&mover->leases, rows.all[i].id);
+
+        rows.all[i].number = known != NULL ? known->number : 0;
+    }
+    if (is_done) {
+        lease_rows_release(&mover->leases);
+        mover->leases = rows;
+    } else {
+        lease_rows_release(&rows);
+    }
+    return is_done;
+}
+
+/* Each lease is renewed after a quarter of its time. */
+static void renew_due_leases(struct mover *mover)
+{
+    uint64_t now_ms = mover_now_ms(mover);
+    struct lease_rows due = {0};
+
+    for (size_t i = 0; i < mover->leases.count; i++)
+        if ((uint64_t)mover->leases.all[i].number <= now_ms &&
+            !lease_rows_add(&due, mover->leases.all[i].id, 0))
+            break;
+    mover->remote.timeout_ms = RENEW_MS;
+    (void)mover_call_for_leases(mover, LEASES_RENEW, &due);
+    mover->remote.timeout_ms = 0;
+    for (size_t i = 0; i < due.count; i++)
+        if (due.all[i].number > 0 && due.all[i].number <= MIGRATION_ENDLESS_SECONDS)
+            lease_rows_find(&mover->leases, due.all[i].id)->number = (int64_t)now_ms +
+                                                                     due.all[i].number * 250;
+    lease_rows_release(&due);
+}
+
+/* While decree serves, another etcd may have the addresses. Only the fence shows that it is the one that waits for a return. */
+static void keep_leases(struct mover *mover, bool needs_fence)
+{
+    struct fences fences = {.has_own = true};
+
+    if (mover->listed_ms == 0 ||
+        mover_now_ms(mover) >= mover->listed_ms + (needs_fence ? FENCED_LIST_MS : LIST_MS)) {
+        if ((needs_fence && !mover_find_fences(mover, &fences)) || !fences.has_own ||
+            !list_leases(mover)) {
+            lease_rows_release(&mover->leases);
+            mover_rest(mover, needs_fence ? IDLE_MS : RETRY_MS / 2);
+            return;
+        }
+        mover->listed_ms = mover_now_ms(mover);
+    }
+    renew_due_leases(mover);
+    if (!mover->remote.is_connected)
+        mover->listed_ms = 0;
+    mover_rest(mover, TEND_MS);
+}
+
+/* In these phases, all fences up to the attempt are void for ever, however old this member's state is. */
+static bool lifts_fences(enum migration_phase phase)
+{
+    return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
+           phase == MIGRATION_LIFTING || phase == MIGRATION_PASSING;
+}
+
+bool mover_tend(struct mover *mover)
+{
+    uint64_t now_ms = mover_now_ms(mover);
+    enum migration_phase phase;
+
+    if (!mover_look(mover))
+        return false;
+    phase = (enum migration_phase)mover->state.phase;
+    if (mover->attempt != mover->state.attempt) {
+        mover->phase_ms = now_ms;
+        mover->listed_ms = 0;
+    }
+    mover->attempt = mover->state.attempt;
+    if (mover->view.has_leader || mover->led_ms == 0)
+        mover->led_ms = now_ms;
+    if (lifts_fences(phase)) {
+        lease_rows_release(&mover->leases);
+        mover_rest(mover, mover_lift_fences(mover, mover->attempt) ||
+                                  mover->remote.status == GRPC_UNAVAILABLE
+                              ? IDLE_MS
+                              : 10 * IDLE_MS);
+    } else if (phase == MIGRATION_NONE || now_ms > mover->led_ms + LEADERLESS_MS ||
+               (phase == MIGRATION_SERVING && (!mover->view.leads || mover->state.holds == 0))) {
+        mover_rest(mover, IDLE_MS);
+    } else if (phase == MIGRATION_FENCED && now_ms < mover->phase_ms + mover->state.pause_ms) {
+        mover_rest(mover, TEND_MS);
+    } else {
+        keep_leases(mover, phase == MIGRATION_SERVING);
+    }
+    return !mover->is_stopping;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* mover.h -- makes all decisions of a live migration, and carries them out through its ports.
+ *
+ * Each member has two movers. The first calls mover_step() again and again; it acts only on the leader, and takes the migration
+ * from phase to phase (migration.h). The second calls mover_tend(): it keeps etcd's leases alive and lifts fences that are void.
+ * That work needs no leader, and must go on while the first is busy.
+ *
+ * A mover remembers nothing that matters. So it may be killed between any two calls of its ports, or run on after another has
+ * replaced it. docs/internals/migration.md says why that is safe.
+ */
+#ifndef DECREE_ETCD_MOVER_H
+#define DECREE_ETCD_MOVER_H
+
+#include "logger.h"
+#include "mover_ports.h"
+
+struct mover;
+
+/* The ports are copied. logger is borrowed, and may be NULL; only looks at the member write to it. Returns NULL when out of
+ * memory. */
+struct mover *mover_new(const struct link_port *link, const struct member_port *member,
+                        const struct logger *logger);
+void mover_free(struct mover *mover);
+
+/* Each does some work, or rests. They return false if the member stops. */
+bool mover_step(struct mover *mover);
+bool mover_tend(struct mover *mover);
+
+#endif

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: MIT */
+/* mover_inside.h -- the inside of struct mover, and the functions that work on it, from the top down.
+ *
+ *     mover.c                                  what to do in each phase; tending
+ *       move_in.c         move_back.c          following and the cut-over; returning
+ *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
+ *         other_clients.c                      whether etcd has clients of its own
+ *           mover_leases.c   mover_base.c      lists of leases; the member, steps, fences, hashes
+ *             remote.h
+ *
+ * A function that returns false has left the reason in `trouble`. The mover then tries again, unless `verdict` says otherwise.
+ */
+#ifndef DECREE_ETCD_MOVER_INSIDE_H
+#define DECREE_ETCD_MOVER_INSIDE_H
+
+#include "migration.h"
+#include "mover.h"
+#include "remote.h"
+
+#define MOVER_TEXT_BYTES 1000u
+#define MOVER_BATCH_BYTES ((size_t)256 << 10) /* of a step; it takes a few milliseconds to apply */
+#define MOVER_TRIES_MAX 5u                    /* of a cut-over */
+#define MOVER_HASH_MS 3600000u
+
+enum mover_verdict {
+    MOVER_TRIES_AGAIN = 0,
+    MOVER_COPIES_AGAIN, /* the store cannot follow etcd from where it is */
+    MOVER_DROPS_WISH,   /* no cut-over, but it goes on following */
+    MOVER_GIVES_UP
+};
+
+struct lease_row {
+    int64_t id;
+    int64_t number; /* its seconds, or when it is to be renewed */
+};
+
+struct lease_rows { /* sorted by id; all zero: empty */
+    struct lease_row *all;
+    size_t count, room;
+};
+
+struct watched_member {
+    uint64_t id, started;
+    size_t url;
+    int64_t foreign_calls;
+    bool runs;
+};
+
+struct other_clients {
+    struct watched_member members[METRICS_PEERS_MAX];
+    size_t count;
+    uint64_t began_ms, quiet_since_ms, looked_ms, seen_all_ms;
+};
+
+struct mover_work { /* all zero when the mover meets an attempt that it has not begun itself */
+    bool is_proven;
+    unsigned mismatches, tries;
+    uint64_t next_try_ms;
+
+    /* From etcd: */
+    bool is_watching;
+    uint64_t watched_member;
+    int64_t watch_main, watch_sub; /* of the last event */
+    unsigned copies, refusals;
+    uint64_t next_chores_ms, chores_ms;
+    uint64_t order; /* that tries and clients are about */
+    struct other_clients clients;
+
+    /* To etcd: */
+    bool is_prepared, knows_position;
+    int64_t position, etcd_compacted;
+    size_t window, rounds;
+    uint64_t paced_ms;
+    int64_t paced_position, paced_revision;
+};
+
+struct mover {
+    struct remote remote;
+    struct member_port member;
+    const struct logger *logger;
+    bool is_stopping;
+
+    /* As of the last look; the pointers in the first two are not to be used: */
+    struct migration state;
+    struct member_view view;
+    int64_t revision, compacted, forgotten;
+    uint64_t record_bytes;
+    bool is_auth_enabled;
+    struct byte_buffer source; /* the bytes that the remote has */
+
+    uint64_t attempt; /* that its steps name */
+    uint64_t confirmed_ms;
+    struct mover_work work;
+    struct byte_buffer batch; /* of the next step */
+    struct lease_rows leases; /* that etcd has */
+    uint64_t listed_ms, led_ms,
+        phase_ms; /* of tending: the last list of leases, sign of a leader, and new attempt */
+
+    enum mover_verdict verdict;
+    char trouble[MOVER_TEXT_BYTES];
+    Decree__V1__MigrationProgress progress;
+    uint64_t noted_ms, noted_sum, logged_sum;
+};
+
+/* ---- mover_base.c ---- */
+
+#define MOVER_PRINTS(first) __attribute__((format(printf, first, (first) + 1)))
+
+/* These three return false. */
+MOVER_PRINTS(3)
+bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *format, ...);
+bool mover_fail_remote(struct mover *mover);
+bool mover_fail_memory(struct mover *mover);
+
+static inline uint64_t mover_now_ms(const struct mover *mover)
+{
+    return remote_now_ms(&mover->remote);
+}
+
+static inline void mover_rest(struct mover *mover, uint64_t ms)
+{
+    mover->remote.link.rest(mover->remote.link.context, ms);
+}
+
+bool mover_visit(struct mover *mover, member_look *look, void *argument);
+
+/* Reads the state anew. The second also fails if the attempt is over, or the time of a pause. */
+bool mover_look(struct mover *mover);
+bool mover_is_current(struct mover *mover);
+
+/* To be called before each change to etcd: shows that the attempt was not over a moment ago. */
+bool mover_may_act(struct mover *mover);
+
+/* Proposes a step of the attempt, and looks at the result. */
+bool mover_propose(struct mover *mover, enum migration_kind kind, uint64_t first, uint64_t second,
+                   uint64_t third, struct kv_bytes data);
+bool mover_enter(struct mover *mover, enum migration_phase phase, int64_t revision);
+
+/* Tells the operator what the mover does, a static text. Changes of numbers alone wait for half a second. */
+bool mover_note(struct mover *mover, const char *activity);
+
+/* Appends to the batch. Returns NULL when out of memory; otherwise mover_wrote() has to follow. */
+struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max);
+void mover_wrote(struct mover *mover, const struct writer *writer);
+
+struct fences {
+    bool has_own, has_present; /* of any attempt of this cluster; of this one */
+    bool has_other_alarm;
+};
+
+bool mover_fence(struct mover *mover);
+bool mover_find_fences(struct mover *mover, struct fences *ret_fences);
+bool mover_lift_fences(struct mover *mover, uint64_t attempt_max);
+
+struct store_hash {
+    int64_t revision, compacted;
+    uint32_t hash;
+};
+
+/* A revision of 0 is the newest. */
+bool mover_hash_here(struct mover *mover, int64_t revision, struct store_hash *ret_hash);
+bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
+bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order);
+
+/* Returns a store with a copy of the member's users, for kv_free(); or NULL. */
+struct kv *mover_copy_users(struct mover *mover);
+
+/* ---- mover_leases.c ---- */
+
+struct lease_row *lease_rows_find(const struct lease_rows *rows, int64_t id);
+bool lease_rows_add(struct lease_rows *rows, int64_t id, int64_t number); /* at the end */
+void lease_rows_sort(struct lease_rows *rows);
+void lease_rows_release(struct lease_rows *rows);
+
+/* Both replace the rows. The member's have their seconds, and are of the store at *ret_revision. */
+bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_t *ret_revision);
+bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
+
+enum lease_action {
+    LEASES_GRANT = 1, /* for the row's seconds; one that exists is fine */
+    LEASES_REVOKE,
+    LEASES_RENEW,   /* the rows get the granted seconds; 0: there is no such lease */
+    LEASES_ASK,     /* likewise, without a renewal */
+    LEASES_ASK_LEFT /* the rows get the seconds that are left; INT64_MAX: there is no such lease */
+};
+
+bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
+
+/* ---- the others ---- */
+
+bool first_copy_flush(struct mover *mover, bool is_partial);
+bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main);
+bool first_copy_leases(struct mover *mover, const struct lease_rows *rows);
+bool first_copy_run(struct mover *mover,
+                    bool takes_keys); /* without keys, it takes only the users */
+
+bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
+bool other_clients_stay_away(struct mover *mover);
+
+bool move_in_step(struct mover *mover);
+bool move_back_step(struct mover *mover);
+
+bool replay_up_to(struct mover *mover, int64_t revision);
+
+enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
+
+bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
+bool return_users_set(struct mover *mover, enum users_goal goal);
+
+#endif

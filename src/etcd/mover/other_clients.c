@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: MIT */
+/* other_clients.c -- finds out from etcd's metrics whether any client still talks to it directly; see mover_inside.h.
+ *
+ * A fenced etcd answers reads and renewals, so such a client would read old data, or believe in a lock that decree has ended.
+ * Calls show in counters, which must stand still for a while. A watch can be silent, so it shows only under the fence, when
+ * decree has closed the streams that it passes on.
+ */
+#include <inttypes.h>
+
+#include "mover_inside.h"
+
+#define LOOK_MS 250u
+#define BLIND_MS 15000u /* so long a member may run without showing its metrics */
+#define STREAMS_MS 20u
+#define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
+
+static struct watched_member *watched(struct other_clients *clients, uint64_t id)
+{
+    for (size_t i = 0; i < clients->count; i++)
+        if (clients->members[i].id == id)
+            return &clients->members[i];
+    return NULL;
+}
+
+/* Returns the number of new calls. etcd's two counters do not rise at the same instant, so the highest difference counts. */
+static int64_t count_calls(struct watched_member *member, const struct metrics_page *page)
+{
+    int64_t calls;
+
+    if (member->started != page->started)
+        member->foreign_calls = 0;
+    calls = page->foreign_calls - member->foreign_calls;
+    member->started = page->started;
+    member->foreign_calls += calls > 0 ? calls : 0;
+    return calls > 0 ? calls : 0;
+}
+
+/* Returns false if a member that the others are connected to has shown nothing. */
+static bool has_seen_all(struct other_clients *clients, const struct metrics_page *pages,
+                         size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < pages[i].peer_count; k++)
+            if (watched(clients, pages[i].peers[k]) == NULL ||
+                !watched(clients, pages[i].peers[k])->runs)
+                return false;
+    return count > 0;
+}
+
+/* *ret_busy is the URL of a member with new calls, or NULL. */
+static bool look_at_members(struct mover *mover, const char **ret_busy)
+{
+    struct other_clients *clients = &mover->work.clients;
+    struct metrics_page pages[METRICS_PEERS_MAX + 1];
+    size_t count = 0;
+
+    for (size_t i = 0; i < clients->count; i++)
+        clients->members[i].runs = false;
+    for (size_t url = 0; url < mover->remote.url_count && !has_seen_all(clients, pages, count);
+         url++) {
+        struct watched_member *member;
+
+        if (!remote_metrics(&mover->remote, url, &pages[count]))
+            continue;
+        member = watched(clients, pages[count].member_id);
+        if (member == NULL && clients->count < METRICS_PEERS_MAX) {
+            member = &clients->members[clients->count++];
+            *member = (struct watched_member){.id = pages[count].member_id};
+            clients->quiet_since_ms = mover_now_ms(mover);
+            (void)count_calls(member, &pages[count]);
+        }
+        if (member == NULL || member->runs)
+            continue;
+        member->runs = true;
+        member->url = url;
+        if (count_calls(member, &pages[count++]) > 0)
+            *ret_busy = mover->remote.urls[url];
+    }
+    /* A member that is cut off knows no peers. */
+    return has_seen_all(clients, pages, count) &&
+           watched(clients, mover->remote.member_id) != NULL &&
+           watched(clients, mover->remote.member_id)->runs;
+}
+
+bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone)
+{
+    struct other_clients *clients = &mover->work.clients;
+    uint64_t now_ms = mover_now_ms(mover);
+    const char *busy = NULL;
+
+    *ret_are_gone = mover->state.ignores_clients != 0;
+    if (*ret_are_gone || now_ms < clients->looked_ms + LOOK_MS)
+        return true;
+    if (clients->began_ms == 0) {
+        remote_free(remote_members(&mover->remote));
+        clients->began_ms = clients->seen_all_ms = now_ms;
+    }
+    clients->looked_ms = now_ms;
+    if (!look_at_members(mover, &busy))
+        return mover_fail(
+            mover, now_ms > clients->seen_all_ms + BLIND_MS ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
+            "decree cannot see whether all members of etcd are without clients (%s); name them all in --from, "
+            "or accept the risk with --ignore-clients",
+            mover->remote.text);
+    clients->seen_all_ms = now_ms;
+    if (busy != NULL && now_ms > clients->began_ms + mover->state.quiet_ms)
+        return mover_fail(mover, MOVER_DROPS_WISH, "a client still calls %s directly" ADVICE, busy);
+    if (busy != NULL)
+        clients->quiet_since_ms = now_ms;
+    *ret_are_gone = busy == NULL && now_ms > clients->began_ms &&
+                    mover_now_ms(mover) >= clients->quiet_since_ms + mover->state.quiet_ms;
+    return true;
+}
+
+static bool await_silence(struct mover *mover, struct watched_member *member)
+{
+    const char *url = mover->remote.urls[member->url];
+    uint64_t margin_ms = mover->state.pause_ms / 2;
+    struct metrics_page page;
+    int64_t streams;
+
+    for (;; mover_rest(mover, STREAMS_MS)) {
+        if (!remote_metrics(&mover->remote, member->url, &page))
+            return mover_fail_remote(mover);
+        if (count_calls(member, &page) > 0) {
+            mover->work.clients.quiet_since_ms = mover_now_ms(mover);
+            return mover_fail(mover, MOVER_TRIES_AGAIN, "a client still calls %s directly" ADVICE,
+                              url);
+        }
+        streams = page.open_streams - (member->id == mover->work.watched_member);
+        if (streams <= 0)
+            return true;
+        if (mover_now_ms(mover) + margin_ms >= mover->remote.deadline_ms ||
+            !mover_is_current(mover))
+            break;
+    }
+    mover->work.tries += MOVER_TRIES_MAX / 2; /* such a client seldom leaves by itself */
+    return mover_fail(mover, MOVER_TRIES_AGAIN,
+                      "clients still have %" PRId64 " watches or renewals open at %s" ADVICE,
+                      streams, url);
+}
+
+bool other_clients_stay_away(struct mover *mover)
+{
+    struct other_clients *clients = &mover->work.clients;
+
+    for (size_t i = 0; i < clients->count && mover->state.ignores_clients == 0; i++)
+        if (clients->members[i].runs && !await_silence(mover, &clients->members[i]))
+            return false;
+    return true;
+}

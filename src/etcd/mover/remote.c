@@ -1,0 +1,482 @@
+/* SPDX-License-Identifier: MIT */
+/* remote.c -- see remote.h. */
+#include "remote.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define CONNECT_MS 2000u
+#define CALL_MS 3000u
+#define LOGIN_MS 10000u
+#define METRICS_MS 1000u
+#define LOGINS_MAX \
+    3u /* for one call: the same user again, the other one, and once more after a change of users */
+
+static const ProtobufCServiceDescriptor *const SERVICES[] = {
+    &etcdserverpb__kv__descriptor, &etcdserverpb__lease__descriptor,
+    &etcdserverpb__cluster__descriptor, &etcdserverpb__maintenance__descriptor,
+    &etcdserverpb__auth__descriptor};
+
+static void add_url(struct remote *remote, const char *url)
+{
+    for (size_t i = 0; i < remote->url_count; i++)
+        if (strcmp(remote->urls[i], url) == 0)
+            return;
+    if (remote->url_count < REMOTE_URLS_MAX && strlen(url) < REMOTE_URL_BYTES)
+        memcpy(remote->urls[remote->url_count++], url, strlen(url) + 1);
+}
+
+void remote_set_source(struct remote *remote, Decree__V1__MigrationSource *source)
+{
+    if (remote->source != NULL && remote->source->key.len > 0)
+        explicit_bzero(remote->source->key.data, remote->source->key.len);
+    if (remote->source != NULL && remote->source->password[0] != '\0')
+        explicit_bzero(remote->source->password, strlen(remote->source->password));
+    remote_free(remote->source);
+    remote->source = source;
+    remote->url_count = remote->at = 0;
+    remote->is_connected = remote->is_own_user = remote->lacks_own_user = false;
+    explicit_bzero(remote->token, sizeof(remote->token));
+    for (size_t i = 0; source != NULL && i < source->n_urls; i++)
+        add_url(remote, source->urls[i]);
+}
+
+uint64_t remote_left_ms(const struct remote *remote, uint64_t most_ms)
+{
+    uint64_t now_ms = remote_now_ms(remote);
+
+    if (remote->deadline_ms == 0 || remote->deadline_ms > now_ms + most_ms)
+        return most_ms;
+    return remote->deadline_ms > now_ms ? remote->deadline_ms - now_ms : 1;
+}
+
+void remote_free(void *response)
+{
+    protobuf_c_message_free_unpacked(response, NULL);
+}
+
+bool remote_says(const struct remote *remote, const char *words)
+{
+    return strstr(remote->text, words) != NULL;
+}
+
+static bool fail_at(struct remote *remote, size_t index, enum grpc_status status, const char *what,
+                    const char *text)
+{
+    remote->status = status;
+    (void)snprintf(remote->text, sizeof(remote->text), "%.255s: %.64s: %.400s", remote->urls[index],
+                   what, text);
+    return false;
+}
+
+/* ---- calls on the connection as it is ---- */
+
+static const ProtobufCMessageDescriptor *find_method(const ProtobufCMessage *request, char *path)
+{
+    for (size_t i = 0; i < sizeof(SERVICES) / sizeof(SERVICES[0]); i++) {
+        for (unsigned k = 0; k < SERVICES[i]->n_methods; k++) {
+            if (SERVICES[i]->methods[k].input != request->descriptor)
+                continue;
+            (void)snprintf(path, LINK_PATH_BYTES, "/%s/%s", SERVICES[i]->name,
+                           SERVICES[i]->methods[k].name);
+            return SERVICES[i]->methods[k].output;
+        }
+    }
+    assert(false);
+    return NULL;
+}
+
+static void fail_call(struct remote_call *call, enum grpc_status status, const char *text)
+{
+    call->wire.status = status;
+    (void)snprintf(call->wire.text, sizeof(call->wire.text), "%s", text);
+}
+
+static bool pack_call(struct remote_call *call)
+{
+    size_t size = protobuf_c_message_get_packed_size(call->request);
+    uint8_t *room = byte_buffer_reserve(&call->wire.request, size);
+
+    (void)find_method(call->request, call->wire.path);
+    if (room != NULL)
+        byte_buffer_grew(&call->wire.request, protobuf_c_message_pack(call->request, room));
+    else
+        fail_call(call, GRPC_INTERNAL, "out of memory");
+    return room != NULL;
+}
+
+/* Every response of etcd has a header as its first field, and the callers rely on that. */
+static void unpack_call(struct remote_call *call)
+{
+    const ProtobufCMessageDescriptor *type = find_method(call->request, call->wire.path);
+
+    if (call->wire.status == GRPC_OK)
+        call->response = protobuf_c_message_unpack(type, NULL, call->wire.answer.size,
+                                                   call->wire.answer.data);
+    if (call->response != NULL &&
+        ((Etcdserverpb__CompactionResponse *)call->response)->header == NULL) {
+        remote_free(call->response);
+        call->response = NULL;
+    }
+    if (call->wire.status == GRPC_OK && call->response == NULL)
+        fail_call(call, GRPC_INTERNAL, "the answer is malformed");
+    if (call->wire.request.size > 0) /* it may hold a password */
+        explicit_bzero(call->wire.request.data, call->wire.request.size);
+    byte_buffer_release(&call->wire.request);
+    byte_buffer_release(&call->wire.answer);
+}
+
+/* Only the text counts, because the codes differ between methods and versions. Such a call has changed nothing. */
+static bool lacks_login(const struct remote_call *call)
+{
+    static const char *const texts[] = {"user name is empty", "invalid auth token",
+                                        "permission denied", "revision of auth store is old",
+                                        "revision in header is old"};
+
+    for (size_t i = 0; call->response == NULL && i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (strstr(call->wire.text, texts[i]) != NULL)
+            return true;
+    /* etcd says this of a certificate whose name is no user. */
+    return call->response == NULL && strstr(call->wire.text, "user name not found") != NULL;
+}
+
+static void send_calls(struct remote *remote, struct remote_call *calls, size_t count,
+                       const struct link_terms *terms, bool is_again)
+{
+    struct link_call *wires[REMOTE_BATCH];
+    struct remote_call *sent[REMOTE_BATCH];
+    size_t sent_count = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (is_again && !lacks_login(&calls[i]))
+            continue;
+        calls[i] = (struct remote_call){.request = calls[i].request};
+        if (pack_call(&calls[i])) {
+            sent[sent_count] = &calls[i];
+            wires[sent_count++] = &calls[i].wire;
+        }
+    }
+    if (sent_count > 0)
+        remote->link.exchange(remote->link.context, wires, sent_count, terms);
+    for (size_t i = 0; i < sent_count; i++)
+        unpack_call(sent[i]);
+}
+
+static bool note_failure(struct remote *remote, const struct remote_call *call)
+{
+    (void)fail_at(remote, remote->at, call->wire.status, strrchr(call->wire.path, '/') + 1,
+                  call->wire.text);
+    if (call->wire.status == GRPC_UNAVAILABLE || call->wire.status == GRPC_DEADLINE_EXCEEDED ||
+        strstr(call->wire.text, "context deadline exceeded") != NULL)
+        remote_leave(remote);
+    return false;
+}
+
+/* ---- logins ---- */
+
+static struct remote_call authenticate(struct remote *remote, const char *user,
+                                       const char *password)
+{
+    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    struct remote_call call = {.request = &request.base};
+
+    request.name = (char *)(uintptr_t)user;
+    request.password = (char *)(uintptr_t)password;
+    send_calls(remote, &call, 1, &(struct link_terms){"", remote_left_ms(remote, LOGIN_MS), false},
+               false);
+    call.request = NULL;
+    return call;
+}
+
+static bool is_switched_off(const struct remote_call *login)
+{
+    return strstr(login->wire.text, "authentication is not enabled") != NULL;
+}
+
+static bool log_in(struct remote *remote)
+{
+    const char *user = remote->is_own_user ? REMOTE_OWN_USER : remote->source->user;
+    struct remote_call call;
+
+    remote->token[0] = '\0';
+    if (user[0] == '\0')
+        return true;
+    call = authenticate(remote, user,
+                        remote->is_own_user ? remote->secret : remote->source->password);
+    if (remote->is_own_user)
+        remote->lacks_own_user = strstr(call.wire.text, "authentication failed") != NULL;
+    if (call.response == NULL)
+        return is_switched_off(&call) || note_failure(remote, &call);
+    (void)snprintf(remote->token, sizeof(remote->token), "%s",
+                   ((Etcdserverpb__AuthenticateResponse *)call.response)->token);
+    remote_free(call.response);
+    return true;
+}
+
+static bool log_in_again(struct remote *remote, bool changes_user)
+{
+    bool has_own_user = remote->secret[0] != '\0';
+
+    remote->is_own_user = has_own_user && remote->is_own_user != changes_user;
+    if (log_in(remote))
+        return true;
+    remote->is_own_user = has_own_user && !remote->is_own_user;
+    return has_own_user && remote->is_connected && log_in(remote);
+}
+
+static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count,
+                          bool is_paced)
+{
+    for (unsigned logins = 0;; logins++) {
+        const struct link_terms terms = {
+            remote->token,
+            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS),
+            is_paced};
+        size_t first = 0;
+
+        send_calls(remote, calls, count, &terms, logins > 0);
+        while (first < count && calls[first].response != NULL)
+            first++;
+        if (first == count)
+            return true;
+        if (logins == LOGINS_MAX || !lacks_login(&calls[first]))
+            return note_failure(remote, &calls[first]);
+        if (!log_in_again(remote, logins == 1))
+            return false;
+    }
+}
+
+/* ---- connections ---- */
+
+void remote_leave(struct remote *remote)
+{
+    if (remote->is_connected)
+        remote->at = (remote->at + 1) % remote->url_count;
+    remote->is_connected = false;
+}
+
+static bool take_status(struct remote *remote, const Etcdserverpb__StatusResponse *status)
+{
+    char text[96];
+
+    remote->cluster_id = status->header->cluster_id;
+    remote->member_id = status->header->member_id;
+    (void)snprintf(remote->version, sizeof(remote->version), "%s", status->version);
+    remote->minor = strncmp(status->version, "3.", 2) == 0
+                        ? (unsigned)strtoul(status->version + 2, NULL, 10)
+                        : 0;
+    if (remote->wanted_id != 0 && remote->cluster_id != remote->wanted_id) {
+        (void)snprintf(text, sizeof(text), "it belongs to the cluster %" PRIx64 ", not to %" PRIx64,
+                       remote->cluster_id, remote->wanted_id);
+        return fail_at(remote, remote->at, GRPC_FAILED_PRECONDITION, "Status", text);
+    }
+    if (status->islearner || status->leader == 0)
+        return fail_at(remote, remote->at, GRPC_UNAVAILABLE, "Status",
+                       status->islearner ? "it is a learner" : "it has no leader");
+    return true;
+}
+
+bool remote_connect_to(struct remote *remote, size_t index)
+{
+    Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    struct remote_call call = {.request = &request.base};
+    uint64_t timeout_ms = remote->timeout_ms;
+    char reason[LINK_TEXT_BYTES];
+
+    remote->at = index;
+    remote->is_connected = remote->link.connect(remote->link.context, remote->source,
+                                                remote->urls[index],
+                                                remote_left_ms(remote, CONNECT_MS), reason);
+    if (!remote->is_connected)
+        return fail_at(remote, index, GRPC_UNAVAILABLE, "cannot connect", reason);
+    remote->timeout_ms = 0;
+    remote->is_connected = (remote->token[0] != '\0' || log_in_again(remote, false)) &&
+                           exchange_here(remote, &call, 1, false) &&
+                           take_status(remote, (Etcdserverpb__StatusResponse *)call.response);
+    remote->timeout_ms = timeout_ms;
+    remote->at = index;
+    remote_free(call.response);
+    return remote->is_connected;
+}
+
+/* A refusal says more than that other members cannot be reached. */
+bool remote_connect(struct remote *remote)
+{
+    char refusal[REMOTE_TEXT_BYTES] = "";
+    enum grpc_status status = GRPC_UNAVAILABLE;
+
+    if (remote->url_count == 0)
+        (void)snprintf(remote->text, sizeof(remote->text), "no address of etcd is known");
+    for (size_t tried = 0; tried < remote->url_count && !remote->is_connected; tried++) {
+        if (remote_connect_to(remote, remote->at))
+            break;
+        if (refusal[0] == '\0' || (status == GRPC_UNAVAILABLE && remote->status != status)) {
+            memcpy(refusal, remote->text, sizeof(refusal));
+            status = remote->status;
+        }
+        remote->at = (remote->at + 1) % remote->url_count;
+    }
+    if (!remote->is_connected && refusal[0] != '\0')
+        memcpy(remote->text, refusal, sizeof(refusal));
+    remote->status = status;
+    return remote->is_connected;
+}
+
+bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count, bool is_paced)
+{
+    assert(count <= REMOTE_BATCH);
+    for (size_t i = 0; i < count; i++)
+        calls[i] = (struct remote_call){.request = calls[i].request,
+                                        .wire.status = GRPC_UNAVAILABLE};
+    return remote_connect(remote) && exchange_here(remote, calls, count, is_paced);
+}
+
+void remote_release(struct remote_call *calls, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        remote_free(calls[i].response);
+        calls[i].response = NULL;
+    }
+}
+
+void *remote_ask(struct remote *remote, const ProtobufCMessage *request)
+{
+    struct remote_call call = {.request = request};
+
+    (void)remote_exchange(remote, &call, 1, false);
+    return call.response;
+}
+
+bool remote_tell(struct remote *remote, const ProtobufCMessage *request)
+{
+    void *response = remote_ask(remote, request);
+
+    remote_free(response);
+    return response != NULL;
+}
+
+/* ---- questions ---- */
+
+static Etcdserverpb__RangeResponse *ask_count(struct remote *remote, struct kv_bytes key,
+                                              struct kv_bytes range_end, int64_t revision)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+
+    request.key = remote_bytes(key);
+    request.range_end = remote_bytes(range_end);
+    request.revision = revision;
+    request.serializable = revision > 0;
+    request.count_only = true;
+    return remote_ask(remote, &request.base);
+}
+
+bool remote_revision(struct remote *remote, int64_t *ret_revision)
+{
+    Etcdserverpb__RangeResponse *response = ask_count(remote, REMOTE_ZERO, (struct kv_bytes){0}, 0);
+
+    if (response == NULL)
+        return false;
+    *ret_revision = response->header->revision;
+    remote_free(response);
+    return true;
+}
+
+bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes range_end,
+                  int64_t *ret_count)
+{
+    Etcdserverpb__RangeResponse *response = ask_count(remote, key, range_end, 0);
+
+    if (response == NULL)
+        return false;
+    *ret_count = response->count;
+    remote_free(response);
+    return true;
+}
+
+/* A search by halves for the oldest revision that can be read. Its first read ends it if nothing has changed. */
+bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
+                      int64_t *ret_compacted)
+{
+    int64_t first = known > 1 ? known : 1, low = first, high = revision;
+
+    for (int64_t middle = low; low < high; middle = low + (high - low) / 2) {
+        Etcdserverpb__RangeResponse *response = ask_count(remote, REMOTE_ZERO, (struct kv_bytes){0},
+                                                          middle);
+
+        if (response != NULL)
+            high = middle;
+        else if (remote_says(remote, "has been compacted"))
+            low = middle + 1;
+        else
+            return false;
+        remote_free(response);
+    }
+    *ret_compacted = low > first ? low : known;
+    return true;
+}
+
+Etcdserverpb__MemberListResponse *remote_members(struct remote *remote)
+{
+    Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    Etcdserverpb__MemberListResponse *response = remote_ask(remote, &request.base);
+    bool needs_tls = response != NULL && strncmp(remote->urls[0], "https:", 6) == 0;
+
+    for (size_t i = 0; response != NULL && i < response->n_members; i++)
+        for (size_t k = 0; k < response->members[i]->n_clienturls; k++)
+            if (strncmp(response->members[i]->clienturls[k], needs_tls ? "https:" : "http",
+                        needs_tls ? 6 : 4) == 0)
+                add_url(remote, response->members[i]->clienturls[k]);
+    return response;
+}
+
+bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page)
+{
+    struct byte_buffer page = {0};
+    char reason[LINK_TEXT_BYTES] = "the page is not etcd's";
+    bool has_page = remote->link.metrics(remote->link.context, remote->source, remote->urls[index],
+                                         remote_left_ms(remote, METRICS_MS), &page, reason);
+
+    *ret_page = metrics_page_read((struct kv_bytes){page.data, has_page ? page.size : 0});
+    byte_buffer_release(&page);
+    return (ret_page->member_id != 0 && ret_page->counts_clients) ||
+           fail_at(remote, index, GRPC_UNAVAILABLE, "cannot read /metrics", reason);
+}
+
+static bool users_mark_of_3_4(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+{
+    struct metrics_page page;
+    struct remote_call login;
+
+    if (!remote_metrics(remote, remote->at, &page))
+        return false;
+    if (page.auth_revision == 0)
+        return fail_at(
+            remote, remote->at, GRPC_UNIMPLEMENTED, "/metrics",
+            "it does not show changes of users; upgrade etcd to the last release of 3.4");
+    *ret_mark = page.auth_revision;
+    if (*is_enabled)
+        return true;
+    login = authenticate(remote, REMOTE_OWN_USER "-probe", "");
+    remote_free(login.response);
+    *is_enabled = !is_switched_off(&login);
+    return !*is_enabled || strstr(login.wire.text, "authentication failed") != NULL ||
+           note_failure(remote, &login);
+}
+
+bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+{
+    Etcdserverpb__AuthStatusRequest request = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
+    Etcdserverpb__AuthStatusResponse *response;
+
+    if (!remote_connect(remote))
+        return false;
+    if (remote->minor < 5)
+        return users_mark_of_3_4(remote, ret_mark, is_enabled);
+    response = remote_ask(remote, &request.base);
+    if (response == NULL)
+        return false;
+    *ret_mark = response->authrevision + 1;
+    *is_enabled = response->enabled;
+    remote_free(response);
+    return true;
+}

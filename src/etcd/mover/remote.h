@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: MIT */
+/* remote.h -- calls to etcd over a link: it picks a member, logs in, and turns messages into bytes and back.
+ *
+ * All calls go to one member until one of them fails there. That failure is always reported, so a series of calls that succeed
+ * shows one member. Functions that return false leave the reason in `text`.
+ */
+#ifndef DECREE_ETCD_REMOTE_H
+#define DECREE_ETCD_REMOTE_H
+
+#include "metrics_page.h"
+#include "mover_ports.h"
+#include "rpc.pb-c.h"
+
+#define REMOTE_URLS_MAX 80u
+#define REMOTE_URL_BYTES 256u
+#define REMOTE_TEXT_BYTES 800u
+#define REMOTE_TOKEN_BYTES 8192u
+#define REMOTE_SECRET_BYTES 33u
+#define REMOTE_OWN_USER "decree-migration" /* it has etcd to itself on the way back */
+#define REMOTE_BATCH 64u
+
+struct remote {
+    struct link_port link;
+    Decree__V1__MigrationSource *source; /* NULL: there is none */
+    uint64_t wanted_id;                  /* of the cluster; 0: any */
+    char secret[REMOTE_SECRET_BYTES];    /* the password of the own user; empty: there is none */
+    uint64_t deadline_ms;                /* of all calls; 0: each has a time of its own */
+    uint64_t timeout_ms;                 /* that time; 0: the default */
+
+    char urls[REMOTE_URLS_MAX]
+             [REMOTE_URL_BYTES]; /* of the source, then those that members advertise */
+    size_t url_count, at;
+    bool is_connected;
+    uint64_t cluster_id, member_id; /* of the connection, like the next two */
+    char version[32];
+    unsigned minor;
+    char token[REMOTE_TOKEN_BYTES];
+    bool is_own_user;
+    bool lacks_own_user; /* its last login was refused */
+
+    enum grpc_status status; /* of the last failure */
+    char text[REMOTE_TEXT_BYTES];
+};
+
+struct remote_call {
+    const ProtobufCMessage *request;
+    ProtobufCMessage *response; /* NULL after a failure; see remote_release() */
+    struct link_call wire;      /* has the status and its text */
+};
+
+/* Takes over the source, which may be NULL, and frees the one before. */
+void remote_set_source(struct remote *remote, Decree__V1__MigrationSource *source);
+
+static inline uint64_t remote_now_ms(const struct remote *remote)
+{
+    return remote->link.now_ms(remote->link.context);
+}
+
+/* The time that a call or a wait may take, by the deadline. At least 1. */
+uint64_t remote_left_ms(const struct remote *remote, uint64_t most_ms);
+
+/* Tries each member once, unless there is a connection. */
+bool remote_connect(struct remote *remote);
+
+/* Connects to this one of the URLs alone. */
+bool remote_connect_to(struct remote *remote, size_t index);
+
+/* The next call goes to another member. */
+void remote_leave(struct remote *remote);
+
+/* Makes at most REMOTE_BATCH calls at once. Only their requests are set before. Returns false if any has failed. */
+bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count, bool is_paced);
+void remote_release(struct remote_call *calls, size_t count);
+
+/* Makes one call. Returns its response, for remote_free(), or NULL. */
+void *remote_ask(struct remote *remote, const ProtobufCMessage *request);
+bool remote_tell(struct remote *remote, const ProtobufCMessage *request);
+void remote_free(void *response); /* NULL is fine */
+
+/* Whether the last failure has these words of etcd. */
+bool remote_says(const struct remote *remote, const char *words);
+
+/* By a linearizable read. The member has applied that much afterwards. */
+bool remote_revision(struct remote *remote, int64_t *ret_revision);
+
+/* Finds etcd's compacted revision between these two; `known` if it is not above that. */
+bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,
+                      int64_t *ret_compacted);
+
+/* Counts the keys of a range. */
+bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes range_end,
+                  int64_t *ret_count);
+
+/* Returns the members, and adds their URLs to the list. */
+Etcdserverpb__MemberListResponse *remote_members(struct remote *remote);
+
+bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page);
+
+/* The mark changes with each change of users or roles; the switch can turn on without it. etcd 3.4 logs a warning if it is asked
+ * for a switch that is on, so `*is_enabled` is first what the caller believes, and true is not checked there. */
+bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
+
+static inline ProtobufCBinaryData remote_bytes(struct kv_bytes bytes)
+{
+    return (ProtobufCBinaryData){bytes.size, (uint8_t *)(uintptr_t)bytes.data};
+}
+
+static inline struct kv_bytes remote_kv_bytes(ProtobufCBinaryData bytes)
+{
+    return (struct kv_bytes){bytes.data, bytes.len};
+}
+
+/* As a key it is the lowest one, and as the end of a range it means "all keys from there". */
+#define REMOTE_ZERO ((struct kv_bytes){(const uint8_t *)"", 1})
+
+#endif

@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: MIT */
+/* remote_users.c -- see remote_users.h. */
+#include "remote_users.h"
+
+#include <stdio.h>
+
+#include "base64.h"
+#include "kv_auth.h"
+#include "kv_build.h"
+
+static struct kv_bytes bytes_of(const char *text)
+{
+    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
+}
+
+/* ---- reading ---- */
+
+/* An empty range and a role that does not exist allow nothing, and are left out. */
+static bool build(struct remote *remote, struct kv *kv, struct command_auth change)
+{
+    enum kv_error error = kv_build_auth(kv, &change, 0);
+    struct kv_bytes name = change.user.size > 0 ? change.user : change.role;
+
+    if (error == KV_OK || error == KV_ROLE_NOT_FOUND || error == KV_AUTH_MANAGEMENT)
+        return true;
+    remote->status = GRPC_OUT_OF_RANGE;
+    (void)snprintf(remote->text, sizeof(remote->text), "the %s '%.*s': %s",
+                   change.user.size > 0 ? "user" : "role", name.size < 64 ? (int)name.size : 64,
+                   (const char *)name.data, kv_error_text(error));
+    return false;
+}
+
+static bool take_role(struct remote *remote, struct kv *kv, const char *name,
+                      const Etcdserverpb__AuthRoleGetResponse *role)
+{
+    struct command_auth change = {.action = AUTH_ROLE_ADD, .role = bytes_of(name)};
+    bool is_taken = build(remote, kv, change);
+
+    change.action = AUTH_ROLE_GRANT;
+    /* etcd shows a permission for the role root that it does not store. */
+    for (size_t i = 0; is_taken && i < role->n_perm && strcmp(name, "root") != 0; i++) {
+        const Authpb__Permission *permission = role->perm[i];
+
+        change.permission = (struct auth_permission){
+            (enum auth_access)((unsigned)permission->permtype % 3 + 1),
+            remote_kv_bytes(permission->key), remote_kv_bytes(permission->range_end)};
+        is_taken = build(remote, kv, change);
+    }
+    return is_taken;
+}
+
+static bool take_user(struct remote *remote, struct kv *kv, const char *name,
+                      const Etcdserverpb__AuthUserGetResponse *user)
+{
+    struct command_auth change = {.action = AUTH_USER_ADD, .user = bytes_of(name)};
+    bool is_taken = build(remote, kv, change);
+
+    change.action = AUTH_USER_GRANT_ROLE;
+    for (size_t i = 0; is_taken && i < user->n_roles; i++) {
+        change.role = bytes_of(user->roles[i]);
+        is_taken = build(remote, kv, change);
+    }
+    return is_taken;
+}
+
+static bool read_each(struct remote *remote, struct kv *kv, char *const *names, size_t name_count,
+                      bool are_roles)
+{
+    Etcdserverpb__AuthRoleGetRequest roles[REMOTE_BATCH];
+    Etcdserverpb__AuthUserGetRequest users[REMOTE_BATCH];
+    struct remote_call calls[REMOTE_BATCH];
+    bool is_done = true;
+
+    for (size_t at = 0; is_done && at < name_count; at += REMOTE_BATCH) {
+        size_t count = name_count - at < REMOTE_BATCH ? name_count - at : REMOTE_BATCH;
+
+        for (size_t i = 0; i < count; i++) {
+            etcdserverpb__auth_role_get_request__init(&roles[i]);
+            etcdserverpb__auth_user_get_request__init(&users[i]);
+            roles[i].role = users[i].name = names[at + i];
+            calls[i].request = are_roles ? &roles[i].base : &users[i].base;
+        }
+        is_done = remote_exchange(remote, calls, count, false);
+        for (size_t i = 0; is_done && i < count; i++)
+            is_done = are_roles
+                          ? take_role(remote, kv, names[at + i], (const void *)calls[i].response)
+                          : take_user(remote, kv, names[at + i], (const void *)calls[i].response);
+        remote_release(calls, count);
+    }
+    return is_done;
+}
+
+bool remote_users_read(struct remote *remote, struct kv *kv)
+{
+    Etcdserverpb__AuthRoleListRequest role_request = ETCDSERVERPB__AUTH_ROLE_LIST_REQUEST__INIT;
+    Etcdserverpb__AuthUserListRequest user_request = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
+    Etcdserverpb__AuthRoleListResponse *roles = remote_ask(remote, &role_request.base);
+    Etcdserverpb__AuthUserListResponse *users = roles != NULL
+                                                    ? remote_ask(remote, &user_request.base)
+                                                    : NULL;
+    bool is_done = users != NULL && read_each(remote, kv, roles->roles, roles->n_roles, true) &&
+                   read_each(remote, kv, users->users, users->n_users, false);
+
+    remote_free(roles);
+    remote_free(users);
+    return is_done;
+}
+
+/* ---- changing ---- */
+
+struct auth_request {
+    char user[AUTH_NAME_BYTES_MAX + 1], role[AUTH_NAME_BYTES_MAX + 1],
+        hash[2 * AUTH_HASH_BYTES_MAX];
+    Authpb__UserAddOptions options;
+    Authpb__Permission permission;
+    union {
+        ProtobufCMessage base;
+        Etcdserverpb__AuthEnableRequest enable;
+        Etcdserverpb__AuthDisableRequest disable;
+        Etcdserverpb__AuthUserAddRequest user_add;
+        Etcdserverpb__AuthUserDeleteRequest user_delete;
+        Etcdserverpb__AuthUserChangePasswordRequest password;
+        Etcdserverpb__AuthUserGrantRoleRequest user_grant;
+        Etcdserverpb__AuthUserRevokeRoleRequest user_revoke;
+        Etcdserverpb__AuthRoleAddRequest role_add;
+        Etcdserverpb__AuthRoleDeleteRequest role_delete;
+        Etcdserverpb__AuthRoleGrantPermissionRequest role_grant;
+        Etcdserverpb__AuthRoleRevokePermissionRequest role_revoke;
+    } u;
+};
+
+static void make_user_request(struct auth_request *request, const struct command_auth *change,
+                              char *secret)
+{
+    if (change->action == AUTH_USER_ADD) {
+        etcdserverpb__auth_user_add_request__init(&request->u.user_add);
+        authpb__user_add_options__init(&request->options);
+        request->options.no_password = change->no_password;
+        request->u.user_add.name = request->user;
+        request->u.user_add.password = change->no_password ? request->hash : secret;
+        request->u.user_add.options = &request->options;
+    } else if (change->action == AUTH_USER_DELETE) {
+        etcdserverpb__auth_user_delete_request__init(&request->u.user_delete);
+        request->u.user_delete.name = request->user;
+    } else if (change->action == AUTH_USER_SET_PASSWORD) {
+        etcdserverpb__auth_user_change_password_request__init(&request->u.password);
+        base64_encode(request->hash, change->secret.data, change->secret.size);
+        request->u.password.name = request->user;
+        request->u.password.hashedpassword = request->hash;
+    } else if (change->action == AUTH_USER_GRANT_ROLE) {
+        etcdserverpb__auth_user_grant_role_request__init(&request->u.user_grant);
+        request->u.user_grant.user = request->user;
+        request->u.user_grant.role = request->role;
+    } else {
+        etcdserverpb__auth_user_revoke_role_request__init(&request->u.user_revoke);
+        request->u.user_revoke.name = request->user;
+        request->u.user_revoke.role = request->role;
+    }
+}
+
+static void make_role_request(struct auth_request *request, const struct command_auth *change)
+{
+    if (change->action == AUTH_ROLE_ADD) {
+        etcdserverpb__auth_role_add_request__init(&request->u.role_add);
+        request->u.role_add.name = request->role;
+    } else if (change->action == AUTH_ROLE_DELETE) {
+        etcdserverpb__auth_role_delete_request__init(&request->u.role_delete);
+        request->u.role_delete.role = request->role;
+    } else if (change->action == AUTH_ROLE_GRANT) {
+        etcdserverpb__auth_role_grant_permission_request__init(&request->u.role_grant);
+        authpb__permission__init(&request->permission);
+        request->permission.permtype = (Authpb__Permission__Type)(change->permission.access - 1);
+        request->permission.key = remote_bytes(change->permission.key);
+        request->permission.range_end = remote_bytes(change->permission.range_end);
+        request->u.role_grant.name = request->role;
+        request->u.role_grant.perm = &request->permission;
+    } else {
+        etcdserverpb__auth_role_revoke_permission_request__init(&request->u.role_revoke);
+        request->u.role_revoke.role = request->role;
+        request->u.role_revoke.key = remote_bytes(change->permission.key);
+        request->u.role_revoke.range_end = remote_bytes(change->permission.range_end);
+    }
+}
+
+/* The request is all zero, and the change is one that a store has taken. */
+static void make_request(struct auth_request *request, const struct command_auth *change,
+                         char *secret)
+{
+    assert(change->user.size <= AUTH_NAME_BYTES_MAX && change->role.size <= AUTH_NAME_BYTES_MAX);
+    assert(change->secret.size <= AUTH_HASH_BYTES_MAX && change->action != AUTH_LOGIN);
+    if (change->user.size > 0)
+        memcpy(request->user, change->user.data, change->user.size);
+    if (change->role.size > 0)
+        memcpy(request->role, change->role.data, change->role.size);
+    if (change->action == AUTH_ENABLE)
+        etcdserverpb__auth_enable_request__init(&request->u.enable);
+    else if (change->action == AUTH_DISABLE)
+        etcdserverpb__auth_disable_request__init(&request->u.disable);
+    else if (change->action < AUTH_ROLE_ADD)
+        make_user_request(request, change, secret);
+    else
+        make_role_request(request, change);
+}
+
+bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count)
+{
+    struct auth_request *requests = calloc(count, sizeof(*requests));
+    struct remote_call calls[REMOTE_BATCH];
+    bool is_done;
+
+    if (requests == NULL) {
+        (void)snprintf(remote->text, sizeof(remote->text), "out of memory");
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        make_request(&requests[i], &changes[i], remote->secret);
+        calls[i].request = &requests[i].u.base;
+    }
+    remote->timeout_ms = changes[0].action == AUTH_USER_ADD ? 60000
+                                                            : 0; /* etcd hashes each password */
+    is_done = remote_exchange(remote, calls, count, false);
+    remote->timeout_ms = 0;
+    remote_release(calls, count);
+    free(requests);
+    return is_done;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* remote_users.h -- reads and changes the users and roles of etcd by its calls. These never show a password. */
+#ifndef DECREE_ETCD_REMOTE_USERS_H
+#define DECREE_ETCD_REMOTE_USERS_H
+
+#include "remote.h"
+
+/* Gives a store without users etcd's roles, permissions, users and grants. Each user has an empty hash, and authentication stays
+ * off. If etcd exceeds a limit of decree, the remote's status is GRPC_OUT_OF_RANGE. */
+bool remote_users_read(struct remote *remote, struct kv *kv);
+
+/* Makes at most REMOTE_BATCH changes at once. A new user gets the remote's secret as its password, unless it is to have none. A
+ * change of a password sets the hash, which etcd 3.4 cannot do. */
+bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count);
+
+#endif

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: MIT */
+/* return_users.c -- locks etcd's clients out during the way back, and then gives etcd the users of decree; see mover_inside.h.
+ *
+ * The fence would stop the mover too. So etcd is locked instead: its authentication is on, and only root and a user of the
+ * mover's have a role. Each goal is a set of users, and the mover sends etcd the difference, so any try can be repeated.
+ */
+#include "array.h"
+#include "kv_build.h"
+#include "mover_inside.h"
+#include "remote_users.h"
+#include "users_difference.h"
+
+#define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), sizeof(text) - 1})
+#define ROOT TEXT("root")
+#define OWN_USER TEXT(REMOTE_OWN_USER)
+
+struct plan {
+    struct mover *mover;
+    struct kv *present, *wanted;
+    struct command_auth *changes;
+    size_t count, room;
+};
+
+static bool is_name(struct kv_bytes name, struct kv_bytes other)
+{
+    return name.size == other.size && memcmp(name.data, other.data, name.size) == 0;
+}
+
+static void edit(struct kv *kv, enum auth_action action, struct kv_bytes user, struct kv_bytes role)
+{
+    (void)kv_build_auth(kv, &(struct command_auth){.action = action, .user = user, .role = role},
+                        0);
+}
+
+/* A user that is added here has an empty hash, which stands for "any password". */
+static void ensure_root_role(struct kv *kv, struct kv_bytes user)
+{
+    edit(kv, AUTH_USER_ADD, user, ROOT);
+    edit(kv, AUTH_USER_GRANT_ROLE, user, ROOT);
+}
+
+static void shape_wanted(struct plan *plan, enum users_goal goal)
+{
+    bool is_enabled = goal == USERS_OPEN
+                          ? kv_auth_is_enabled(plan->wanted)
+                          : goal == USERS_LOCKED || plan->mover->state.touch == MIGRATION_HAD_USERS;
+    struct kv_user user;
+    struct kv_role role;
+
+    edit(plan->wanted, AUTH_DISABLE, ROOT, ROOT);
+    for (size_t i = 0; goal == USERS_LOCKED && kv_user_at(plan->wanted, i, &user); i++)
+        for (; user.role_count > 0; (void)kv_user_at(plan->wanted, i, &user))
+            edit(plan->wanted, AUTH_USER_REVOKE_ROLE, user.name, user.roles[0]);
+    while (kv_role(plan->wanted, ROOT, &role) &&
+           role.permission_count > 0) /* see remote_users_read() */
+        (void)kv_build_auth(plan->wanted,
+                            &(struct command_auth){.action = AUTH_ROLE_REVOKE,
+                                                   .role = ROOT,
+                                                   .permission = role.permissions[0]},
+                            0);
+    ensure_root_role(plan->wanted, OWN_USER);
+    if (is_enabled) {
+        ensure_root_role(plan->wanted, ROOT);
+        edit(plan->wanted, AUTH_ENABLE, ROOT, ROOT);
+    }
+}
+
+static bool plan_add(struct plan *plan, struct command_auth change)
+{
+    if (!ARRAY_RESERVE(plan->changes, plan->room, plan->count + 1, 16))
+        return mover_fail_memory(plan->mover);
+    plan->changes[plan->count++] = change;
+    return true;
+}
+
+/* Passwords are set apart from the difference, so that all users of a kind go in one batch. */
+static bool plan_difference(void *context, const struct command_auth *change)
+{
+    return change->action == AUTH_USER_SET_PASSWORD || plan_add(context, *change);
+}
+
+static bool plan_send(struct plan *plan)
+{
+    size_t count;
+
+    for (size_t at = 0; at < plan->count; at += count) {
+        for (count = 1; at + count < plan->count && count < REMOTE_BATCH &&
+                        plan->changes[at + count].action == plan->changes[at].action;)
+            count++;
+        if (!mover_may_act(plan->mover))
+            return false;
+        if (!remote_users_change(&plan->mover->remote, plan->changes + at, count))
+            return mover_fail_remote(plan->mover);
+    }
+    plan->count = 0;
+    return true;
+}
+
+static bool is_newer(const struct plan *plan, const struct kv_user *user)
+{
+    return user->since > plan->mover->state.passwords_revision &&
+           (user->no_password || plan->mover->remote.minor >= 5);
+}
+
+/* etcd cannot change whether a user has a password, so a user with a new one is made anew. */
+static bool delete_changed_users(struct plan *plan)
+{
+    struct kv_user user, twin;
+
+    for (size_t i = 0; kv_user_at(plan->wanted, i, &user); i++) {
+        if (!is_newer(plan, &user) || is_name(user.name, ROOT) ||
+            !kv_user(plan->present, user.name, &twin))
+            continue;
+        if (!plan_add(plan, (struct command_auth){.action = AUTH_USER_DELETE, .user = user.name}))
+            return false;
+        edit(plan->present, AUTH_USER_DELETE, user.name, ROOT);
+    }
+    return true;
+}
+
+/* An earlier lock may have made root with the secret as its password. */
+static bool plan_passwords(struct plan *plan, enum users_goal goal)
+{
+    struct kv_user user, twin;
+
+    for (size_t i = 0; plan->mover->remote.minor >= 5 && kv_user_at(plan->wanted, i, &user); i++) {
+        bool is_due = is_newer(plan, &user) || !kv_user(plan->present, user.name, &twin) ||
+                      (goal == USERS_LOCKED && is_name(user.name, ROOT));
+
+        if (is_due && user.password_hash.size > 0 &&
+            !plan_add(plan, (struct command_auth){.action = AUTH_USER_SET_PASSWORD,
+                                                  .user = user.name,
+                                                  .secret = user.password_hash}))
+            return false;
+    }
+    return true;
+}
+
+/* The lock takes the role of the operator's user too, so the mover's own comes first. It may be left from another migration. */
+static bool add_own_user(struct plan *plan)
+{
+    Etcdserverpb__AuthUserChangePasswordRequest request =
+        ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
+    struct mover *mover = plan->mover;
+    struct kv_user user;
+    bool exists = kv_user(plan->present, OWN_USER, &user);
+
+    request.name = (char *)(uintptr_t)REMOTE_OWN_USER;
+    request.password = mover->remote.secret;
+    if (exists && !mover->remote.is_own_user && !mover_may_act(mover))
+        return false;
+    if (exists && !mover->remote.is_own_user && !remote_tell(&mover->remote, &request.base))
+        return mover_fail_remote(mover);
+    if (!exists &&
+        !plan_add(plan, (struct command_auth){.action = AUTH_USER_ADD, .user = OWN_USER}))
+        return false;
+    if ((!exists || user.role_count == 0) &&
+        !plan_add(plan, (struct command_auth){
+                            .action = AUTH_USER_GRANT_ROLE, .user = OWN_USER, .role = ROOT}))
+        return false;
+    ensure_root_role(plan->present, OWN_USER);
+    return true;
+}
+
+static bool read_present(struct plan *plan)
+{
+    bool is_enabled = false;
+    uint64_t mark;
+
+    plan->present = kv_new(NULL);
+    if (plan->present == NULL)
+        return mover_fail_memory(plan->mover);
+    if (!remote_users_read(&plan->mover->remote, plan->present) ||
+        !remote_users_mark(&plan->mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(plan->mover);
+    if (is_enabled)
+        edit(plan->present, AUTH_ENABLE, ROOT, ROOT);
+    return true;
+}
+
+/* The own user goes last. So if it is gone, nothing is left to do, and the operator's user may not work any more. */
+static bool reach_goal(struct plan *plan, enum users_goal goal)
+{
+    struct mover *mover = plan->mover;
+    uint64_t revision = kv_auth_revision(plan->wanted);
+    struct kv_user user;
+
+    mover->remote.lacks_own_user = false;
+    if (!read_present(plan))
+        return goal != USERS_LOCKED && mover->remote.lacks_own_user;
+    if (goal != USERS_LOCKED && !kv_user(plan->present, OWN_USER, &user))
+        return true;
+    shape_wanted(plan, goal);
+    if (!(goal != USERS_LOCKED || add_own_user(plan)) || !delete_changed_users(plan) ||
+        !users_difference(plan->present, plan->wanted, plan_difference, plan) ||
+        !plan_passwords(plan, goal))
+        return false;
+    if (goal != USERS_LOCKED)
+        return plan_add(plan,
+                        (struct command_auth){.action = AUTH_USER_DELETE, .user = OWN_USER}) &&
+               plan_send(plan);
+    return plan_send(plan) &&
+           mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
+                         mover->remote.minor >= 5 ? revision : mover->state.passwords_revision, 0,
+                         (struct kv_bytes){0});
+}
+
+bool return_users_set(struct mover *mover, enum users_goal goal)
+{
+    struct plan plan = {.mover = mover, .wanted = mover_copy_users(mover)};
+    bool is_done = plan.wanted != NULL && reach_goal(&plan, goal);
+
+    kv_free(plan.present);
+    kv_free(plan.wanted);
+    free(plan.changes);
+    return is_done;
+}
+
+static bool check_passwords(struct plan *plan, uint64_t passwords_revision)
+{
+    struct kv_user user, twin;
+
+    for (size_t i = 0; kv_user_at(plan->wanted, i, &user); i++)
+        if (!user.no_password &&
+            (user.since > passwords_revision || !kv_user(plan->present, user.name, &twin)))
+            return mover_fail(
+                plan->mover, MOVER_GIVES_UP,
+                "the user '%.*s' has got its password in decree, and etcd 3.4 cannot take the hash of one; "
+                "delete that user for now, or go back to an etcd that is restored from a snapshot of decree",
+                (int)user.name.size, (const char *)user.name.data);
+    return true;
+}
+
+bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision)
+{
+    struct plan plan = {.mover = mover};
+    struct kv_user user;
+    bool can_travel;
+
+    if (mover->remote.minor >= 5)
+        return true;
+    plan.wanted = mover_copy_users(mover);
+    can_travel = plan.wanted != NULL &&
+                 (!kv_user_at(plan.wanted, 0, &user) ||
+                  (read_present(&plan) && check_passwords(&plan, passwords_revision)));
+    kv_free(plan.present);
+    kv_free(plan.wanted);
+    return can_travel;
+}

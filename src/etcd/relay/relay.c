@@ -1,0 +1,630 @@
+/* SPDX-License-Identifier: MIT */
+/* relay.c -- see relay.h. Callbacks only note what has happened, and passage_run() acts on it. */
+#include "relay.h"
+
+#include <stdio.h>
+
+#include "auth_state.h"
+#include "grpc_parse.h"
+#include "kv_propose.h"
+#include "migration.h"
+#include "protobuf_wire.h"
+#include "relay_rights.h"
+#include "simple_token.h"
+
+#define QUEUED_BYTES_MAX ((size_t)8 << 20) /* of a stream; all together may have four times that */
+#define FENCE_RETRY_MS 20u
+#define TEXT_BYTES 512u
+#define MOVED_TEXT "decree: the store moves between etcd and decree; open this stream again"
+
+struct passage {
+    struct list_link link;
+    struct task task;
+    struct relay *relay;
+    struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
+    struct relay_call *upstream;
+    bool is_unary, is_stream;   /* neither: a call of a lock, which may wait for long */
+    struct byte_buffer request; /* unless it is a stream */
+    bool has_request;
+    uint64_t waiting_since_ms;
+    bool is_busy;      /* the backend has a read or a command of it */
+    bool is_confirmed; /* that has come back */
+    bool is_sent;
+    struct byte_buffer queue; /* etcd's messages, each after its prefix */
+    size_t taken;             /* by the client */
+    size_t cleared, clearing; /* renewals that a read has confirmed, and is confirming */
+    bool has_end;
+    enum grpc_status status;
+    char text[TEXT_BYTES];
+};
+
+static const struct migration *relay_migration(const struct relay *relay)
+{
+    return kv_migration(relay->services->backend->ops->kv(relay->services->backend));
+}
+
+static struct tasks *passage_tasks(const struct passage *passage)
+{
+    return passage->relay->services->tasks;
+}
+
+static void passage_wake(struct passage *passage)
+{
+    tasks_add(passage_tasks(passage), &passage->task);
+}
+
+/* ---- ends ---- */
+
+static void passage_drop_queue(struct passage *passage)
+{
+    passage->relay->queued_bytes -= passage->queue.size;
+    byte_buffer_release(&passage->queue);
+    passage->taken = passage->cleared = passage->clearing = 0;
+}
+
+static void passage_leave_etcd(struct passage *passage)
+{
+    if (passage->upstream != NULL)
+        passage->relay->port.cancel(passage->upstream);
+    passage->upstream = NULL;
+}
+
+/* Frees the passage, unless the backend still has something of it. */
+static void passage_free(struct passage *passage)
+{
+    passage->call = NULL;
+    passage_leave_etcd(passage);
+    task_cancel(&passage->task);
+    list_remove(&passage->link);
+    if (passage->is_busy)
+        return;
+    passage_drop_queue(passage);
+    if (passage->request.size > 0) /* it may hold a password */
+        explicit_bzero(passage->request.data, passage->request.size);
+    byte_buffer_release(&passage->request);
+    free(passage);
+}
+
+static struct passage **passage_place(struct grpc_call *call)
+{
+    return (struct passage **)(void *)call->state;
+}
+
+/* Frees the passage. Returns its call if a client still waits for it. */
+static struct grpc_call *passage_release(struct passage *passage)
+{
+    struct grpc_call *call = passage->call;
+    bool is_unary = passage->is_unary;
+
+    passage_free(passage);
+    if (is_unary)
+        return grpc_resume(call) ? call : NULL;
+    *passage_place(call) = NULL;
+    return grpc_is_awaited(call) ? call : NULL;
+}
+
+static void passage_end(struct passage *passage, enum grpc_status status, const char *text)
+{
+    char copy[TEXT_BYTES];
+    struct grpc_call *call;
+
+    (void)snprintf(copy, sizeof(copy), "%s", text);
+    call = passage_release(passage);
+    if (call != NULL)
+        grpc_stream_end(call, status, copy);
+}
+
+static void passage_fail(struct passage *passage, enum etcd_error error)
+{
+    passage_end(passage, etcd_error_status(error), etcd_error_text(error));
+}
+
+static void passage_go_home(struct passage *passage)
+{
+    struct grpc_call *call = passage_release(passage);
+
+    if (call != NULL)
+        grpc_end_detour(call);
+}
+
+/* ---- the backend ---- */
+
+static void passage_on_backend(void *argument, int error, decree_slot slot, void *result)
+{
+    struct passage *passage = argument;
+
+    (void)slot;
+    (void)result;
+    passage->is_busy = false;
+    passage->is_confirmed = error == 0;
+    if (passage->call == NULL)
+        passage_free(passage);
+    else
+        passage_wake(passage);
+}
+
+/* Returns true, once, when a linearizable read has ended. The passage has another turn in any other case. */
+static bool passage_confirm(struct passage *passage)
+{
+    struct backend *backend = passage->relay->services->backend;
+
+    if (passage->is_confirmed) {
+        passage->is_confirmed = false;
+        return true;
+    }
+    if (!passage->is_busy) {
+        passage->is_busy = backend->ops->read(backend, passage_on_backend, passage) == 0;
+        passage->clearing = passage->queue.size;
+    }
+    tasks_poll(passage_tasks(passage), &passage->task);
+    return false;
+}
+
+/* ---- on the way to etcd ---- */
+
+static void passage_on_end(void *owner, enum grpc_status status, const char *text)
+{
+    struct passage *passage = owner;
+
+    passage->upstream = NULL;
+    passage->has_end = true;
+    passage->status = status;
+    (void)snprintf(passage->text, sizeof(passage->text), "%s", text);
+    passage_wake(passage);
+}
+
+/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. */
+static void passage_on_message(void *owner, const uint8_t *message, size_t size)
+{
+    struct passage *passage = owner;
+    size_t waiting = passage->queue.size - passage->taken;
+    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX ||
+                                   passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
+    uint8_t *room = is_full ? NULL : byte_buffer_reserve(&passage->queue, GRPC_ROOM_BYTES + size);
+
+    if (room == NULL) {
+        passage_leave_etcd(passage);
+        passage_on_end(passage, GRPC_UNAVAILABLE,
+                       "decree: there is no room for more answers of etcd; try again");
+        return;
+    }
+    grpc_prefix_write(room, (uint32_t)size);
+    memcpy(room + GRPC_ROOM_BYTES, message, size);
+    byte_buffer_grew(&passage->queue, GRPC_ROOM_BYTES + size);
+    passage->relay->queued_bytes += GRPC_ROOM_BYTES + size;
+    if (passage->is_stream)
+        passage_wake(passage);
+}
+
+/* Returns false if the token cannot be one of etcd. Cut short, it would leave the certificate of decree as the only proof. */
+static bool copy_token(const struct grpc_call *call, char *text)
+{
+    const uint8_t *token;
+    size_t size = grpc_call_token(call, &token);
+
+    for (size_t i = 0; i < size; i++)
+        if (token[i] <= ' ' || token[i] > '~')
+            return false;
+    memcpy(text, token, size);
+    text[size] = '\0';
+    return true;
+}
+
+static void passage_send(struct passage *passage)
+{
+    const struct relay_port *port = &passage->relay->port;
+    struct grpc_call *call = passage->call;
+    char token[GRPC_TOKEN_BYTES_MAX + 1];
+    const struct relay_request request = {.path = call_method(call)->path,
+                                          .token = token,
+                                          .timeout_ms = call->has_timeout ? call->timeout_ms : 0,
+                                          .requires_leader = call->requires_leader,
+                                          .owner = passage,
+                                          .message = passage_on_message,
+                                          .ended = passage_on_end};
+
+    if (!copy_token(call, token)) {
+        passage_fail(passage, ETCD_INVALID_AUTH_TOKEN);
+        return;
+    }
+    passage->upstream = port->begin(port->context, &request);
+    if (passage->upstream == NULL) {
+        passage->has_end = false;
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return;
+    }
+    passage->is_sent = true;
+    grpc_lift_own_deadline(call);
+    if (passage->is_stream)
+        grpc_stream_resume(call);
+    else if (port->send(passage->upstream, passage->request.data, passage->request.size) == 0)
+        port->half_close(passage->upstream);
+    else
+        passage_fail(passage, ETCD_NO_MEMORY);
+}
+
+static bool changes_users(const struct grpc_call *call)
+{
+    return call_method(call)->audit != NULL && call_method(call)->need != RIGHTS_NOBODY;
+}
+
+static bool is_delayed(const struct grpc_call *call, uint64_t delay_ms)
+{
+    return call_method(call)->metric == METHOD_WRITES && grpc_age_ms(call) < delay_ms;
+}
+
+static bool is_pausing(const struct migration *migration)
+{
+    return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||
+           migration->phase == MIGRATION_OPENING;
+}
+
+/* The fence does not stop changes of users, so these wait during the whole cut-over. */
+static void passage_depart(struct passage *passage)
+{
+    const struct migration *migration = relay_migration(passage->relay);
+    uint64_t waited_ms = tasks_now_ms(passage_tasks(passage)) - passage->waiting_since_ms;
+    enum etcd_error verdict;
+
+    if (migration_serves(migration) && !is_delayed(passage->call, migration->delay_ms)) {
+        passage_go_home(passage);
+    } else if (waited_ms > passage->relay->services->request_timeout_ms) {
+        passage_fail(passage, ETCD_TIMEOUT);
+    } else if (migration_serves(migration) || is_pausing(migration) ||
+               (migration->wants_cut_over != 0 && changes_users(passage->call)) ||
+               (!passage->is_stream && !passage->has_request)) {
+        passage->is_confirmed = false;
+        tasks_poll(passage_tasks(passage), &passage->task);
+    } else if (!migration_relays(migration) || passage->relay->port.context == NULL) {
+        passage_fail(passage, ETCD_MIGRATING);
+    } else if (passage_confirm(passage)) {
+        verdict = passage->is_stream ? ETCD_OK
+                                     : relay_rights_judge(passage->call, passage->request.data,
+                                                          passage->request.size);
+        if (verdict == ETCD_OK)
+            passage_send(passage);
+        else
+            passage_fail(passage, verdict);
+    }
+}
+
+/* ---- on the way back ---- */
+
+static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t field)
+{
+    struct kv_bytes found = {0};
+    struct wire_item item;
+    struct reader reader;
+
+    reader_init(&reader, message, size);
+    while (wire_next(&reader, &item))
+        if (item.field == field && item.is_bytes)
+            found = item.bytes;
+    return found;
+}
+
+/* All members learn etcd's token, so it serves for decree's own calls too, and after the cut-over. Returns false while the log
+ * works on that. If it fails, the client only has to log in again later. */
+static bool passage_adopt_token(struct passage *passage)
+{
+    const struct services *services = passage->relay->services;
+    const struct kv *kv = services->backend->ops->kv(services->backend);
+    uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
+    const struct command login = {
+        .op = COMMAND_AUTH,
+        .caller = {CALLER_USER, field_of(passage->request.data, passage->request.size, 1),
+                   kv_auth_revision(kv)},
+        .u.auth = {.action = AUTH_LOGIN, .secret = {record, sizeof(record)}}};
+
+    if (!passage->is_busy && !passage->is_confirmed && kv_auth_is_enabled(kv) &&
+        !auth_tokens_are_jwts(&services->auth->tokens) &&
+        simple_token_adopt(services->ports,
+                           field_of(passage->queue.data + GRPC_ROOM_BYTES,
+                                    passage->queue.size - GRPC_ROOM_BYTES, 2),
+                           record))
+        passage->is_busy = kv_offer(services->backend, &login, passage_on_backend, passage) == 0;
+    return !passage->is_busy;
+}
+
+/* A change of users that reached etcd late may have missed the last copy. Returns true if its answer holds. */
+static bool passage_settle_users(struct passage *passage)
+{
+    const struct migration *migration = relay_migration(passage->relay);
+    struct grpc_call *call;
+
+    if (!passage_confirm(passage))
+        return false;
+    if (migration_relays(migration))
+        return true;
+    if (is_pausing(migration)) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return false;
+    }
+    call = passage_release(passage);
+    if (call != NULL)
+        grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
+    return false;
+}
+
+static void passage_reply(struct passage *passage)
+{
+    struct byte_buffer answer = passage->queue;
+    bool is_unary = passage->is_unary;
+    struct grpc_call *call;
+
+    passage->relay->queued_bytes -= answer.size;
+    passage->queue = (struct byte_buffer){0};
+    call = passage_release(passage);
+    if (call != NULL && is_unary)
+        grpc_reply_whole(call, &answer);
+    else if (call != NULL && grpc_stream_send_whole(call, &answer) == 0)
+        grpc_stream_end(call, GRPC_OK, "");
+    else if (call != NULL)
+        etcd_fail(call, ETCD_NO_MEMORY);
+    byte_buffer_release(&answer);
+}
+
+static void passage_answer(struct passage *passage)
+{
+    const struct method *method = call_method(passage->call);
+
+    if (passage->status != GRPC_OK &&
+        strstr(passage->text, etcd_error_text(ETCD_CORRUPT)) != NULL) {
+        passage_drop_queue(passage);
+        passage->is_sent = passage->has_end = false;
+        if (!passage->is_unary)
+            passage->waiting_since_ms = tasks_now_ms(passage_tasks(passage));
+        tasks_add_in(passage_tasks(passage), &passage->task, FENCE_RETRY_MS);
+    } else if (passage->status != GRPC_OK) {
+        passage_end(passage, passage->status, passage->text);
+    } else if (passage->queue.size == 0 ||
+               grpc_prefix_length(passage->queue.data) != passage->queue.size - GRPC_ROOM_BYTES) {
+        passage_end(passage, GRPC_INTERNAL, "decree: etcd's answer is not one message");
+    } else if (method->handle == auth_authenticate_call ? passage_adopt_token(passage)
+               : changes_users(passage->call)           ? passage_settle_users(passage)
+                                                        : true) {
+        passage_reply(passage);
+    }
+}
+
+static void passage_forget_taken(struct passage *passage)
+{
+    size_t taken = passage->taken;
+
+    if (taken == 0 || taken < passage->queue.size - taken)
+        return;
+    memmove(passage->queue.data, passage->queue.data + taken, passage->queue.size - taken);
+    passage->queue.size -= taken;
+    passage->relay->queued_bytes -= taken;
+    passage->cleared -= taken;
+    passage->clearing = passage->clearing > taken ? passage->clearing - taken : 0;
+    passage->taken = 0;
+    if (passage->queue.size == 0)
+        byte_buffer_reset(&passage->queue, BYTE_BUFFER_FIRST_BYTES);
+}
+
+/* A renewal counts only if etcd still had the data after it. Events are true whenever they come. */
+static void passage_stream(struct passage *passage)
+{
+    struct byte_buffer *queue = &passage->queue;
+    int error = 0;
+
+    if (call_method(passage->call)->metric != METHOD_RENEWALS)
+        passage->cleared = queue->size;
+    else if (passage->cleared < queue->size && passage_confirm(passage))
+        passage->cleared = passage->clearing;
+    while (passage->taken < passage->cleared && error == 0) {
+        uint32_t size = grpc_prefix_length(queue->data + passage->taken);
+
+        error = grpc_stream_send(passage->call, queue->data + passage->taken + GRPC_ROOM_BYTES,
+                                 size);
+        passage->taken += error == 0 ? GRPC_ROOM_BYTES + size : 0;
+    }
+    passage_forget_taken(passage);
+    if (error != 0 && error != DECREE_FULL)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else if (queue->size == 0 && passage->has_end)
+        passage_end(passage, passage->status, passage->text);
+    else if (passage->cleared < queue->size && !passage->is_busy)
+        passage_wake(passage);
+    else if (passage->has_request) /* etcd had no room for the client's next message */
+        grpc_stream_resume(passage->call);
+}
+
+static void passage_run(struct task *task)
+{
+    struct passage *passage = list_owner(task, struct passage, task);
+    const struct migration *migration = relay_migration(passage->relay);
+
+    if (!grpc_is_awaited(passage->call))
+        (void)passage_release(passage);
+    else if (!passage->is_sent)
+        passage_depart(passage);
+    else if (passage->is_stream && !migration_relays(migration))
+        passage_end(passage, GRPC_UNAVAILABLE, MOVED_TEXT);
+    else if (passage->is_stream)
+        passage_stream(passage);
+    else if (passage->has_end)
+        passage_answer(passage);
+    else if (!passage->is_unary && migration_serves(migration))
+        passage_go_home(passage); /* its key has come along, so it keeps its place in the queue */
+}
+
+static void passage_drop(struct task *task)
+{
+    passage_fail(list_owner(task, struct passage, task), ETCD_STOPPED);
+}
+
+/* ---- handlers ---- */
+
+static struct passage *passage_new(struct grpc_call *call)
+{
+    struct passage *passage = calloc(1, sizeof(*passage));
+
+    if (passage == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return NULL;
+    }
+    passage->relay = call_services(call)->relay;
+    passage->call = call;
+    passage->is_unary = call_method(call)->stream == NULL;
+    passage->is_stream = grpc_is_stream(call);
+    passage->waiting_since_ms = tasks_now_ms(call_tasks(call));
+    list_init(&passage->link);
+    list_append(&passage->relay->passages, &passage->link);
+    task_init(&passage->task, passage_run, passage_drop);
+    return passage;
+}
+
+static void passage_take_request(struct passage *passage, const uint8_t *message, size_t size)
+{
+    byte_buffer_append(&passage->request, message, size);
+    passage->has_request = true;
+    if (passage->request.failed)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else
+        passage_wake(passage);
+}
+
+static int relay_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct passage *passage = passage_new(call);
+
+    if (passage == NULL)
+        return 0;
+    grpc_keep(call);
+    passage_take_request(passage, message, size);
+    return 0;
+}
+
+static void relay_on_open(struct grpc_call *call)
+{
+    *passage_place(call) = passage_new(call);
+    if (*passage_place(call) != NULL)
+        passage_wake(*passage_place(call));
+}
+
+/* The message of a lock is never taken, so the method's own handler can still get it. */
+static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct passage *passage = *passage_place(call);
+    enum etcd_error verdict;
+
+    if (passage != NULL && !passage->is_stream && !passage->has_request) {
+        passage_take_request(passage, message, size);
+        return DECREE_FULL;
+    }
+    if (passage == NULL || !passage->is_stream || passage->upstream == NULL)
+        return DECREE_FULL;
+    verdict = relay_rights_judge(call, message, size);
+    if (verdict != ETCD_OK) {
+        passage_fail(passage, verdict);
+        return 0;
+    }
+    passage->has_request = passage->relay->port.send(passage->upstream, message, size) != 0;
+    if (!passage->has_request)
+        return 0;
+    tasks_poll(passage_tasks(passage), &passage->task);
+    return DECREE_FULL;
+}
+
+static void relay_on_half_close(struct grpc_call *call)
+{
+    struct passage *passage = *passage_place(call);
+
+    if (passage != NULL && passage->upstream != NULL)
+        passage->relay->port.half_close(passage->upstream);
+    else if (passage != NULL && !passage->is_sent)
+        passage_end(passage, GRPC_INTERNAL, "unexpected EOF");
+}
+
+static void relay_on_writable(struct grpc_call *call)
+{
+    if (*passage_place(call) != NULL)
+        passage_wake(*passage_place(call));
+}
+
+static void relay_on_gone(struct grpc_call *call)
+{
+    if (*passage_place(call) != NULL)
+        passage_free(*passage_place(call));
+    *passage_place(call) = NULL;
+}
+
+/* ---- the gate ---- */
+
+int relay_init(struct relay *relay, const struct services *services, struct grpc_server *calls,
+               const struct relay_port *port)
+{
+    static const struct grpc_stream_handler handler = {.open = relay_on_open,
+                                                       .message = relay_on_message,
+                                                       .half_close = relay_on_half_close,
+                                                       .writable = relay_on_writable,
+                                                       .gone = relay_on_gone};
+
+    *relay = (struct relay){
+        .services = services, .calls = calls, .port = *port, .has_local_streams = true};
+    list_init(&relay->passages);
+    return grpc_set_detour(calls, relay_call, &handler);
+}
+
+static void end_local_stream(struct grpc_call *call)
+{
+    if (method_moves_with_store(call_method(call)))
+        grpc_stream_end(call, GRPC_UNAVAILABLE, MOVED_TEXT);
+}
+
+/* Streams outlast the pause before a return, because that may be taken back. */
+void relay_turn(struct relay *relay)
+{
+    const struct migration *migration = relay_migration(relay);
+    bool has_left = !migration_serves(migration) && migration->phase != MIGRATION_CLOSED;
+
+    if (migration->attempt == relay->attempt && migration->order == relay->order &&
+        migration->delay_ms == relay->delay_ms)
+        return;
+    relay->attempt = migration->attempt;
+    relay->order = migration->order;
+    relay->delay_ms = migration->delay_ms;
+    relay->is_active = !migration_serves(migration) || migration->delay_ms > 0;
+    if (has_left && relay->has_local_streams)
+        grpc_each_undiverted(relay->calls, end_local_stream);
+    relay->has_local_streams = !has_left;
+    for (struct list_link *at = relay->passages.next; at != &relay->passages; at = at->next)
+        passage_wake(list_owner(at, struct passage, link));
+    if (relay->port.context != NULL)
+        relay->port.follow(relay->port.context);
+}
+
+bool relay_takes(struct relay *relay, struct grpc_call *call)
+{
+    const struct migration *migration = relay_migration(relay);
+
+    if (call->is_own || !method_moves_with_store(call_method(call)) ||
+        (migration_serves(migration) && !is_delayed(call, migration->delay_ms)))
+        return false;
+    if (call->has_token && kv_auth_is_enabled(call_kv(call)))
+        (void)call_check_proof(
+            call); /* a token that decree has adopted lives as long as it is used */
+    grpc_detour(call);
+    return true;
+}
+
+bool relay_refuses_snapshot(const struct relay *relay, struct grpc_call *call)
+{
+    const struct migration *migration = relay_migration(relay);
+
+    if (call_method(call)->stream != &maintenance_snapshot_handler || migration_serves(migration) ||
+        (migration->phase == MIGRATION_FOLLOWING && migration->is_partial == 0))
+        return false;
+    grpc_fail(
+        call, GRPC_FAILED_PRECONDITION,
+        "decree: this cluster migrates, and its store is no recent copy now; take the snapshot from etcd");
+    return true;
+}
+
+void relay_stop(struct relay *relay)
+{
+    while (!list_alone(&relay->passages))
+        passage_fail(list_owner(relay->passages.next, struct passage, link), ETCD_STOPPED);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* relay_port.h -- what a member needs of the world to pass calls on to etcd. All of it happens on the services' thread. */
+#ifndef DECREE_ETCD_RELAY_PORT_H
+#define DECREE_ETCD_RELAY_PORT_H
+
+#include "command.h"
+#include "grpc_status.h"
+
+/* etcd counts calls by the version that their client names. decree names this one for keys, leases and locks, so etcd's metrics
+ * show whether it has other clients. */
+#define RELAY_API_VERSION "decree"
+
+struct relay_call;
+
+struct relay_request { /* borrowed for begin() */
+    const char *path;
+    const char *token;   /* empty: none */
+    uint64_t timeout_ms; /* 0: none */
+    bool requires_leader;
+    void *owner;
+    void (*message)(void *owner, const uint8_t *message, size_t size);
+    /* The last callback. It may come before begin() returns, and does not come after cancel(). */
+    void (*ended)(void *owner, enum grpc_status status, const char *text);
+};
+
+struct relay_port {
+    void *context; /* NULL: this driver cannot migrate */
+    /* Every call is a stream here. Returns NULL if there is no connection now, or if the call has ended already. */
+    struct relay_call *(*begin)(void *context, const struct relay_request *request);
+    int (*send)(struct relay_call *call, const uint8_t *message, size_t size); /* FULL, NOMEM */
+    void (*half_close)(struct relay_call *call);
+    void (*cancel)(struct relay_call *call);
+    /* Called after each turn in which the state of the migration has changed. */
+    void (*follow)(void *context);
+    const char *(*trouble)(void *context); /* why there is no connection; empty: there is one */
+    uint64_t (*disk_bytes)(void *context); /* that are free */
+};
+
+#endif

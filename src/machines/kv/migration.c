@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: MIT */
+/* migration.c -- orders, phases, and the state in images; see migration.h. */
+#include "kv_build.h"
+#include "kv_inside.h"
+#include "users_difference.h"
+
+#define PHASE(name) (1u << MIGRATION_##name)
+#define TAKES_COPIES (PHASE(COPYING) | PHASE(FOLLOWING) | PHASE(FENCED))
+#define GIVES_COPIES (PHASE(RETURNING) | PHASE(CLOSED))
+
+/* For each phase, those from which a mover may enter it. */
+static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
+    [MIGRATION_FOLLOWING] = TAKES_COPIES,
+    [MIGRATION_FENCED] = PHASE(FOLLOWING),
+    [MIGRATION_SERVING] = PHASE(FENCED) | PHASE(RECALLING),
+    [MIGRATION_RETURNING] = PHASE(CLOSED),
+    [MIGRATION_CLOSED] = PHASE(RETURNING),
+    [MIGRATION_OPENING] = PHASE(CLOSED),
+    [MIGRATION_PASSING] = PHASE(OPENING) | PHASE(LIFTING),
+    [MIGRATION_LIFTING] = TAKES_COPIES,
+    [MIGRATION_RECALLING] = GIVES_COPIES,
+};
+
+const struct migration *kv_migration(const struct kv *kv)
+{
+    return &kv->migration;
+}
+
+const char *migration_phase_name(const struct migration *migration)
+{
+    static const char *const names[MIGRATION_RECALLING + 1] = {
+        "none",   "copying", "following", "fenced",  "serving",  "returning",
+        "closed", "opening", "passing",   "lifting", "recalling"};
+
+    return names[migration->phase];
+}
+
+static bool is_in(const struct kv *kv, unsigned phases)
+{
+    return (phases >> kv->migration.phase & 1u) != 0;
+}
+
+/* The source holds a password and a private key, so old bytes are wiped. */
+static void set_bytes(struct kv *kv, struct kv_bytes *field, struct kv_bytes bytes)
+{
+    uint8_t *old = (uint8_t *)(uintptr_t)field->data;
+    uint8_t *copy = bytes.size > 0 ? allocator_new(&kv->allocator, bytes.size) : NULL;
+
+    if (copy != NULL)
+        memcpy(copy, bytes.data, bytes.size);
+    if (old != NULL) {
+        explicit_bzero(old, field->size);
+        allocator_free(&kv->allocator, old, field->size);
+    }
+    *field = (struct kv_bytes){copy, bytes.size};
+}
+
+void migration_release(struct kv *kv)
+{
+    set_bytes(kv, &kv->migration.source, (struct kv_bytes){0});
+    set_bytes(kv, &kv->migration.note, (struct kv_bytes){0});
+    set_bytes(kv, &kv->migration.failure, (struct kv_bytes){0});
+}
+
+static void hold_history(struct kv *kv, int64_t floor)
+{
+    kv->migration.holds = true;
+    kv->migration.floor = (uint64_t)((floor > kv->forgotten ? floor : kv->forgotten) + 1);
+    kv_forget(kv);
+}
+
+static void release_history(struct kv *kv)
+{
+    kv->migration.holds = false;
+    kv->migration.floor = 0;
+    kv_forget(kv);
+}
+
+static void begin_attempt(struct kv *kv, enum migration_phase phase)
+{
+    kv->migration.phase = phase;
+    kv->migration.attempt++;
+    kv->migration.delay_ms = 0;
+    if (!is_in(kv, TAKES_COPIES))
+        kv->migration.wants_cut_over = false;
+}
+
+/* ---- orders ---- */
+
+static enum kv_error order_follow(struct kv *kv, const struct command_migration *order)
+{
+    struct migration *migration = &kv->migration;
+    bool is_same = migration->source_id == order->numbers[0];
+
+    if (order->data.size == 0 ||
+        !is_in(kv, PHASE(NONE) | PHASE(PASSING) | (is_same ? TAKES_COPIES | PHASE(LIFTING) : 0)))
+        return KV_OUT_OF_TURN;
+    if (migration->phase == MIGRATION_NONE && (kv->index.alive > 0 || kv->leases.count > 0))
+        return KV_OUT_OF_TURN;
+    set_bytes(kv, &migration->source, order->data);
+    if (is_in(kv, TAKES_COPIES))
+        return KV_OK;
+    migration->has_users = migration->has_users != 0 && (is_same || migration->source_id == 0);
+    migration->source_id = order->numbers[0];
+    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    begin_attempt(kv, MIGRATION_COPYING);
+    return KV_OK;
+}
+
+static enum kv_error order_cut_over(struct kv *kv, const struct command_migration *order)
+{
+    if (!is_in(kv, TAKES_COPIES))
+        return KV_OUT_OF_TURN;
+    kv->migration.wants_cut_over = true;
+    kv->migration.pause_ms = order->numbers[0];
+    kv->migration.quiet_ms = order->numbers[1];
+    kv->migration.ignores_clients = order->numbers[2] != 0;
+    return KV_OK;
+}
+
+static bool bytes_are_equal(struct kv_bytes one, struct kv_bytes other)
+{
+    return one.size == other.size && (one.size == 0 || memcmp(one.data, other.data, one.size) == 0);
+}
+
+static enum kv_error order_back(struct kv *kv, const struct command_migration *order)
+{
+    struct migration *migration = &kv->migration;
+    bool is_new = order->data.size > 0 && !bytes_are_equal(order->data, migration->source);
+
+    if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING)) && !is_new)
+        return KV_OK;
+    if (!migration_serves(migration) || (!is_new && migration->source.size == 0))
+        return KV_OUT_OF_TURN;
+    migration->pause_ms = order->numbers[0];
+    if (migration->secret_high == 0 && migration->secret_low == 0) {
+        migration->secret_high = order->numbers[1];
+        migration->secret_low = order->numbers[2];
+    }
+    if (migration->phase == MIGRATION_RETURNING && !is_new)
+        return KV_OK;
+    if (is_new) {
+        set_bytes(kv, &migration->source, order->data);
+        migration->source_id = 0;
+        migration->touch = MIGRATION_UNTOUCHED;
+    }
+    if (migration->holds == 0)
+        hold_history(kv, kv->forgotten);
+    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    begin_attempt(kv, MIGRATION_RETURNING);
+    return KV_OK;
+}
+
+/* An etcd that the way back has not changed may be any etcd, and so must not be fenced. */
+static enum migration_phase phase_after_recall(const struct kv *kv)
+{
+    return kv->migration.touch != MIGRATION_UNTOUCHED ? MIGRATION_RECALLING : MIGRATION_SERVING;
+}
+
+static enum kv_error order_cancel(struct kv *kv)
+{
+    if (is_in(kv, TAKES_COPIES))
+        begin_attempt(kv, MIGRATION_LIFTING);
+    else if (is_in(kv, GIVES_COPIES))
+        begin_attempt(kv, phase_after_recall(kv));
+    else if (!is_in(kv, PHASE(LIFTING) | PHASE(RECALLING)))
+        return KV_OUT_OF_TURN;
+    return KV_OK;
+}
+
+static enum kv_error order_finish(struct kv *kv)
+{
+    if (!is_in(kv, PHASE(SERVING) | PHASE(RECALLING)))
+        return KV_OUT_OF_TURN;
+    migration_release(kv);
+    kv->migration = (struct migration){.attempt = kv->migration.attempt + 1,
+                                       .order = kv->migration.order};
+    kv_forget(kv);
+    return KV_OK;
+}
+
+static enum kv_error apply_order(struct kv *kv, const struct command_migration *order)
+{
+    enum kv_error error = order->kind == MIGRATION_FOLLOW     ? order_follow(kv, order)
+                          : order->kind == MIGRATION_CUT_OVER ? order_cut_over(kv, order)
+                          : order->kind == MIGRATION_BACK     ? order_back(kv, order)
+                          : order->kind == MIGRATION_CANCEL   ? order_cancel(kv)
+                                                              : order_finish(kv);
+
+    if (error != KV_OK)
+        return error;
+    kv->migration.order++;
+    set_bytes(kv, &kv->migration.failure, (struct kv_bytes){0});
+    return KV_OK;
+}
+
+/* ---- steps ---- */
+
+static enum kv_error step_enter(struct kv *kv, const struct command_migration *step)
+{
+    struct migration *migration = &kv->migration;
+    uint64_t phase = step->numbers[0];
+    bool takes_over = phase == MIGRATION_SERVING && migration->phase == MIGRATION_FENCED;
+
+    if (phase > MIGRATION_RECALLING || !is_in(kv, ENTERED_FROM[phase]) ||
+        (phase == MIGRATION_FENCED && migration->wants_cut_over == 0))
+        return KV_OUT_OF_TURN;
+    if ((takes_over || phase == MIGRATION_OPENING) &&
+        (step->numbers[1] != (uint64_t)kv->revision || migration->is_partial != 0))
+        return KV_FUTURE_REVISION;
+    if (phase == MIGRATION_FOLLOWING && migration->phase == MIGRATION_COPYING)
+        migration->is_partial = false;
+    if (phase == MIGRATION_FOLLOWING || phase == MIGRATION_OPENING)
+        release_history(kv);
+    if (takes_over) {
+        hold_history(kv, kv->revision);
+        migration->passwords_revision = kv->accounts.revision;
+    }
+    if (phase == MIGRATION_OPENING)
+        migration->has_users = true;
+    if (phase == MIGRATION_SERVING || phase == MIGRATION_PASSING)
+        migration->touch = MIGRATION_UNTOUCHED;
+    if (step->numbers[2] != 0) {
+        migration->wants_cut_over = false;
+        set_bytes(kv, &migration->failure, step->data);
+    }
+    begin_attempt(kv, phase == MIGRATION_RECALLING ? phase_after_recall(kv)
+                                                   : (enum migration_phase)phase);
+    return KV_OK;
+}
+
+/* The floor carries the compacted revision to migration_pass_on(). */
+static enum kv_error step_renew(struct kv *kv, const struct command_migration *step)
+{
+    if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)
+        return KV_FUTURE_REVISION;
+    begin_attempt(kv, MIGRATION_COPYING);
+    kv->migration.needs_store = true;
+    kv->migration.holds = false;
+    kv->migration.floor = step->numbers[0];
+    return KV_OK;
+}
+
+static enum kv_error step_compact(struct kv *kv, const struct command_migration *step)
+{
+    if (step->numbers[0] > (uint64_t)kv->revision - kv->migration.is_partial &&
+        kv->migration.phase != MIGRATION_COPYING)
+        return KV_FUTURE_REVISION;
+    if (kv->migration.phase != MIGRATION_COPYING)
+        (void)kv_compact(kv, (int64_t)step->numbers[0]);
+    else if (step->numbers[1] >= 2 && step->numbers[1] <= (uint64_t)kv->revision)
+        kv_build_keyless(kv, (int64_t)step->numbers[1]);
+    return KV_OK;
+}
+
+static enum kv_error step_hold(struct kv *kv, const struct command_migration *step)
+{
+    if (step->numbers[0] > (uint64_t)kv->revision + 1)
+        return KV_FUTURE_REVISION;
+    kv->migration.delay_ms = kv->migration.phase == MIGRATION_RETURNING ? step->numbers[1] : 0;
+    if (step->numbers[2] != 0)
+        release_history(kv);
+    else
+        hold_history(kv, (int64_t)step->numbers[0] - 1);
+    return KV_OK;
+}
+
+static enum kv_error step_touch(struct kv *kv, const struct command_migration *step)
+{
+    if (step->numbers[0] != MIGRATION_WAS_OPEN && step->numbers[0] != MIGRATION_HAD_USERS)
+        return KV_OUT_OF_TURN;
+    if (kv->migration.touch == MIGRATION_UNTOUCHED)
+        kv->migration.touch = step->numbers[0];
+    kv->migration.passwords_revision = step->numbers[1];
+    return KV_OK;
+}
+
+static enum kv_error apply_step(struct kv *kv, const struct command_migration *step)
+{
+    bool copies = is_in(kv, TAKES_COPIES) && kv->deletions == NULL;
+
+    switch ((enum migration_kind)step->kind) {
+    case MIGRATION_ENTER:
+        return step_enter(kv, step);
+    case MIGRATION_RENEW:
+        return is_in(kv, PHASE(COPYING) | PHASE(FOLLOWING)) ? step_renew(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_CHANGES:
+        return copies ? migration_copy_changes(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_COMPACT:
+        return is_in(kv, TAKES_COPIES | GIVES_COPIES) ? step_compact(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_LEASES:
+        return copies ? migration_copy_leases(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_USERS:
+        return copies ? migration_copy_users(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_HOLD:
+        return is_in(kv, PHASE(SERVING) | PHASE(RETURNING)) ? step_hold(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_TOUCH:
+        return is_in(kv, PHASE(RETURNING)) ? step_touch(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_NOTE:
+        set_bytes(kv, &kv->migration.note, step->data);
+        return KV_OK;
+    case MIGRATION_FOLLOW:
+    case MIGRATION_CUT_OVER:
+    case MIGRATION_BACK:
+    case MIGRATION_CANCEL:
+    case MIGRATION_FINISH:
+        break;
+    }
+    return KV_MALFORMED;
+}
+
+enum kv_error migration_apply(struct kv *kv, const struct command_migration *command)
+{
+    bool has_items = command->kind >= MIGRATION_CHANGES && command->kind <= MIGRATION_USERS;
+
+    if (command->kind < MIGRATION_FOLLOW || command->kind > MIGRATION_NOTE ||
+        (!has_items && command->data.size > MIGRATION_TEXT_BYTES_MAX))
+        return KV_MALFORMED;
+    if (command->kind < MIGRATION_ENTER)
+        return apply_order(kv, command);
+    if (command->attempt != kv->migration.attempt || kv->migration.phase == MIGRATION_NONE)
+        return KV_OUT_OF_TURN;
+    return apply_step(kv, command);
+}
+
+bool migration_allows(const struct kv *kv, const struct command *command)
+{
+    return migration_serves(&kv->migration) || command->op == COMMAND_MIGRATION ||
+           command->op == COMMAND_MEMBER || command->op == COMMAND_ALARM ||
+           (command->op == COMMAND_AUTH && command->u.auth.action == AUTH_LOGIN);
+}
+
+/* ---- a new store ---- */
+
+static void pass_on_member(const struct kv_member *member, struct kv *successor)
+{
+    struct command command = {
+        .op = COMMAND_MEMBER,
+        .u.member = {member->id, member->name, member->urls, member->url_count}};
+    size_t size = command_size(&command);
+    uint8_t *data = allocator_new(&successor->allocator, size);
+
+    command_encode(&command, data, size);
+    if (command_decode(data, size, &command))
+        members_set(&successor->members, &command.u.member);
+    allocator_free(&successor->allocator, data, size);
+}
+
+static void set_state(struct kv *kv, const struct migration *state)
+{
+    migration_release(kv);
+#define MIGRATION_COPY(name) kv->migration.name = state->name;
+    MIGRATION_NUMBERS(MIGRATION_COPY)
+#undef MIGRATION_COPY
+    set_bytes(kv, &kv->migration.source, state->source);
+    set_bytes(kv, &kv->migration.note, state->note);
+    set_bytes(kv, &kv->migration.failure, state->failure);
+}
+
+/* The new store frees nothing until the copy is whole, because a snapshot may show a compaction half done. */
+void migration_pass_on(const struct kv *kv, struct kv *successor)
+{
+    int64_t compacted = (int64_t)kv->migration.floor - 1;
+
+    assert(kv->migration.needs_store && successor->revision == 1);
+    set_state(successor, &kv->migration);
+    successor->migration.last_main = successor->migration.last_sub = 0;
+    successor->migration.is_partial = false;
+    successor->revision = compacted > 1 ? compacted : 1;
+    successor->compacted = compacted;
+    hold_history(successor, -1);
+    for (size_t i = 0; i < kv->members.count; i++)
+        pass_on_member(&kv->members.all[i], successor);
+    users_copy(kv, successor);
+}
+
+/* ---- images ---- */
+
+size_t migration_image_bytes(const struct migration *migration)
+{
+    return sizeof(*migration) + 3 * VARINT_BYTES_MAX + migration->source.size +
+           migration->note.size + migration->failure.size;
+}
+
+void migration_write_image(struct writer *writer, const struct migration *migration)
+{
+#define MIGRATION_WRITE(name) write_u64(writer, migration->name);
+    MIGRATION_NUMBERS(MIGRATION_WRITE)
+#undef MIGRATION_WRITE
+    write_sized_bytes(writer, migration->source);
+    write_sized_bytes(writer, migration->note);
+    write_sized_bytes(writer, migration->failure);
+}
+
+bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size)
+{
+    struct migration state = {0};
+    struct reader reader;
+
+    reader_init(&reader, data, size);
+#define MIGRATION_READ(name) state.name = read_u64(&reader);
+    MIGRATION_NUMBERS(MIGRATION_READ)
+#undef MIGRATION_READ
+    state.source = read_sized_bytes(&reader);
+    state.note = read_sized_bytes(&reader);
+    state.failure = read_sized_bytes(&reader);
+    if (!reader_done(&reader) || state.phase > MIGRATION_RECALLING || state.attempt == 0 ||
+        state.is_partial > 1 || state.floor > (uint64_t)kv->revision + 1 ||
+        kv->migration.attempt != 0)
+        return false;
+    set_state(kv, &state);
+    if (state.holds != 0 && (int64_t)state.floor - 1 < kv->forgotten) {
+        kv->forgotten = (int64_t)state.floor - 1;
+        kv->trimmed = kv->forgotten + 1;
+    }
+    return true;
+}

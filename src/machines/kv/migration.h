@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT */
+/* migration.h -- the replicated state of a live migration from etcd and back, and the commands that change it.
+ *
+ *     NONE -> COPYING <-> FOLLOWING <-> FENCED ==> SERVING -> RETURNING <-> CLOSED ==> OPENING -> PASSING
+ *                \-----------\------------\-> LIFTING -> PASSING    \---------\-> RECALLING -> SERVING
+ *
+ * The two double arrows are the commit points: only they pass the data to the other side. A new migration begins in NONE or
+ * PASSING, and the way back also in NONE. docs/internals/migration.md has the argument.
+ *
+ * An order comes from the operator. A step comes from a mover (etcd/mover/mover.h), and names the attempt that its mover has
+ * read. Each change of the phase begins a new attempt, so the steps of a mover that was replaced are void.
+ *
+ * The fields of struct command_migration; numbers that are not named are 0:
+ *
+ *     kind       numbers                                             data
+ *     FOLLOW     etcd's cluster id                                   the source
+ *     CUT_OVER   pause_ms, quiet_ms, ignores_clients
+ *     BACK       pause_ms, two random numbers                        the source, or nothing to keep it
+ *     CANCEL, FINISH
+ *     ENTER      the phase; for a commit the revision; 1: gives up   why it gives up
+ *     RENEW      etcd's compacted revision, plus 1
+ *     CHANGES    1 if the last revision may go on                    CHANGEs
+ *     COMPACT    the revision; that of kv_keyless()
+ *     LEASES                                                         for each: 8 bytes id, varint seconds; 0: it has ended
+ *     USERS      the auth revision; users_mark                       for each: BYTES an auth command
+ *     HOLD       floor, plus 1; delay_ms; 1: holds no more
+ *     TOUCH      enum migration_touch; passwords_revision
+ *     NOTE                                                           the note
+ *
+ *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
+ *                create_revision, varint version, 8 bytes lease, BYTES value
+ *
+ * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note and
+ * BYTES failure. Snapshots for users do not have it.
+ */
+#ifndef DECREE_KV_MIGRATION_H
+#define DECREE_KV_MIGRATION_H
+
+#include "kv.h"
+
+#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20)    /* of source, note and failure */
+#define MIGRATION_ENDLESS_SECONDS INT64_C(9000000000) /* of a lease that only a key has named */
+
+enum migration_phase {
+    MIGRATION_NONE = 0,
+    MIGRATION_COPYING,   /* etcd serves; this store is filled from a snapshot */
+    MIGRATION_FOLLOWING, /* etcd serves; this store gets its changes */
+    MIGRATION_FENCED,    /* nobody serves; etcd may be fenced, and this store gets the rest */
+    MIGRATION_SERVING,   /* this store serves; etcd stays fenced */
+    MIGRATION_RETURNING, /* this store serves; etcd is locked, and gets its changes */
+    MIGRATION_CLOSED,    /* nobody serves; etcd gets the rest */
+    MIGRATION_OPENING,   /* etcd has the data, and is being unlocked */
+    MIGRATION_PASSING,   /* etcd serves; this store is out of date */
+    MIGRATION_LIFTING,   /* the same, but etcd may still be fenced */
+    MIGRATION_RECALLING  /* this store serves; etcd is being fenced again */
+};
+
+enum migration_kind {
+    MIGRATION_FOLLOW = 1,
+    MIGRATION_CUT_OVER,
+    MIGRATION_BACK,
+    MIGRATION_CANCEL,
+    MIGRATION_FINISH,
+    MIGRATION_ENTER, /* the first step; all before it are orders */
+    MIGRATION_RENEW, /* the owner of the store then calls migration_pass_on() */
+    MIGRATION_CHANGES,
+    MIGRATION_COMPACT,
+    MIGRATION_LEASES,
+    MIGRATION_USERS,
+    MIGRATION_HOLD,
+    MIGRATION_TOUCH,
+    MIGRATION_NOTE
+};
+
+/* Whether the way back may have changed etcd, and how etcd's authentication was before. */
+enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HAD_USERS };
+
+#define MIGRATION_NUMBERS(X)                                                                  \
+    X(phase)           /* enum migration_phase */                                             \
+    X(attempt)         /* 0: this cluster has never had a migration */                        \
+    X(order)           /* counts the orders */                                                \
+    X(source_id)       /* etcd's cluster id; 0: any */                                        \
+    X(wants_cut_over)  /* with the next three: the operator's wish */                         \
+    X(pause_ms)        /* the longest pause of writers */                                     \
+    X(quiet_ms)        /* so long etcd must have had no client of its own */                  \
+    X(ignores_clients) /* ... unless this is set */                                           \
+    X(last_main)       /* with the next: the last change that was copied */                   \
+    X(last_sub)                                                                               \
+    X(is_partial)         /* its revision may have more changes */                            \
+    X(has_users)          /* etcd's users were copied whole at least once */                  \
+    X(users_mark)         /* the auth revision that etcd reported then, plus 1; 0: unknown */ \
+    X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
+    X(holds)              /* compactions free nothing above the floor */                      \
+    X(floor)              /* a revision, plus 1 */                                            \
+    X(delay_ms)           /* of each write, so that etcd catches up */                        \
+    X(touch)              /* enum migration_touch */                                          \
+    X(secret_high)        /* with the next: the password of the user that locks etcd */       \
+    X(secret_low)
+
+struct migration {
+#define MIGRATION_FIELD(name) uint64_t name;
+    MIGRATION_NUMBERS(MIGRATION_FIELD)
+#undef MIGRATION_FIELD
+    struct kv_bytes source, note; /* messages of migration.proto; the store does not read them */
+    struct kv_bytes failure;      /* why the last wish was given up, for people */
+    bool needs_store;             /* between RENEW and migration_pass_on() */
+};
+
+/* Valid as long as the store; its bytes until the next kv_apply(). */
+const struct migration *kv_migration(const struct kv *kv);
+
+/* One word, as migration.proto lists them. Static. */
+const char *migration_phase_name(const struct migration *migration);
+
+/* Whether clients may read and change this store. */
+static inline bool migration_serves(const struct migration *migration)
+{
+    return migration->phase == MIGRATION_NONE || migration->phase == MIGRATION_SERVING ||
+           migration->phase == MIGRATION_RETURNING || migration->phase == MIGRATION_RECALLING;
+}
+
+/* Whether the calls of clients go to etcd. */
+static inline bool migration_relays(const struct migration *migration)
+{
+    return migration->has_users != 0 &&
+           (migration->phase == MIGRATION_COPYING || migration->phase == MIGRATION_FOLLOWING ||
+            migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
+}
+
+/* The store has every change after this revision, also those that a compaction hides from clients. */
+int64_t kv_forgotten(const struct kv *kv);
+
+/* Gives a new store the migration, the members and the users of one that has applied RENEW. */
+void migration_pass_on(const struct kv *kv, struct kv *successor);
+
+/* The bytes of a CHANGE. Reading returns false if they are none, or if no store can have that change. */
+size_t migration_change_bytes_max(const struct kv_change *change);
+void migration_write_change(struct writer *writer, const struct kv_change *change);
+bool migration_read_change(struct reader *reader, struct kv_change *ret_change);
+
+#endif

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: MIT */
+/* migration_copy.c -- the steps that copy etcd's changes, leases and users into the store; see migration.h.
+ *
+ * A step that fails has done its items before the bad one. All members do the same, and the mover reads how far they came.
+ */
+#include "kv_build.h"
+#include "kv_inside.h"
+
+#define NUMBER_MAX (UINT64_C(1) << 61)
+
+size_t migration_change_bytes_max(const struct kv_change *change)
+{
+    return 1 + 6 * VARINT_BYTES_MAX + 8 + change->pair.key.size + change->pair.value.size;
+}
+
+void migration_write_change(struct writer *writer, const struct kv_change *change)
+{
+    write_u8(writer, change->deleted);
+    write_varint(writer, (uint64_t)change->pair.mod_revision);
+    write_varint(writer, (uint64_t)change->sub);
+    write_sized_bytes(writer, change->pair.key);
+    if (change->deleted)
+        return;
+    write_varint(writer, (uint64_t)change->pair.create_revision);
+    write_varint(writer, (uint64_t)change->pair.version);
+    write_u64(writer, (uint64_t)change->pair.lease);
+    write_sized_bytes(writer, change->pair.value);
+}
+
+static int64_t read_number(struct reader *reader)
+{
+    uint64_t number = read_varint(reader);
+
+    reader->failed = reader->failed || number >= NUMBER_MAX;
+    return reader->failed ? 0 : (int64_t)number;
+}
+
+bool migration_read_change(struct reader *reader, struct kv_change *ret_change)
+{
+    unsigned deleted = read_u8(reader);
+    struct kv_change change = {.deleted = deleted == 1};
+    struct kv_pair *pair = &change.pair;
+
+    pair->mod_revision = read_number(reader);
+    change.sub = read_number(reader);
+    pair->key = read_sized_bytes(reader);
+    if (!change.deleted) {
+        pair->create_revision = read_number(reader);
+        pair->version = read_number(reader);
+        pair->lease = (int64_t)read_u64(reader);
+        pair->value = read_sized_bytes(reader);
+    }
+    *ret_change = change;
+    if (reader->failed || deleted > 1 || pair->mod_revision < 2 || pair->key.size == 0)
+        return false;
+    return change.deleted || (pair->version >= 1 && pair->create_revision > 1 &&
+                              pair->create_revision <= pair->mod_revision &&
+                              (pair->version > 1 || pair->create_revision == pair->mod_revision));
+}
+
+/* ---- changes ---- */
+
+/* Compaction leaves gaps in a snapshot, but none above its own revision. */
+static bool comes_next(const struct kv *kv, const struct kv_change *change)
+{
+    const struct migration *migration = &kv->migration;
+    uint64_t main = (uint64_t)change->pair.mod_revision, sub = (uint64_t)change->sub;
+
+    if (migration->phase == MIGRATION_COPYING && change->pair.mod_revision <= kv->compacted)
+        return main > migration->last_main ||
+               (main == migration->last_main && sub > migration->last_sub);
+    if (change->pair.mod_revision == kv->revision)
+        return migration->is_partial != 0 && kv->revision > kv->compacted &&
+               main == migration->last_main && sub == migration->last_sub + 1;
+    return change->pair.mod_revision == kv->revision + 1 && sub == 0;
+}
+
+static bool read_present_record(const struct kv *kv, struct kv_bytes key, struct record *ret_record)
+{
+    struct index_cursor cursor;
+
+    if (!index_seek(&kv->index, key, &cursor) || !key_index_alive(*index_at(&kv->index, &cursor)))
+        return false;
+    store_read(&kv->store, key_index_last(*index_at(&kv->index, &cursor)), ret_record);
+    return true;
+}
+
+/* A watch does not show grants, so a lease is endless until the mover has asked etcd for its time. */
+static bool copy_change(struct kv *kv, const struct kv_change *change)
+{
+    const struct kv_pair *pair = &change->pair;
+    struct record before = {0};
+    bool exists = read_present_record(kv, pair->key, &before);
+
+    if (!comes_next(kv, change) || (exists && !change->deleted && pair->version == 1) ||
+        kv_build_loose_change(kv, change) != NULL)
+        return false;
+    if (before.lease != 0 && before.lease != pair->lease)
+        kv_leave_lease(kv, pair->key, before.lease);
+    if (pair->lease != 0 && pair->lease != before.lease) {
+        (void)kv_build_lease(kv, pair->lease, MIGRATION_ENDLESS_SECONDS);
+        lease_keys_add(&leases_find(&kv->leases, pair->lease)->keys, &kv->allocator, pair->key);
+    }
+    if (pair->mod_revision > kv->revision)
+        kv->revision = pair->mod_revision;
+    kv->migration.last_main = (uint64_t)pair->mod_revision;
+    kv->migration.last_sub = (uint64_t)change->sub;
+    kv->migration.is_partial = true;
+    return true;
+}
+
+enum kv_error migration_copy_changes(struct kv *kv, const struct command_migration *step)
+{
+    struct kv_change change;
+    struct reader reader;
+
+    reader_init(&reader, step->data.data, step->data.size);
+    while (reader_left(&reader) > 0)
+        if (!migration_read_change(&reader, &change) || !copy_change(kv, &change))
+            return KV_FUTURE_REVISION;
+    if (step->data.size > 0 && step->numbers[0] == 0)
+        kv->migration.is_partial = false;
+    return KV_OK;
+}
+
+/* ---- leases ---- */
+
+/* A lease that has ended keeps its keys until their deletions come. etcd serves a key whose lease is missing without an end. */
+enum kv_error migration_copy_leases(struct kv *kv, const struct command_migration *step)
+{
+    struct reader reader;
+
+    reader_init(&reader, step->data.data, step->data.size);
+    while (reader_left(&reader) > 0) {
+        struct command_lease_grant grant = command_read_lease(&reader);
+        struct lease *lease = leases_find(&kv->leases, grant.id);
+
+        if (reader.failed || grant.id == 0 || grant.seconds > (uint64_t)MIGRATION_ENDLESS_SECONDS)
+            return KV_LEASE_NOT_FOUND;
+        if (lease == NULL && grant.seconds > 0)
+            (void)kv_build_lease(kv, grant.id, (int64_t)grant.seconds);
+        else if (lease != NULL && grant.seconds == 0 && lease->keys.count == 0)
+            leases_remove(&kv->leases, lease);
+        else if (lease != NULL)
+            lease->granted = grant.seconds > 0 ? (int64_t)grant.seconds : MIGRATION_ENDLESS_SECONDS;
+    }
+    return KV_OK;
+}
+
+/* ---- users ---- */
+
+/* Each change counts as the one that has made etcd's auth revision. The revision never falls below a user's `since`. */
+enum kv_error migration_copy_users(struct kv *kv, const struct command_migration *step)
+{
+    uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;
+    enum kv_error error = revision < NUMBER_MAX ? KV_OK : KV_AUTH_MANAGEMENT;
+    struct command command;
+    struct reader reader;
+
+    if (error != KV_OK)
+        return error;
+    kv->migration.users_mark = 0;
+    for (size_t i = 0; i < kv->accounts.users.count; i++) {
+        struct account *user = kv->accounts.users.values[i];
+
+        user->since = user->since < revision ? user->since : revision;
+    }
+    reader_init(&reader, step->data.data, step->data.size);
+    while (error == KV_OK && reader_left(&reader) > 0) {
+        struct kv_bytes bytes = read_sized_bytes(&reader);
+
+        kv->accounts.revision = revision - 1;
+        error = command_decode(bytes.data, bytes.size, &command) && command.op == COMMAND_AUTH
+                    ? accounts_change(&kv->accounts, &command.u.auth)
+                    : KV_AUTH_MANAGEMENT;
+    }
+    kv->accounts.revision = step->numbers[0] < 2 && kv->accounts.users.count == 0 &&
+                                    kv->accounts.roles.count == 0
+                                ? 1
+                                : revision;
+    if (error == KV_OK && step->numbers[1] != 0) {
+        kv->migration.users_mark = step->numbers[1];
+        kv->migration.has_users = true;
+    }
+    return error;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* users_difference.h -- the changes that give one store the users, the roles and the switch of another. */
+#ifndef DECREE_KV_USERS_DIFFERENCE_H
+#define DECREE_KV_USERS_DIFFERENCE_H
+
+#include "kv_auth.h"
+
+/* The change borrows from the two stores. Returns false to stop. */
+typedef bool users_visit(void *context, const struct command_auth *change);
+
+/* Visits the changes in an order in which each is valid: those that take a right away come first, and those of one action
+ * come together. visit must change neither store. Returns false if it has stopped. */
+bool users_difference(const struct kv *present, const struct kv *wanted, users_visit *visit,
+                      void *context);
+
+/* Gives a store without users those of another, with their revisions. */
+void users_copy(const struct kv *kv, struct kv *copy);
+
+#endif

@@ -1,0 +1,588 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_link.c -- see etcd_link.h. */
+#include "etcd_link.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <decree/error.h>
+
+#include "grpc_client.h"
+#include "grpc_parse.h"
+#include "http1_client.h"
+#include "method_table.h"
+#include "protobuf_wire.h"
+#include "relay_port.h"
+#include "source_tls.h"
+#include "unnamed_file.h"
+
+#define CALLS_MAX 64u
+#define PACE_NS 100000L
+#define PING_MS 10000u /* etcd drops a client that pings more often than every 5 s */
+#define PROGRESS_MS 100u
+#define SNAPSHOT_SILENCE_MS 60000u
+#define METRICS_BYTES_MAX ((size_t)32 << 20)
+#define ROOM_CHECK_BYTES (UINT64_C(16) << 20)
+#define SECTOR_BYTES 512u
+
+struct spooled { /* a stream whose messages go to a file */
+    struct grpc_client_call call;
+    struct etcd_link *link;
+    int file; /* -1: none */
+    uint64_t written, taken, total;
+    bool is_open, has_news;
+    char reason[LINK_TEXT_BYTES]; /* of its end; empty: it has gone well */
+};
+
+struct etcd_link {
+    uv_loop_t loop;
+    uv_timer_t timer, ping;
+    uv_async_t wakeup;
+    atomic_bool has_news, is_stopped;
+    const char *folder;
+    struct source_tls tls;
+    struct grpc_client *connection; /* NULL: none */
+    bool is_ready, is_settled, is_late;
+    char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
+    struct grpc_client_call calls[CALLS_MAX];
+    size_t open_calls;
+    struct spooled watch, snapshot;
+    struct byte_buffer message; /* of the watch, the last one taken */
+};
+
+/* ---- waiting ---- */
+
+static uint64_t link_now_ms(void *context)
+{
+    (void)context;
+    return uv_hrtime() / 1000000;
+}
+
+static void on_late(uv_timer_t *timer)
+{
+    ((struct etcd_link *)timer->data)->is_late = true;
+    uv_stop(timer->loop);
+}
+
+static void on_wakeup(uv_async_t *wakeup)
+{
+    (void)wakeup;
+}
+
+/* Without a flag it waits for news. */
+static void link_wait(struct etcd_link *link, const bool *flag, uint64_t ms)
+{
+    link->is_late = false;
+    uv_update_time(&link->loop);
+    uv_timer_start(&link->timer, on_late, ms, 0);
+    while (!link->is_late && !atomic_load(&link->is_stopped) &&
+           !(flag != NULL ? *flag : atomic_exchange(&link->has_news, false)))
+        uv_run(&link->loop, UV_RUN_ONCE);
+    uv_timer_stop(&link->timer);
+}
+
+static void link_rest(void *context, uint64_t ms)
+{
+    link_wait(context, NULL, ms);
+}
+
+void etcd_link_await(struct etcd_link *link, const atomic_bool *flag)
+{
+    while (!atomic_load(flag))
+        uv_run(&link->loop, UV_RUN_ONCE);
+}
+
+void etcd_link_wake(struct etcd_link *link)
+{
+    (void)uv_async_send(&link->wakeup);
+}
+
+void etcd_link_bring_news(struct etcd_link *link)
+{
+    atomic_store(&link->has_news, true);
+    etcd_link_wake(link);
+}
+
+void etcd_link_stop(struct etcd_link *link)
+{
+    atomic_store(&link->is_stopped, true);
+    etcd_link_wake(link);
+}
+
+/* ---- the connection ---- */
+
+static void on_ready(void *context)
+{
+    struct etcd_link *link = context;
+
+    link->is_ready = link->is_settled = true;
+}
+
+static void on_closed(void *context, const char *reason)
+{
+    struct etcd_link *link = context;
+
+    (void)snprintf(link->reason, sizeof(link->reason), "%s", reason);
+    link->connection = NULL;
+    link->is_ready = false;
+    link->is_settled = true;
+    uv_stop(&link->loop);
+}
+
+/* A hash may take an hour, so only pings show that a member is frozen. */
+static void on_ping_due(uv_timer_t *timer)
+{
+    struct etcd_link *link = timer->data;
+
+    if (link->is_ready && grpc_client_is_silent(link->connection))
+        grpc_client_close(link->connection, "etcd does not answer pings");
+    else if (link->is_ready && (link->open_calls > 0 || link->watch.is_open))
+        grpc_client_ping(link->connection);
+}
+
+static void link_disconnect(struct etcd_link *link, const char *reason)
+{
+    if (link->connection != NULL)
+        grpc_client_close(link->connection, reason);
+    while (link->connection != NULL)
+        uv_run(&link->loop, UV_RUN_ONCE);
+}
+
+static bool link_find_endpoint(struct etcd_link *link, const Decree__V1__MigrationSource *source,
+                               const char *url, struct endpoint *ret_endpoint, char *reason)
+{
+    if (!source_tls_fits(&link->tls, source)) {
+        link_disconnect(link, "the certificates have changed");
+        source_tls_release(&link->tls);
+    }
+    return source_tls_endpoint(&link->tls, source, url, ret_endpoint, reason);
+}
+
+static bool link_connect(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, char *reason)
+{
+    struct etcd_link *link = context;
+    const struct grpc_client_sink sink = {link, on_ready, on_closed};
+    struct endpoint endpoint;
+
+    link_disconnect(link, "decree has gone to another member");
+    if (!link_find_endpoint(link, source, url, &endpoint, reason))
+        return false;
+    (void)snprintf(link->reason, sizeof(link->reason), "out of memory");
+    link->is_settled = false;
+    link->connection = grpc_client_open(&link->loop, &endpoint, &sink);
+    if (link->connection != NULL)
+        link_wait(link, &link->is_settled, timeout_ms);
+    if (link->is_ready)
+        return true;
+    link_disconnect(link, "no answer in time");
+    memcpy(reason, link->reason, LINK_TEXT_BYTES);
+    return false;
+}
+
+/* Each call is a stream here, so its message needs no prefix. Returns false if it has ended already. */
+static bool link_start(struct etcd_link *link, struct grpc_client_call *call,
+                       struct kv_bytes request)
+{
+    call->api_version = method_path_has_data(call->path) ? RELAY_API_VERSION : NULL;
+    if (!link->is_ready || atomic_load(&link->is_stopped)) {
+        reply_init(&call->reply);
+        reply_fail(&call->reply, GRPC_UNAVAILABLE,
+                   link->is_ready ? "the member stops" : link->reason);
+        call->done(call);
+        return false;
+    }
+    grpc_client_start(link->connection, call);
+    if (!list_alone(&call->link) &&
+        grpc_client_send(link->connection, call, request.data, request.size) != 0)
+        grpc_client_cancel(link->connection, call, GRPC_INTERNAL, "out of memory");
+    return !list_alone(&call->link);
+}
+
+/* ---- calls ---- */
+
+static void on_answer(struct grpc_client_call *call, const uint8_t *message, size_t size)
+{
+    byte_buffer_append(&((struct link_call *)call->context)->answer, message, size);
+}
+
+static void on_call_done(struct grpc_client_call *call)
+{
+    struct link_call *result = call->context;
+
+    result->status = result->answer.failed ? GRPC_INTERNAL : call->reply.code;
+    (void)snprintf(result->text, sizeof(result->text), "%.380s",
+                   result->answer.failed ? "out of memory" : call->reply.text);
+    reply_release(&call->reply);
+    call->context = NULL;
+}
+
+static void count_open_calls(struct etcd_link *link, size_t count)
+{
+    link->open_calls = 0;
+    for (size_t i = 0; i < count; i++)
+        link->open_calls += link->calls[i].context != NULL;
+}
+
+static void link_exchange(void *context, struct link_call *const *calls, size_t count,
+                          const struct link_terms *terms)
+{
+    struct etcd_link *link = context;
+
+    assert(count <= CALLS_MAX);
+    uv_run(&link->loop, UV_RUN_NOWAIT); /* hears of a connection that has ended meanwhile */
+    for (size_t i = 0; i < count; i++) {
+        link->calls[i] = (struct grpc_client_call){.path = calls[i]->path,
+                                                   .timeout_ms = terms->timeout_ms,
+                                                   .token = terms->token,
+                                                   .requires_leader = true,
+                                                   .done = on_call_done,
+                                                   .message = on_answer,
+                                                   .context = calls[i]};
+        if (!link_start(link, &link->calls[i],
+                        (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
+            continue;
+        grpc_client_half_close(link->connection, &link->calls[i]);
+        if (terms->is_paced && i + 1 < count) {
+            grpc_client_flush(link->connection);
+            (void)nanosleep(&(struct timespec){.tv_nsec = PACE_NS}, NULL);
+        }
+    }
+    link->is_late = false;
+    uv_update_time(&link->loop);
+    uv_timer_start(&link->timer, on_late, terms->timeout_ms, 0);
+    for (count_open_calls(link, count);
+         link->open_calls > 0 && !link->is_late && !atomic_load(&link->is_stopped);
+         count_open_calls(link, count))
+        uv_run(&link->loop, UV_RUN_ONCE);
+    uv_timer_stop(&link->timer);
+    for (size_t i = 0; i < count; i++)
+        if (link->calls[i].context != NULL)
+            grpc_client_cancel(link->connection, &link->calls[i], GRPC_DEADLINE_EXCEEDED,
+                               "no answer in time");
+    link->open_calls = 0;
+}
+
+/* ---- streams ---- */
+
+static void on_stream_done(struct grpc_client_call *call)
+{
+    struct spooled *stream = call->context;
+
+    if (call->reply.code != GRPC_OK)
+        (void)snprintf(stream->reason, sizeof(stream->reason), "%.380s", call->reply.text);
+    reply_release(&call->reply);
+    stream->is_open = false;
+    stream->has_news = true;
+}
+
+static void spooled_close(struct spooled *stream)
+{
+    if (stream->is_open)
+        grpc_client_cancel(stream->link->connection, &stream->call, GRPC_CANCELLED,
+                           "decree has ended it");
+    if (stream->file >= 0)
+        (void)close(stream->file);
+    *stream = (struct spooled){.link = stream->link, .file = -1};
+}
+
+static void spooled_fail(struct spooled *stream, int error)
+{
+    char text[LINK_TEXT_BYTES];
+
+    (void)snprintf(text, sizeof(text), "cannot keep etcd's data in a file of '%.200s': %s",
+                   stream->link->folder, strerror(error));
+    if (stream->is_open)
+        grpc_client_cancel(stream->link->connection, &stream->call, GRPC_INTERNAL, text);
+    memcpy(stream->reason, text, sizeof(text));
+}
+
+/* The journal has the first claim to the disk. */
+static bool spooled_write(struct spooled *stream, uint64_t at, const uint8_t *data, size_t size)
+{
+    if (at / ROOM_CHECK_BYTES != (at + size) / ROOM_CHECK_BYTES &&
+        unnamed_file_room(stream->link->folder) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size) {
+        spooled_fail(stream, ENOSPC);
+        return false;
+    }
+    for (size_t done = 0; done < size;) {
+        ssize_t part = pwrite(stream->file, data + done, size - done, (off_t)(at + done));
+
+        if (part < 0 && errno != EINTR) {
+            spooled_fail(stream, errno);
+            return false;
+        }
+        done += part > 0 ? (size_t)part : 0;
+    }
+    return true;
+}
+
+static int spooled_read(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    const struct spooled *stream = context;
+
+    for (size_t done = 0; done < size;) {
+        ssize_t part = pread(stream->file, data + done, size - done, (off_t)(at + done));
+
+        if (part == 0 || (part < 0 && errno != EINTR))
+            return DECREE_IO;
+        done += part > 0 ? (size_t)part : 0;
+    }
+    return 0;
+}
+
+static bool spooled_open(struct spooled *stream, struct grpc_client_call call,
+                         struct kv_bytes request)
+{
+    spooled_close(stream);
+    stream->file = unnamed_file_open(stream->link->folder, 0);
+    if (stream->file < 0) {
+        spooled_fail(stream, -stream->file);
+        return false;
+    }
+    stream->call = call;
+    stream->call.done = on_stream_done;
+    stream->call.context = stream;
+    stream->is_open = true;
+    return link_start(stream->link, &stream->call, request);
+}
+
+static void on_watch_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
+{
+    struct spooled *watch = call->context;
+    uint8_t prefix[REPLY_HEAD_BYTES];
+
+    grpc_prefix_write(prefix, (uint32_t)size);
+    if (spooled_write(watch, watch->written, prefix, sizeof(prefix)) &&
+        spooled_write(watch, watch->written + sizeof(prefix), message, size))
+        watch->written += sizeof(prefix) + size;
+    watch->has_news = true;
+}
+
+static void link_watch_open(void *context, struct kv_bytes request, const char *token)
+{
+    (void)spooled_open(&((struct etcd_link *)context)->watch,
+                       (struct grpc_client_call){.path = "/etcdserverpb.Watch/Watch",
+                                                 .token = token,
+                                                 .requires_leader = true,
+                                                 .message = on_watch_message},
+                       request);
+}
+
+static bool link_take_message(struct etcd_link *link)
+{
+    struct spooled *watch = &link->watch;
+    uint8_t prefix[REPLY_HEAD_BYTES], *room;
+
+    byte_buffer_reset(&link->message, (size_t)4 << 20);
+    if (spooled_read(watch, watch->taken, prefix, sizeof(prefix)) != 0)
+        return false;
+    room = byte_buffer_reserve(&link->message, grpc_prefix_length(prefix));
+    if (room == NULL ||
+        spooled_read(watch, watch->taken + sizeof(prefix), room, grpc_prefix_length(prefix)) != 0)
+        return false;
+    byte_buffer_grew(&link->message, grpc_prefix_length(prefix));
+    watch->taken += sizeof(prefix) + link->message.size;
+    if (watch->taken < watch->written)
+        return true;
+    if (watch->written > ROOM_CHECK_BYTES && ftruncate(watch->file, 0) != 0)
+        return false;
+    watch->taken = watch->written = 0;
+    return true;
+}
+
+static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
+                                      char *reason)
+{
+    struct etcd_link *link = context;
+    struct spooled *watch = &link->watch;
+
+    watch->has_news = false;
+    if (watch->taken == watch->written && watch->is_open && wait_ms > 0)
+        link_wait(link, &watch->has_news, wait_ms);
+    if (watch->taken == watch->written) {
+        memcpy(reason, watch->reason, LINK_TEXT_BYTES);
+        return watch->is_open && !atomic_load(&link->is_stopped) ? LINK_SILENCE : LINK_END;
+    }
+    if (!link_take_message(link)) {
+        (void)snprintf(reason, LINK_TEXT_BYTES, "cannot read its file");
+        return LINK_END;
+    }
+    *ret_message = (struct kv_bytes){link->message.data, link->message.size};
+    return LINK_MESSAGE;
+}
+
+static void link_watch_close(void *context)
+{
+    struct etcd_link *link = context;
+
+    spooled_close(&link->watch);
+    byte_buffer_release(&link->message);
+}
+
+static void on_snapshot_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
+{
+    struct spooled *snapshot = call->context;
+    struct wire_item item;
+    struct reader reader;
+    uint64_t left = 0;
+
+    reader_init(&reader, message, size);
+    while (wire_next(&reader, &item)) {
+        if (item.field == 2 && !item.is_bytes)
+            left = item.number;
+        if (item.field != 3 || !item.is_bytes)
+            continue;
+        if (!spooled_write(snapshot, snapshot->written, item.bytes.data, item.bytes.size))
+            return;
+        snapshot->written += item.bytes.size;
+    }
+    snapshot->total = snapshot->written + left;
+}
+
+static bool link_snapshot(void *context, const char *token, link_progress *progress, void *argument,
+                          struct bolt_file *ret_file, char *reason)
+{
+    struct etcd_link *link = context;
+    struct spooled *snapshot = &link->snapshot;
+    uint64_t moved_ms = link_now_ms(link), seen = 0;
+
+    if (spooled_open(snapshot,
+                     (struct grpc_client_call){.path = "/etcdserverpb.Maintenance/Snapshot",
+                                               .token = token,
+                                               .message = on_snapshot_message},
+                     (struct kv_bytes){0}))
+        grpc_client_half_close(link->connection, &snapshot->call);
+    while (snapshot->is_open) {
+        link_wait(link, &snapshot->has_news, PROGRESS_MS);
+        if (snapshot->is_open && !progress(argument, snapshot->written, snapshot->total))
+            return false;
+        moved_ms = seen != snapshot->written ? link_now_ms(link) : moved_ms;
+        seen = snapshot->written;
+        if (snapshot->is_open && link_now_ms(link) - moved_ms > SNAPSHOT_SILENCE_MS)
+            grpc_client_cancel(link->connection, &snapshot->call, GRPC_DEADLINE_EXCEEDED,
+                               "no answer in time");
+    }
+    memcpy(reason, snapshot->reason, LINK_TEXT_BYTES);
+    *ret_file = (struct bolt_file){snapshot, snapshot->written - snapshot->written % SECTOR_BYTES,
+                                   spooled_read};
+    return snapshot->reason[0] == '\0';
+}
+
+static void link_snapshot_close(void *context)
+{
+    spooled_close(&((struct etcd_link *)context)->snapshot);
+}
+
+/* ---- metrics ---- */
+
+struct fetching {
+    struct byte_buffer *page;
+    char *reason;
+    unsigned status;
+    bool is_over, is_closed;
+};
+
+static void on_page(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    struct fetching *fetching = context;
+
+    fetching->status = status;
+    fetching->is_over = true;
+    if (status == 200)
+        byte_buffer_append(fetching->page, body, size);
+}
+
+static void on_page_closed(void *context, const char *reason)
+{
+    struct fetching *fetching = context;
+
+    fetching->is_over = fetching->is_closed = true;
+    if (fetching->status == 0)
+        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "%s", reason);
+    else if (fetching->status != 200)
+        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "the status is %u", fetching->status);
+}
+
+static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, struct byte_buffer *page, char *reason)
+{
+    struct etcd_link *link = context;
+    struct fetching fetching = {.page = page, .reason = reason};
+    const struct http1_client_sink sink = {.context = &fetching, .closed = on_page_closed};
+    const struct http1_client_request request = {
+        .method = "GET", .path = "/metrics", .done = on_page, .context = &fetching};
+    struct http1_client *client;
+    struct endpoint endpoint;
+
+    if (!link_find_endpoint(link, source, url, &endpoint, reason))
+        return false;
+    client = http1_client_open(
+        &link->loop, &endpoint,
+        &(struct http1_client_options){.answer_bytes_max = METRICS_BYTES_MAX}, &sink);
+    if (client == NULL) {
+        (void)snprintf(reason, LINK_TEXT_BYTES, "out of memory");
+        return false;
+    }
+    if (http1_client_send(client, &request) == 0)
+        link_wait(link, &fetching.is_over, timeout_ms);
+    if (!fetching.is_closed)
+        http1_client_close(client, "no answer in time");
+    while (!fetching.is_closed)
+        uv_run(&link->loop, UV_RUN_ONCE);
+    return fetching.status == 200 && !page->failed;
+}
+
+/* ---- the link ---- */
+
+struct link_port etcd_link_port(struct etcd_link *link)
+{
+    return (struct link_port){.context = link,
+                              .now_ms = link_now_ms,
+                              .rest = link_rest,
+                              .connect = link_connect,
+                              .exchange = link_exchange,
+                              .watch_open = link_watch_open,
+                              .watch_next = link_watch_next,
+                              .watch_close = link_watch_close,
+                              .snapshot = link_snapshot,
+                              .snapshot_close = link_snapshot_close,
+                              .metrics = link_metrics};
+}
+
+struct etcd_link *etcd_link_new(const char *folder)
+{
+    struct etcd_link *link = calloc(1, sizeof(*link));
+
+    if (link == NULL || uv_loop_init(&link->loop) != 0) {
+        free(link);
+        return NULL;
+    }
+    link->folder = folder;
+    link->watch = link->snapshot = (struct spooled){.link = link, .file = -1};
+    uv_timer_init(&link->loop, &link->timer);
+    uv_timer_init(&link->loop, &link->ping);
+    link->timer.data = link->ping.data = link;
+    uv_timer_start(&link->ping, on_ping_due, PING_MS, PING_MS);
+    /* This cannot fail, because a loop has its descriptor for wakeups from the start. */
+    (void)uv_async_init(&link->loop, &link->wakeup, on_wakeup);
+    return link;
+}
+
+void etcd_link_free(struct etcd_link *link)
+{
+    if (link == NULL)
+        return;
+    link_watch_close(link);
+    link_snapshot_close(link);
+    link_disconnect(link, "decree has ended it");
+    uv_close((uv_handle_t *)&link->timer, NULL);
+    uv_close((uv_handle_t *)&link->ping, NULL);
+    uv_close((uv_handle_t *)&link->wakeup, NULL);
+    while (uv_run(&link->loop, UV_RUN_DEFAULT) != 0) {}
+    (void)uv_loop_close(&link->loop);
+    source_tls_release(&link->tls);
+    free(link);
+}

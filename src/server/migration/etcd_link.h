@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_link.h -- the link of a mover to a real etcd (mover_ports.h), on a loop of its own.
+ *
+ * A link belongs to one thread, which runs that loop whenever it waits. The watch and the snapshot wait in unnamed files, so they
+ * take no memory however large they grow. The process must ignore SIGPIPE.
+ */
+#ifndef DECREE_SERVER_ETCD_LINK_H
+#define DECREE_SERVER_ETCD_LINK_H
+
+#include <stdatomic.h>
+
+#include "mover_ports.h"
+
+struct etcd_link;
+
+/* The folder is for the files, and borrowed. Returns NULL when out of memory or descriptors. */
+struct etcd_link *etcd_link_new(const char *folder);
+void etcd_link_free(struct etcd_link *link); /* NULL is fine */
+
+struct link_port etcd_link_port(struct etcd_link *link);
+
+/* Runs the loop until another thread has set the flag and called etcd_link_wake(). */
+void etcd_link_await(struct etcd_link *link, const atomic_bool *flag);
+
+/* Any thread may call these. News end a rest; after a stop, all calls to etcd fail at once. */
+void etcd_link_wake(struct etcd_link *link);
+void etcd_link_bring_news(struct etcd_link *link);
+void etcd_link_stop(struct etcd_link *link);
+
+#endif
