@@ -123,9 +123,12 @@ enum grpc_status client_members_observe(struct client *client, uint64_t silence_
  * False: no more of it. */
 typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
 
-/* Takes a snapshot of the store of one server. timeout_ms: how long there may be silence. */
+/* Takes a snapshot of the store of one server, in etcd's format or in the native one. A server that has only one format
+ * sends that. timeout_ms: how long there may be silence. */
 enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
                                  void *context);
+enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,
+                                        client_blob *take, void *context);
 
 /* The last failed call's sentence, and the server that it is about; borrowed until the next
  * call. */

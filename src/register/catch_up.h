@@ -16,6 +16,10 @@
  * when the last vote of a quorum is given, and that vote is listed afterwards. So the get finds the value. When a
  * peer has confirmed all lists of a source, it has each chosen version that the source has, or a compaction.
  *
+ * CONFIRMATION. For a backup, a member asks its peers whether it has all their versions. A source answers once the member
+ * has confirmed the lists of all that the source had when the question came. A chosen value has a vote in each prepare
+ * quorum. So with the answers of such a quorum, the member has a vote or the decision for each value chosen before it asked.
+ *
  * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore. Commit aa5aff4a is
  * the first that sends them. All numbers are varints:
  *
@@ -24,6 +28,8 @@
  *                  size of the key, key; the version below which the source has compacted;
  *                  first version, count; round and node of the ballot that they are chosen in, or 0 and 0
  *     2 done   the number of the list
+ *     3 ask    the number of the question
+ *     4 have   the number of the question
  */
 #ifndef DECREE_REGISTER_CATCH_UP_H
 #define DECREE_REGISTER_CATCH_UP_H
@@ -35,8 +41,9 @@
 #define CATCH_UP_LIST_VERSIONS_MAX 4096u
 #define CATCH_UP_FETCHES_MAX 16u /* at a time; each may hold a value from every member */
 #define CATCH_UP_LATE_RETRIES 10u
+#define CATCH_UP_ASK_RETRIES 100u
 
-enum catch_up_note_type { CATCH_UP_LIST = 1, CATCH_UP_DONE };
+enum catch_up_note_type { CATCH_UP_LIST = 1, CATCH_UP_DONE, CATCH_UP_ASK, CATCH_UP_HAVE };
 
 struct catch_up_stretch { /* consecutive versions of a key */
     struct decree_register_key key;
@@ -56,6 +63,9 @@ struct catch_up_outgoing {     /* this node is the source */
     uint64_t due_ns;           /* of its next sending */
     uint32_t sendings;
     uint64_t since_ns; /* when the peer last had nothing to confirm */
+    uint64_t question,
+        question_position; /* the peer's latest one; the end of the changes when it came */
+    bool owes_answer;
 };
 
 struct catch_up_incoming {     /* the peer is the source */
@@ -63,6 +73,8 @@ struct catch_up_incoming {     /* the peer is the source */
     uint64_t number, listed, later;
     uint64_t since_ns; /* when the first of the lists came that follow each other */
     bool owes_done;
+    uint64_t answered,
+        ask_ns; /* the latest question that the peer has answered; when it is asked again */
 };
 
 struct catch_up_peer { /* all zero: not in use */
@@ -79,6 +91,7 @@ struct catch_up { /* all zero: nothing has begun */
     uint32_t places;                    /* of these, the first so many have ever been in use */
     uint64_t ripe, sampled, sampled_ns; /* positions: changes before ripe are old enough */
     bool has_notes;                     /* catch_up_next_note() may have one before the next tick */
+    uint64_t question, asks_until_ns;   /* this node's latest one */
 
     uint32_t waiting;           /* incoming lists that are not in work yet, as a set of indexes */
     struct catch_up_peer *peer; /* its incoming list is in work; NULL: none */
@@ -113,6 +126,10 @@ void catch_up_on_note(struct decree_registers *registers, decree_node_id from, u
 /* Of a peer: by this node's lists. Of this node: by the lists of its peers. */
 struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
                                            decree_node_id member);
+
+/* Asks the peers for a confirmation, for CATCH_UP_ASK_RETRIES intervals at most. Returns the number of the question. */
+uint64_t catch_up_ask(struct decree_registers *registers);
+bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t question);
 
 /* ---- inside the core ---- */
 

@@ -239,17 +239,35 @@ static void list_make(struct decree_registers *registers, struct catch_up_outgoi
 
 /* --- notes --- */
 
-static struct decree_value *note_done(struct catch_up_incoming *in)
+static struct decree_value *note_with_number(enum catch_up_note_type type, uint64_t number)
 {
     uint8_t bytes[HEAD_BYTES_MAX];
     struct writer writer;
 
     writer_init(&writer, bytes, sizeof(bytes));
     write_varint(&writer, CATCH_UP_NOTE);
-    write_varint(&writer, CATCH_UP_DONE);
-    write_varint(&writer, in->number);
-    in->owes_done = false;
+    write_varint(&writer, type);
+    write_varint(&writer, number);
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
+}
+
+/* A source in doubt may have lost versions. */
+static struct decree_value *note_of_confirmation(const struct decree_registers *registers,
+                                                 struct catch_up_peer *peer)
+{
+    const struct catch_up *catch_up = &registers->catch_up;
+    struct catch_up_outgoing *out = &peer->out;
+
+    if (out->owes_answer && out->list == NULL && !out->scans &&
+        out->position >= out->question_position && !registers->acceptor.in_doubt) {
+        out->owes_answer = false;
+        return note_with_number(CATCH_UP_HAVE, out->question);
+    }
+    if (peer->in.answered >= catch_up->question || registers->now_ns < peer->in.ask_ns ||
+        registers->now_ns >= catch_up->asks_until_ns)
+        return NULL;
+    peer->in.ask_ns = registers->now_ns + registers->retry_after_ns;
+    return note_with_number(CATCH_UP_ASK, catch_up->question);
 }
 
 struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
@@ -257,11 +275,17 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
 {
     struct catch_up_peer *peer = peer_of(registers, to, run);
     struct catch_up_outgoing *out;
+    struct decree_value *note;
 
     if (peer == NULL)
         return NULL;
-    if (peer->in.owes_done)
-        return note_done(&peer->in);
+    if (peer->in.owes_done) {
+        peer->in.owes_done = false;
+        return note_with_number(CATCH_UP_DONE, peer->in.number);
+    }
+    note = note_of_confirmation(registers, peer);
+    if (note != NULL)
+        return note;
     out = &peer->out;
     if (!out->scans && out->position < registers->changes.first)
         peer_begin_scan(registers, out);
@@ -283,7 +307,29 @@ static void note_on_done(struct decree_registers *registers, struct catch_up_out
         return;
     decree_value_unref(out->list);
     out->list = NULL;
-    registers->catch_up.has_notes |= out->has_more;
+    registers->catch_up.has_notes |= out->has_more || out->owes_answer;
+}
+
+static void note_on_ask(struct decree_registers *registers, struct catch_up_outgoing *out,
+                        struct reader *reader)
+{
+    uint64_t question = read_varint(reader);
+
+    if (!reader_done(reader) || question < out->question)
+        return;
+    if (question > out->question)
+        out->question_position = registers->changes.end;
+    out->question = question;
+    out->owes_answer = registers->catch_up.has_notes = true;
+}
+
+static void note_on_have(const struct catch_up *catch_up, struct catch_up_incoming *in,
+                         struct reader *reader)
+{
+    uint64_t question = read_varint(reader);
+
+    if (reader_done(reader) && question <= catch_up->question && question > in->answered)
+        in->answered = question;
 }
 
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
@@ -303,7 +349,42 @@ void catch_up_on_note(struct decree_registers *registers, decree_node_id from, u
         catch_up_on_list(registers, peer, &reader);
     else if (type == CATCH_UP_DONE)
         note_on_done(registers, &peer->out, &reader);
+    else if (type == CATCH_UP_ASK)
+        note_on_ask(registers, &peer->out, &reader);
+    else if (type == CATCH_UP_HAVE)
+        note_on_have(&registers->catch_up, &peer->in, &reader);
     registers_end_step(registers);
+}
+
+/* --- confirmation --- */
+
+uint64_t catch_up_ask(struct decree_registers *registers)
+{
+    struct catch_up *catch_up = &registers->catch_up;
+
+    catch_up->question = registers_new_number(registers);
+    catch_up->asks_until_ns = registers->now_ns + CATCH_UP_ASK_RETRIES * registers->retry_after_ns;
+    catch_up->has_notes = true;
+    for (uint32_t i = 0; i < catch_up->places; i++)
+        catch_up->peers[i].in.ask_ns = 0;
+    return catch_up->question;
+}
+
+bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t question)
+{
+    const struct membership *members = &registers->outbox.members;
+    uint32_t set = registers->acceptor.in_doubt ? 0 : 1u << members->self;
+
+    if (!registers_is_member(registers))
+        return false;
+    for (uint32_t i = 0; i < registers->catch_up.places; i++) {
+        const struct catch_up_peer *peer = &registers->catch_up.peers[i];
+
+        if (peer->in.answered >= question && membership_has(members, peer->id))
+            set |= 1u << membership_index(members, peer->id);
+    }
+    return membership_is_prepare_quorum(members, set) &&
+           membership_is_prepare_quorum(&registers->before, set);
 }
 
 /* --- progress --- */

@@ -22,6 +22,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base_annex.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -32,6 +33,7 @@
 #include "line_server.h"
 #include "log_service.h"
 #include "machines.h"
+#include "member_annex.h"
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
@@ -57,6 +59,7 @@ struct member {
     struct member_memory memory;
     struct host_store store;
     struct log_backend log_backend;
+    struct annex_source annex;
     struct machines machines;
     struct store_checks checks;
     struct host *host;
@@ -619,6 +622,10 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,
                              &member->machines);
     member->log_backend.store = &member->store.backend.base;
+    member->annex = member_annex_source(&member->log_backend);
+    member->store.backend.base.annex = &member->annex;
+    if (error == 0 && restored && !member->lacks_base)
+        return base_annex_load(options->data_dir, &member->log_backend.items, error_text);
     return sentence_explain(error_text, error);
 }
 

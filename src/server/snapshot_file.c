@@ -12,6 +12,7 @@
 
 #include <decree/error.h>
 
+#include "base_annex.h"
 #include "data_files.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
@@ -259,6 +260,8 @@ int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
     if (error != 0 && error != DECREE_NOT_FOUND)
         return error;
     *ret_found = error == 0;
+    if (*ret_found && base_annex_mix(data_dir, sum, sentence) != 0)
+        return DECREE_IO;
     return snapshot_base_token(token, *ret_found ? sum : NULL, ret_token, sentence);
 }
 
@@ -287,6 +290,8 @@ int snapshot_base_shrink(const char *data_dir)
     if (error == 0 && ftell(file.file) > (long)SHA256_BYTES)
         error = data_files_replace(data_dir, SNAPSHOT_BASE_NAME, sum, sizeof(sum));
     close_file(&file);
+    if (error == 0)
+        base_annex_shrink(data_dir);
     return error;
 }
 

@@ -24,11 +24,13 @@
 #include "exit_status.h"
 #include "fs_util.h"
 #include "host_store.h"
+#include "kv_build.h"
 #include "output_finish.h"
 #include "progress.h"
 #include "restore_arguments.h"
 #include "serve_settings.h"
 #include "sha256.h"
+#include "snapshot_annex.h"
 #include "snapshot_commands.h"
 #include "snapshot_file.h"
 
@@ -230,6 +232,10 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
     fs_path(part, data_dir(restoring), SNAPSHOT_BASE_NAME ".part");
     fs_path(path, data_dir(restoring), SNAPSHOT_BASE_NAME);
     error = write_base(restoring, kv, summary, part);
+    if (error == 0 && restoring->is_of_etcd)
+        error = snapshot_annex_restore(restoring->file, data_dir(restoring), restoring->sentence);
+    if (error == 0)
+        error = base_annex_mix(data_dir(restoring), restoring->sum, restoring->sentence);
     if (error == 0 && restoring->names_cluster)
         error = make_journal(restoring);
     if (error != 0)
@@ -279,7 +285,7 @@ static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv)
     if (alarm_count > 0)
         fprintf(
             stderr,
-            "warning: etcd had raised an alarm, so the cluster refuses puts until `decree alarm disarm`\n");
+            "warning: the file has an alarm, so the cluster refuses puts until `decree alarm disarm`\n");
 }
 
 static int load_etcd(struct restoring *restoring, const struct kv_options *options,
@@ -289,12 +295,16 @@ static int load_etcd(struct restoring *restoring, const struct kv_options *optio
     struct kv *kv = kv_new(options);
     int error = kv != NULL ? etcd_snapshot_read(&snapshot, kv, restoring->sentence)
                            : sentence_explain(restoring->sentence, DECREE_NOMEM);
+    struct snapshot_annex annex;
 
+    if (error == 0)
+        error = snapshot_annex_read(restoring->file, kv, &annex, restoring->sentence);
     if (error != 0) {
         kv_free(kv);
         return error;
     }
     warn_of(&snapshot, kv);
+    snapshot_annex_warn(&annex);
     restoring->is_of_etcd = true;
     restoring->sentence[0] = '\0';
     *ret_kv = kv;
@@ -322,6 +332,9 @@ static int restore_with(struct restoring *restoring, struct host_store *store,
                               "--bump-revision would exceed the highest possible revision");
     if (error == 0) {
         kv_begin_cluster(kv, restoring->bump);
+        if (restoring->bump > 0 &&
+            restoring->is_of_etcd) /* so that the hashes are those of etcd's restore */
+            kv_build_keyless(kv, kv_revision(kv));
         error = make_data(restoring, kv, &summary);
     }
     *ret_revision = kv_revision(kv);

@@ -250,9 +250,11 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
 
     if (status != EXIT_OK)
         return status;
-    status = judge(
-        saving, client,
-        client_snapshot(client, silence_ms > 0 ? silence_ms : SILENCE_MS, take_blob, saving));
+    silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
+    status = judge(saving, client,
+                   arguments->settings.names_native
+                       ? client_native_snapshot(client, silence_ms, take_blob, saving)
+                       : client_snapshot(client, silence_ms, take_blob, saving));
     client_free(client);
     return status;
 }

@@ -31,7 +31,7 @@ static void encode_entry(struct etcd_entry *entry)
                         entry->change.sub);
     if (entry->change.deleted)
         write_u8(&writer, 't');
-    entry->revision_bytes = (size_t)(writer.at - entry->own);
+    entry->key_bytes = (size_t)(writer.at - entry->own);
     if (pair->key.size > 0)
         wire_write_message_head(&writer, 1, pair->key.size);
     end_part(entry, 0, &writer);

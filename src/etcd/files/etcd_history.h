@@ -18,10 +18,10 @@ struct etcd_history { /* may be copied, as a walk */
     bool is_at_keyless, has_passed_keyless;
 };
 
-/* The revision, and directly after it the message. It points into itself, and is valid as the bytes of a walk are. */
+/* The entry's key, which is the revision, and directly after it the message. It points into itself, and is valid as the bytes of a walk are. */
 struct etcd_entry {
     struct kv_change change; /* without a key for the change of kv_keyless() */
-    size_t revision_bytes, bytes;
+    size_t key_bytes, bytes;
     struct kv_bytes parts[ETCD_ENTRY_PARTS];
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
@@ -34,6 +34,15 @@ void etcd_history_again(const struct etcd_history *history, struct etcd_entry *r
 struct kv_bytes etcd_entry_part(const struct etcd_entry *entry, size_t at, size_t size_max);
 
 void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_t sub);
+
+static inline uint64_t big_endian_read(const uint8_t *data)
+{
+    uint64_t number = 0;
+
+    for (unsigned i = 0; i < 8; i++)
+        number = number << 8 | data[i];
+    return number;
+}
 
 static inline void big_endian_write(uint8_t *data, uint64_t number)
 {

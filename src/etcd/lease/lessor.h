@@ -93,6 +93,10 @@ void lessor_ask(struct lessor *lessor, struct lease_question *question);
  * this member leads. */
 void lessor_checkpoint_all(struct lessor *lessor);
 
+/* The same for a snapshot. Leases whose record is only a second too high are left out, so that snapshots in quick succession
+ * are equal. */
+void lessor_checkpoint_stale(struct lessor *lessor);
+
 /* Whether all these checkpoints are in the log. */
 bool lessor_has_checkpointed_all(const struct lessor *lessor);
 

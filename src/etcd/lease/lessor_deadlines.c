@@ -188,7 +188,8 @@ static bool needs_checkpoint(const struct lessor *lessor, const struct lease_ent
     struct kv_lease lease;
 
     return read_remaining(lessor, entry, &lease, &left) &&
-           (int64_t)left.seconds < (lease.remaining > 0 ? lease.remaining : lease.granted);
+           (int64_t)left.seconds + lessor->slack_seconds <
+               (lease.remaining > 0 ? lease.remaining : lease.granted);
 }
 
 /* Goes on where the last turn ended. A bucket that does not fit is visited again, so its first
@@ -220,7 +221,16 @@ void lessor_checkpoint_all(struct lessor *lessor)
 {
     lessor->checkpointing_all = lessor->state == LESSOR_LEADS;
     lessor->next_bucket = 0;
+    lessor->slack_seconds = 0;
     lessor_wake(lessor);
+}
+
+void lessor_checkpoint_stale(struct lessor *lessor)
+{
+    if (lessor->state != LESSOR_LEADS || lessor->checkpointing_all || lessor->table.count == 0)
+        return;
+    lessor_checkpoint_all(lessor);
+    lessor->slack_seconds = 1;
 }
 
 bool lessor_has_checkpointed_all(const struct lessor *lessor)

@@ -77,6 +77,7 @@ struct lessor {
     unsigned checkpoints_under_way; /* likewise */
     size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
     bool checkpointing_all;
+    int64_t slack_seconds; /* of a record that needs no checkpoint then */
 
     /* ---- questions ---- */
     struct list_link questions;

@@ -4,6 +4,9 @@
  *     SnapshotResponse{remaining_bytes, blob of 32 KiB, version} ... the last blob may be shorter
  *     SnapshotResponse{0, SHA-256 of all blobs}
  *
+ * The blobs are a database of etcd (etcd_writer.h), or a native snapshot (machines/kv/snapshot.h). Releases before 0.3.0 read
+ * only the second, and do not name a format. So their program gets it by its user-agent.
+ *
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
  * Clients check that the total size modulo 512 is 32, the size of the sum.
  */
@@ -15,6 +18,8 @@
 #include <decree/error.h>
 
 #include "etcd_version.h"
+#include "etcd_writer.h"
+#include "lessor.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
 #include "snapshot.h"
@@ -25,13 +30,16 @@
 #define BYTES_PER_TIMEOUT ((uint64_t)8 << 20) /* a snapshot gets one more for each */
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
+#define PAUSE_MS 2u
+#define LEASES_MS_MAX 1000u /* for which a leader waits until the log has the times of its leases */
 
 /* ---- a stream ---- */
 
 struct snapshot_stream { /* the state of its call */
     struct list_link link;
-    struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
-    struct snapshot_writer *writer;
+    struct snapshot_pump *pump;     /* NULL: it has ended, or has not begun */
+    struct snapshot_writer *native; /* this or the next; none while the leases are being recorded */
+    struct etcd_writer *writer;
     struct sha256 *sum;
     uint8_t *blob;
     size_t blob_size;
@@ -63,8 +71,10 @@ static void snapshot_close(struct grpc_call *call)
     stream->pump->count--;
     stream->pump->crypto->sum_free(stream->sum);
     stream->pump = NULL;
-    snapshot_writer_free(stream->writer);
+    snapshot_writer_free(stream->native);
+    etcd_writer_free(stream->writer);
     free(stream->blob);
+    stream->native = NULL;
     stream->writer = NULL;
     stream->sum = NULL;
     stream->blob = NULL;
@@ -77,20 +87,51 @@ static void stream_end(struct snapshot_stream *stream, enum grpc_status status, 
     grpc_stream_end(snapshot_call_of(stream), status, text);
 }
 
+static void stream_fail(struct snapshot_stream *stream, int error)
+{
+    if (error == DECREE_NOMEM)
+        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+    else if (error == DECREE_CORRUPT)
+        stream_end(stream, GRPC_DATA_LOSS,
+                   "decree: the ordered log of this member is damaged; save another member");
+    else
+        stream_end(
+            stream, GRPC_UNAVAILABLE,
+            "decree: the member has stopped or has loaded another state during the snapshot; try again");
+}
+
+static uint64_t stream_left(const struct snapshot_stream *stream)
+{
+    return stream->native != NULL ? snapshot_writer_left(stream->native)
+                                  : etcd_writer_left(stream->writer);
+}
+
 /* Returns true when the blob is complete, or the last one. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
-    size_t got;
+    uint8_t *room = stream->blob + stream->blob_size;
+    size_t size = SNAPSHOT_BLOB_BYTES - stream->blob_size, got;
+    int error;
 
-    if (stream->blob_size == SNAPSHOT_BLOB_BYTES || snapshot_writer_left(stream->writer) == 0)
+    if (size == 0 || stream_left(stream) == 0)
         return true;
-    if (!snapshot_writer_read(stream->writer, stream->blob + stream->blob_size,
-                              SNAPSHOT_BLOB_BYTES - stream->blob_size, &got)) {
-        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+    if (stream->native != NULL)
+        error = snapshot_writer_read(stream->native, room, size, &got) ? 0 : DECREE_NOMEM;
+    else
+        error = etcd_writer_read(stream->writer, room, size, &got);
+    if (error != 0) {
+        stream_fail(stream, error);
         return false;
     }
     stream->blob_size += got;
-    return stream->blob_size == SNAPSHOT_BLOB_BYTES || snapshot_writer_left(stream->writer) == 0;
+    return got == size || stream_left(stream) == 0;
+}
+
+static void stream_pause(struct snapshot_stream *stream)
+{
+    list_remove(&stream->link);
+    list_append(&stream->pump->pausing, &stream->link);
+    tasks_add_in(stream->pump->tasks, &stream->pump->poll, PAUSE_MS);
 }
 
 static void wait_for_client(struct snapshot_stream *stream)
@@ -114,7 +155,7 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     if (error == DECREE_FULL)
         wait_for_client(stream);
     else if (error != 0)
-        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+        stream_fail(stream, DECREE_NOMEM);
     return error == 0;
 }
 
@@ -126,14 +167,38 @@ static void make_sum(struct snapshot_stream *stream)
     stream->summed = true;
 }
 
+/* Only the leader knows how much time the leases have left. It puts that into the log first, so that all members keep giving
+ * the same bytes. Returns as etcd_writer_measure(). */
+static int stream_open_writer(struct snapshot_stream *stream)
+{
+    const struct services *services = call_services(snapshot_call_of(stream));
+    struct backend *backend = services->backend;
+
+    if (!lessor_has_checkpointed_all(services->lessor) &&
+        tasks_now_ms(services->tasks) - stream->begun_ms < LEASES_MS_MAX)
+        return ANNEX_WAITS;
+    stream->writer = etcd_writer_new(backend->ops->kv(backend), backend->annex);
+    return stream->writer == NULL ? DECREE_NOMEM : ANNEX_MORE;
+}
+
 static void stream_measure(struct snapshot_stream *stream)
 {
     uint64_t timeout_ms = stream->pump->timeout_ms;
+    int state;
 
-    stream->measured = !snapshot_writer_measure(stream->writer);
-    if (stream->measured)
-        stream->time_ms = timeout_ms +
-                          snapshot_writer_left(stream->writer) * timeout_ms / BYTES_PER_TIMEOUT;
+    if (stream->native != NULL)
+        state = snapshot_writer_measure(stream->native) ? ANNEX_MORE : 0;
+    else if (stream->writer != NULL)
+        state = etcd_writer_measure(stream->writer);
+    else
+        state = stream_open_writer(stream);
+    stream->measured = state == 0;
+    if (state < 0)
+        stream_fail(stream, state);
+    else if (state == ANNEX_WAITS)
+        stream_pause(stream);
+    else if (stream->measured)
+        stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;
 }
 
 /* One slice of work, about 0.1 ms. */
@@ -145,7 +210,7 @@ static void stream_work(struct snapshot_stream *stream)
         if (stream_send_blob(stream, 0))
             stream_end(stream, GRPC_OK, "");
     } else if (fill_blob(stream)) {
-        uint64_t left = snapshot_writer_left(stream->writer);
+        uint64_t left = stream_left(stream);
 
         if (!stream_send_blob(stream, left))
             return;
@@ -173,6 +238,14 @@ static void pump_work(struct task *task)
     }
     if (!list_alone(&pump->working))
         tasks_add(pump->tasks, task);
+}
+
+static void pump_poll(struct task *task)
+{
+    struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, poll);
+
+    list_move_all(&pump->working, &pump->pausing);
+    tasks_add(pump->tasks, &pump->work);
 }
 
 /* ---- limits of time and memory ---- */
@@ -281,7 +354,7 @@ static const char *stream_refusal(const struct snapshot_pump *pump)
     return NULL;
 }
 
-static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump)
+static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump, bool is_native)
 {
     const char *why_not = stream_refusal(pump);
 
@@ -296,26 +369,38 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
         stream_end(stream, GRPC_RESOURCE_EXHAUSTED, why_not);
         return;
     }
-    stream->writer = snapshot_writer_new(pump->backend->ops->kv(pump->backend));
+    if (is_native)
+        stream->native = snapshot_writer_new(pump->backend->ops->kv(pump->backend));
+    else
+        lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
+    if (stream->native != NULL)
+        snapshot_writer_stay_released(stream->native);
     stream->sum = pump->crypto->sum_new();
     stream->blob = malloc(SNAPSHOT_BLOB_BYTES);
-    if (stream->writer == NULL || stream->sum == NULL || stream->blob == NULL)
-        stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
+    if ((is_native && stream->native == NULL) || stream->sum == NULL || stream->blob == NULL)
+        stream_fail(stream, DECREE_NOMEM);
     else
         tasks_add(pump->tasks, &pump->work);
 }
 
 static int snapshot_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
+    const Etcdserverpb__SnapshotRequest *request;
+    bool is_native;
+
     if (call->has_message) {
         grpc_stream_end(call, GRPC_INTERNAL, "decree: this call takes one request only");
         return 0;
     }
-    if (grpc_decode(call, &etcdserverpb__snapshot_request__descriptor, message, size) == NULL)
+    request = grpc_decode(call, &etcdserverpb__snapshot_request__descriptor, message, size);
+    if (request == NULL)
         return 0;
+    is_native = request->format == ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE ||
+                (request->format == ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__DEFAULT &&
+                 call->is_of_decree);
     if (!rights_admit(call))
         return DECREE_FULL;
-    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots);
+    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots, is_native);
     return 0;
 }
 
@@ -352,6 +437,8 @@ void snapshot_pump_init(struct snapshot_pump *pump, const struct services *servi
                                    .timeout_ms = timeout_ms > 0 ? timeout_ms : TIMEOUT_MS};
     list_init(&pump->working);
     list_init(&pump->waiting);
+    list_init(&pump->pausing);
     task_init(&pump->work, pump_work, NULL);
+    task_init(&pump->poll, pump_poll, NULL);
     task_init(&pump->check, pump_check_limits, NULL);
 }

@@ -22,10 +22,12 @@
 
 struct snapshot_pump {
     struct tasks *tasks;
-    struct task work, check; /* queued while a stream works, and while there are streams */
+    struct task work, poll,
+        check; /* queued while a stream works, while one pauses, and while there are streams */
     const struct etcd_crypto *crypto;
     struct backend *backend;
     struct list_link working, waiting; /* streams; a waiting one's client does not read */
+    struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;
     uint64_t timeout_ms;
     uint64_t pinned_bytes; /* of records, when the first of those under way began */

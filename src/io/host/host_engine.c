@@ -121,7 +121,8 @@ int host_open_engine(struct host *host, const struct host_start *start)
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members[i] = i + 1;
     error = open_engine(host, options, members, options->members.can_change ? &changing : NULL);
-    if (error == 0)
-        engine_set_checks(host->engine, &options->checks);
-    return error;
+    if (error != 0)
+        return error;
+    engine_set_checks(host->engine, &options->checks);
+    return host_seed_registers(host, options);
 }

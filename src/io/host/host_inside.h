@@ -134,4 +134,9 @@ void host_turn(struct host *host);
 /* The timer fired; the turn of this iteration sets it again. */
 void host_on_timer(void *context);
 
+/* ---- host_base.c ---- */
+
+/* After the engine is opened. Errors: IO, NOMEM, CORRUPT, VERSION. */
+int host_seed_registers(struct host *host, const struct host_options *options);
+
 #endif

@@ -47,6 +47,14 @@ bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds)
     return true;
 }
 
+void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds)
+{
+    struct lease *lease = leases_find(&kv->leases, id);
+
+    if (lease != NULL && seconds <= lease->granted)
+        lease->remaining = seconds;
+}
+
 /* ---- records ---- */
 
 static struct record record_of(const struct kv_change *change)

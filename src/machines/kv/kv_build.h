@@ -24,6 +24,9 @@ enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, ui
 bool kv_build_alarm(struct kv *kv, const struct kv_alarm *alarm);
 bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds);
 
+/* The lease begins with this time instead of its granted one. A lease that is missing, or has less, stays as it is. */
+void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds);
+
 /* Returns NULL, or why the change cannot follow the earlier ones. */
 const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 

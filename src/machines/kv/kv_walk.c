@@ -48,9 +48,13 @@ void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change)
     *ret_change = change_of(&record);
 }
 
+/* Once a compaction has trimmed the index, all that it has given up counts as waste. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key)
 {
-    return kv_is_needed(walk->kv, key, walk->place, walk->compacted);
+    const struct kv *kv = walk->kv;
+
+    return (kv->trimmed > walk->compacted && kv->store.slabs[walk->place >> 32].waste == 0) ||
+           kv_is_needed(kv, key, walk->place, walk->compacted);
 }
 
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key)

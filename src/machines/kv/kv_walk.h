@@ -27,7 +27,7 @@ bool kv_walk_is_ready(const struct kv_walk *walk);
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
 
-/* Questions about the last change, whose key the caller passes. Each takes a search in the index. The first asks whether the
+/* Questions about the last change, whose key the caller passes. Each may take a search in the index. The first asks whether the
  * compaction keeps it, and the second whether a read at the walk's revision returns it. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);

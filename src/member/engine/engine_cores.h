@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_cores.h -- the cores of an engine, for the lab, which shows their state and holds their
- * timers. Only the engine steps them.
+ * timers, and for backups of the registers. Only the engine steps them.
  */
 #ifndef DECREE_NODE_ENGINE_CORES_H
 #define DECREE_NODE_ENGINE_CORES_H

@@ -2,6 +2,7 @@
 /* log_backend.c -- proposals go straight to the engine: server and node share the loop's thread. */
 #include "log_backend.h"
 
+#include "arithmetic.h"
 #include "member_memory.h"
 
 #include <assert.h>
@@ -33,6 +34,34 @@ enum kv_error log_backend_permits(const struct log_backend *backend,
                       : kv_permits_keys(kv, caller, access, key, (struct kv_bytes){NULL, 0});
 }
 
+bool log_reading_begin(struct log_reading *reading, struct log_backend *backend)
+{
+    *reading = (struct log_reading){.save = log_save_new(backend->items)};
+    list_init(&reading->link);
+    if (reading->save != NULL)
+        list_append(&backend->readings, &reading->link);
+    return reading->save != NULL;
+}
+
+void log_reading_end(struct log_reading *reading)
+{
+    if (reading->save == NULL)
+        return;
+    list_remove(&reading->link);
+    log_save_free(reading->save);
+    reading->save = NULL;
+}
+
+static uint64_t lowest_needed(const struct log_backend *backend)
+{
+    uint64_t lowest = backend->save != NULL ? log_save_lowest(backend->save) : UINT64_MAX;
+
+    for (struct list_link *link = backend->readings.next; link != &backend->readings;
+         link = link->next)
+        lowest = min_u64(lowest, log_save_lowest(list_owner(link, struct log_reading, link)->save));
+    return lowest;
+}
+
 /* The store and the log are applied in one order, so all members come to the same judgement. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
@@ -54,8 +83,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
                     stderr);
         _Exit(EX_OSERR);
     }
-    ordered_log_sweep(backend->items,
-                      backend->save != NULL ? log_save_lowest(backend->save) : UINT64_MAX);
+    ordered_log_sweep(backend->items, lowest_needed(backend));
     return &backend->result;
 }
 
@@ -111,6 +139,9 @@ static int load_end(void *context, void *load, bool accept)
     ordered_log_free(backend->items);
     backend->items = items;
     backend->save = NULL;
+    for (struct list_link *link = backend->readings.next; link != &backend->readings;
+         link = link->next)
+        list_owner(link, struct log_reading, link)->is_lost = true;
     return 0;
 }
 
@@ -144,6 +175,7 @@ int log_backend_init(struct log_backend *backend, const struct cluster_spec *clu
                                     .machines = machines,
                                     .self = self,
                                     .item_bytes_max = ITEM_BYTES_MAX};
+    list_init(&backend->readings);
     roster_init(&backend->roster, cluster->count, (struct roster_quorums){0, 0});
     for (uint32_t i = 0; i < cluster->count; i++)
         memcpy(backend->roster.members[i].contact.name, cluster->members[i].name,

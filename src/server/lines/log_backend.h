@@ -6,6 +6,7 @@
 #include "backend.h"
 #include "host.h"
 #include "kv_auth.h"
+#include "linked_list.h"
 #include "log_state.h"
 #include "machines.h"
 
@@ -17,6 +18,7 @@ struct log_backend {
     struct backend *store; /* that holds the users; NULL: this member has no store */
     struct ordered_log *items;
     struct log_save *save;            /* the state that is being saved, if any */
+    struct list_link readings;        /* of snapshots */
     struct log_limits limits;         /* that this member wants; 0: those of the others */
     bool limits_due;                  /* they are still to be compared and proposed */
     struct ordered_log_result result; /* of the last command applied */
@@ -36,6 +38,17 @@ void log_backend_release(struct log_backend *backend);
 /* Call these when the host has opened, and before it closes. */
 void log_backend_attach(struct log_backend *backend, struct host *host);
 void log_backend_detach(struct log_backend *backend);
+
+/* A save beside that of a checkpoint. Dropped items stay in memory until it has passed them. */
+struct log_reading {
+    struct list_link link;
+    struct log_save *save; /* NULL: it has not begun, or has ended */
+    bool is_lost;          /* another state was loaded, so the save must not be used */
+};
+
+bool log_reading_begin(struct log_reading *reading,
+                       struct log_backend *backend); /* false: no memory */
+void log_reading_end(struct log_reading *reading);
 
 /* Returns the member's name, or "#" and its id if it has left or has no name yet. The result is text,
  * or borrowed until the next turn. */

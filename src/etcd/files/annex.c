@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: MIT */
+/* annex.c -- reads the buckets of annex.h. A first walk reads `meta`, whose name comes after theirs. */
+#include "annex.h"
+
+#include <decree/error.h>
+
+#include "etcd_history.h"
+#include "kv_build.h"
+
+#define ALARMS_MAX 2048u /* clients may raise half of these, and members add their own */
+
+struct annex_walk {
+    struct annex_reader *reader;
+    struct bolt bolt;
+    int (*take)(struct annex_walk *walk, uint64_t key, struct kv_bytes value);
+    enum annex_stream stream;
+    uint64_t count; /* of the bucket's entries so far */
+};
+
+static bool is_named(struct kv_bytes bytes, const char *name)
+{
+    return bytes.size == strlen(name) && memcmp(bytes.data, name, bytes.size) == 0;
+}
+
+static int annex_damaged(struct annex_walk *walk, const char *reason)
+{
+    walk->bolt.reason = reason;
+    return DECREE_CORRUPT;
+}
+
+static int take_own_alarm(struct annex_walk *walk, uint64_t number, struct kv_bytes value)
+{
+    if (number != walk->count || number >= ALARMS_MAX || value.size != 9 ||
+        (value.data[8] != ALARM_NOSPACE && value.data[8] != ALARM_CORRUPT))
+        return annex_damaged(walk, "an alarm makes no sense");
+    walk->reader->alarm_count++;
+    if (walk->reader->kv != NULL)
+        (void)kv_build_alarm(walk->reader->kv, &(struct kv_alarm){big_endian_read(value.data),
+                                                                  (enum alarm_type)value.data[8]});
+    return 0;
+}
+
+static int take_remaining(struct annex_walk *walk, uint64_t id, struct kv_bytes value)
+{
+    if (value.size != 8 || (int64_t)big_endian_read(value.data) < 1)
+        return annex_damaged(walk, "the remaining time of a lease makes no sense");
+    if (walk->reader->kv != NULL)
+        kv_build_remaining(walk->reader->kv, (int64_t)id, (int64_t)big_endian_read(value.data));
+    return 0;
+}
+
+static int take_stream(struct annex_walk *walk, uint64_t number, struct kv_bytes value)
+{
+    if (number != walk->count)
+        return annex_damaged(walk, "a part of the registers or of the ordered log is missing");
+    return walk->reader->take(walk->reader->context, walk->stream, value);
+}
+
+static bool enters_own(void *context, struct kv_bytes bucket)
+{
+    struct annex_walk *walk = context;
+
+    walk->count = 0;
+    walk->stream = is_named(bucket, ANNEX_LOG_BUCKET) ? ANNEX_LOG : ANNEX_REGISTERS;
+    if (is_named(bucket, ANNEX_LOG_BUCKET) || is_named(bucket, ANNEX_REGISTERS_BUCKET))
+        walk->take = take_stream;
+    else if (is_named(bucket, ANNEX_ALARMS_BUCKET))
+        walk->take = take_own_alarm;
+    else if (is_named(bucket, ANNEX_LEASES_BUCKET))
+        walk->take = take_remaining;
+    else
+        return false;
+    return walk->take == take_stream || !walk->reader->has_run_in_etcd;
+}
+
+static int visit_own(void *context, struct kv_bytes key, struct kv_bytes value)
+{
+    struct annex_walk *walk = context;
+    int error = key.size == 8 ? walk->take(walk, big_endian_read(key.data), value)
+                              : annex_damaged(walk, "a key in a bucket of decree makes no sense");
+
+    walk->count++;
+    return error;
+}
+
+static bool enters_meta(void *context, struct kv_bytes bucket)
+{
+    (void)context;
+    return is_named(bucket, "meta");
+}
+
+static int visit_meta(void *context, struct kv_bytes key, struct kv_bytes value)
+{
+    struct annex_walk *walk = context;
+
+    (void)value;
+    walk->reader->has_run_in_etcd |= is_named(key, "consistent_index");
+    return 0;
+}
+
+int annex_read(struct annex_reader *reader, struct bolt_file file)
+{
+    struct annex_walk walk = {.reader = reader};
+    int error = bolt_open(&walk.bolt, file);
+
+    if (error == 0)
+        error = bolt_walk(
+            &walk.bolt,
+            &(struct bolt_visitor){.context = &walk, .enters = enters_meta, .entry = visit_meta});
+    if (error == 0)
+        error = bolt_walk(
+            &walk.bolt,
+            &(struct bolt_visitor){.context = &walk, .enters = enters_own, .entry = visit_own});
+    reader->reason = walk.bolt.reason;
+    reader->reason_at = walk.bolt.at;
+    return error;
+}

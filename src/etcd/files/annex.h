@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: MIT */
+/* annex.h -- the state that etcd does not have, in buckets of decree's own. etcd keeps such buckets and ignores them.
+ *
+ * Numbers are big-endian. A bucket without entries is left out. Another format gets a bucket of another name.
+ *
+ *     decreeAlarms      8 bytes number, from 0, in the order of raising -> 8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
+ *     decreeLeases      8 bytes id -> 8 bytes remaining seconds, at least 1; a lease without an entry has its granted time
+ *     decreeLog         8 bytes number, from 0 without gaps -> the next bytes of the ordered log (machines/log/log_state.h)
+ *     decreeRegisters   likewise -> the next bytes of the registers (member/cores/register_backup.h)
+ *
+ * etcd's own places for the first two do harm. With remaining seconds in its bucket `lease`, etcd renews a lease only to that
+ * time, for ever. And its alarms would name members that no longer exist.
+ *
+ * etcd renews leases and raises alarms without a change to these buckets. So the first two count only while `meta` has no
+ * "consistent_index", which etcd's restore adds. The other two stay as they were when decree wrote them.
+ */
+#ifndef DECREE_ETCD_ANNEX_H
+#define DECREE_ETCD_ANNEX_H
+
+#include "bolt.h"
+#include "kv.h"
+
+#define ANNEX_ALARMS_BUCKET "decreeAlarms"
+#define ANNEX_LEASES_BUCKET "decreeLeases"
+#define ANNEX_LOG_BUCKET "decreeLog"
+#define ANNEX_REGISTERS_BUCKET "decreeRegisters"
+
+enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS }; /* indexes */
+
+/* ---- for the writer: a member's log and registers ---- */
+
+#define ANNEX_MORE 1
+#define ANNEX_WAITS 2 /* for other members; ask again in some milliseconds */
+
+struct annex_source {
+    void *context;
+    void *(*open)(void *context); /* NULL: no memory */
+    /* Does a slice of work, and gives the stream's next bytes, maybe none. Returns ANNEX_MORE, ANNEX_WAITS, or 0 after the last
+     * bytes. A stream is read twice, and has the same bytes both times. Errors: NOMEM; CORRUPT: the memory is damaged; LOST: the
+     * member has dropped this state. */
+    int (*read)(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
+                size_t *ret_size);
+    void (*close)(void *opened);
+};
+
+/* ---- reading; the bytes may be anything ---- */
+
+struct annex_reader {
+    struct kv *kv; /* has the file's leases, and gets their times and the alarms; may be NULL */
+    void *context;
+    /* Gets the next bytes of a stream. An error ends the reading. */
+    int (*take)(void *context, enum annex_stream stream, struct kv_bytes bytes);
+
+    /* Results: */
+    bool has_run_in_etcd;
+    uint64_t alarm_count;
+    const char *reason; /* of CORRUPT, unless take has returned it */
+    uint64_t reason_at; /* the byte where the page begins */
+};
+
+/* Errors: as bolt_open() and bolt_walk(). */
+int annex_read(struct annex_reader *reader, struct bolt_file file);
+
+#endif

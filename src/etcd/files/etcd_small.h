@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_small.h -- the entries of the buckets that have a fixed limit, copied at one moment for etcd_writer.h. */
+#ifndef DECREE_ETCD_ETCD_SMALL_H
+#define DECREE_ETCD_ETCD_SMALL_H
+
+#include "byte_buffer.h"
+#include "bytes.h"
+#include "kv.h"
+
+struct small_entry {
+    const char *bucket; /* not NULL: this bucket begins here, and the rest is empty */
+    size_t key_bytes;
+    struct kv_bytes bytes; /* the key, then the value */
+};
+
+/* Appends all buckets but `key`, `lease`, and the three of annex.h that can be large. The buffer may fail. */
+void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
+
+/* Reads the next entry from the copy. Returns false at the end. */
+bool etcd_small_next(struct reader *copy, struct small_entry *ret_entry);
+
+#endif

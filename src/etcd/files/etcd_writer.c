@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_writer.c -- see etcd_writer.h. Both passes go through the same stages, an entry at a time. */
+#include "etcd_writer.h"
+
+#include <stdlib.h>
+
+#include "bolt_writer.h"
+#include "etcd_history.h"
+#include "etcd_small.h"
+#include "protobuf_wire.h"
+
+#define WORK_PER_CALL 512u /* entries */
+#define NUMBER_BYTES 8u    /* of the keys in all buckets but the small ones and `key` */
+#define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES) /* fills a leaf */
+#define CHUNK_WORK 128u
+
+/* The registers come last, because the member may wait for its peers to confirm them. */
+enum stage {
+    STAGE_SMALL = 1,
+    STAGE_HISTORY,
+    STAGE_LEASES,
+    STAGE_REMAINING,
+    STAGE_LOG,
+    STAGE_REGISTERS,
+    STAGE_END,
+    STAGE_OVER
+};
+
+struct copied_lease {
+    uint64_t id; /* negative ones come last */
+    int64_t granted, remaining;
+};
+
+struct etcd_writer {
+    struct bolt_writer *bolt;
+    struct kv_walk start;
+    struct byte_buffer small;
+    struct copied_lease *leases;
+    size_t lease_count;
+    size_t unheaped, unsorted; /* of the leases, in a heapsort */
+    const struct annex_source *annex;
+    void *opened; /* by the annex; NULL: there is none */
+    bool is_measured;
+    uint64_t left;
+
+    /* ---- the place in a pass ---- */
+    enum stage stage;
+    uint64_t count; /* entries of the stage so far */
+    struct reader small_place;
+    struct etcd_history history;
+    size_t lease_place;
+    struct etcd_entry entry; /* in any stage */
+    size_t entry_left;       /* of its value */
+    size_t chunk_filled;
+    uint8_t chunk[NUMBER_BYTES + CHUNK_BYTES]; /* a key, and its value */
+};
+
+/* ---- the copy of the leases ---- */
+
+static bool copy_all_leases(struct etcd_writer *writer, const struct kv *kv)
+{
+    struct kv_stats stats;
+    struct kv_lease lease;
+    size_t at = 0;
+
+    kv_stats(kv, &stats);
+    writer->leases = malloc((size_t)(stats.leases + 1) * sizeof(writer->leases[0]));
+    while (writer->leases != NULL && kv_next_lease(kv, &at, &lease))
+        writer->leases[writer->lease_count++] = (struct copied_lease){
+            (uint64_t)lease.id, lease.granted, lease.remaining};
+    writer->unsorted = writer->lease_count;
+    writer->unheaped = writer->lease_count / 2;
+    return writer->leases != NULL;
+}
+
+static void sink_lease(struct copied_lease *heap, size_t count, size_t at)
+{
+    struct copied_lease sinking = heap[at];
+
+    for (size_t child; (child = 2 * at + 1) < count; at = child) {
+        child += child + 1 < count && heap[child + 1].id > heap[child].id;
+        if (heap[child].id <= sinking.id)
+            break;
+        heap[at] = heap[child];
+    }
+    heap[at] = sinking;
+}
+
+/* Returns true when they are sorted. qsort() would hold the loop for 0.1 s with a million leases. */
+static bool sort_some_leases(struct etcd_writer *writer)
+{
+    struct copied_lease *heap = writer->leases;
+
+    for (unsigned i = 0; i < WORK_PER_CALL && writer->unsorted > 1; i++) {
+        struct copied_lease highest = heap[0];
+
+        if (writer->unheaped > 0) {
+            sink_lease(heap, writer->unsorted, --writer->unheaped);
+            continue;
+        }
+        heap[0] = heap[--writer->unsorted];
+        heap[writer->unsorted] = highest;
+        sink_lease(heap, writer->unsorted, 0);
+    }
+    return writer->unsorted <= 1;
+}
+
+/* ---- the stages; each function adds an entry at most ---- */
+
+static void add_entry(struct etcd_writer *writer)
+{
+    const struct etcd_entry *entry = &writer->entry;
+
+    bolt_writer_add(writer->bolt, (struct kv_bytes){entry->parts[0].data, entry->key_bytes},
+                    entry->bytes - entry->key_bytes);
+    writer->entry_left = writer->is_measured ? entry->bytes - entry->key_bytes : 0;
+    writer->count++;
+}
+
+/* The bytes are the key and the value. */
+static void add_plain_entry(struct etcd_writer *writer, struct kv_bytes bytes, size_t key_bytes)
+{
+    writer->entry.parts[0] = bytes;
+    writer->entry.key_bytes = key_bytes;
+    writer->entry.bytes = bytes.size;
+    add_entry(writer);
+}
+
+/* The value is in the chunk. A bucket of the annex begins with its first entry. */
+static void add_chunk(struct etcd_writer *writer, const char *own_bucket, uint64_t number,
+                      size_t value_bytes)
+{
+    if (own_bucket != NULL && writer->count == 0)
+        bolt_writer_bucket(writer->bolt, own_bucket);
+    big_endian_write(writer->chunk, number);
+    add_plain_entry(writer, (struct kv_bytes){writer->chunk, NUMBER_BYTES + value_bytes},
+                    NUMBER_BYTES);
+}
+
+static void next_stage(struct etcd_writer *writer)
+{
+    writer->stage++;
+    writer->count = writer->lease_place = 0;
+    if (writer->stage == STAGE_HISTORY || writer->stage == STAGE_LEASES)
+        bolt_writer_bucket(writer->bolt, writer->stage == STAGE_HISTORY ? "key" : "lease");
+}
+
+static void add_small_entry(struct etcd_writer *writer)
+{
+    struct small_entry small;
+
+    if (!etcd_small_next(&writer->small_place, &small))
+        next_stage(writer);
+    else if (small.bucket != NULL)
+        bolt_writer_bucket(writer->bolt, small.bucket);
+    else
+        add_plain_entry(writer, small.bytes, small.key_bytes);
+}
+
+static void add_change(struct etcd_writer *writer)
+{
+    const struct kv_pair *pair = &writer->entry.change.pair;
+
+    if (!etcd_history_next(&writer->history, &writer->entry))
+        next_stage(writer);
+    else if (pair->mod_revision > writer->start.compacted || writer->history.is_at_keyless ||
+             kv_walk_is_kept(&writer->history.walk, pair->key))
+        add_entry(writer);
+}
+
+static void add_lease(struct etcd_writer *writer)
+{
+    const struct copied_lease *lease = &writer->leases[writer->lease_place];
+    uint8_t *value = writer->chunk + NUMBER_BYTES;
+    struct writer to;
+
+    if (writer->lease_place++ == writer->lease_count) {
+        next_stage(writer);
+    } else if (writer->stage == STAGE_LEASES) {
+        writer_init(&to, value, CHUNK_BYTES);
+        wire_write_int(&to, 1, lease->id);
+        wire_write_int(&to, 2, (uint64_t)lease->granted);
+        add_chunk(writer, NULL, lease->id, (size_t)(to.at - value));
+    } else if (lease->remaining > 0) {
+        big_endian_write(value, (uint64_t)lease->remaining);
+        add_chunk(writer, ANNEX_LEASES_BUCKET, lease->id, NUMBER_BYTES);
+    }
+}
+
+/* Only the last chunk is short, so both passes have the same entries. Returns 0, ANNEX_WAITS or an error. */
+static int add_of_stream(struct etcd_writer *writer, enum annex_stream stream, const char *bucket)
+{
+    size_t size = 0;
+    int state = writer->opened == NULL
+                    ? 0
+                    : writer->annex->read(writer->opened, stream,
+                                          writer->chunk + NUMBER_BYTES + writer->chunk_filled,
+                                          CHUNK_BYTES - writer->chunk_filled, &size);
+
+    if (state < 0 || state == ANNEX_WAITS)
+        return state;
+    writer->chunk_filled += size;
+    if (writer->chunk_filled == CHUNK_BYTES || (state == 0 && writer->chunk_filled > 0)) {
+        add_chunk(writer, bucket, writer->count, writer->chunk_filled);
+        writer->chunk_filled = 0;
+    }
+    if (state == 0)
+        next_stage(writer);
+    return 0;
+}
+
+static void begin_pass(struct etcd_writer *writer)
+{
+    writer->stage = STAGE_SMALL;
+    reader_init(&writer->small_place, writer->small.data, writer->small.size);
+    writer->history = (struct etcd_history){.walk = writer->start};
+}
+
+static void end_pass(struct etcd_writer *writer)
+{
+    uint64_t bytes = bolt_writer_end(writer->bolt);
+
+    writer->stage = STAGE_OVER;
+    if (writer->is_measured)
+        return;
+    writer->is_measured = true;
+    writer->left = bytes;
+    begin_pass(writer);
+}
+
+/* Returns 0, ANNEX_WAITS or an error. */
+static int add_next(struct etcd_writer *writer, unsigned *work)
+{
+    *work += 1;
+    switch (writer->stage) {
+    case STAGE_SMALL:
+        add_small_entry(writer);
+        break;
+    case STAGE_HISTORY:
+        add_change(writer);
+        break;
+    case STAGE_LEASES:
+    case STAGE_REMAINING:
+        add_lease(writer);
+        break;
+    case STAGE_LOG:
+        *work += CHUNK_WORK;
+        return add_of_stream(writer, ANNEX_LOG, ANNEX_LOG_BUCKET);
+    case STAGE_REGISTERS:
+        *work += CHUNK_WORK;
+        return add_of_stream(writer, ANNEX_REGISTERS, ANNEX_REGISTERS_BUCKET);
+    case STAGE_END:
+        end_pass(writer);
+        break;
+    case STAGE_OVER:
+        assert(false); /* the second pass is shorter than the first */
+    }
+    return 0;
+}
+
+/* ---- the whole ---- */
+
+struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex)
+{
+    struct etcd_writer *writer = calloc(1, sizeof(*writer));
+
+    if (writer == NULL)
+        return NULL;
+    (void)kv_walk_init(&writer->start, kv, 0);
+    kv_pin(kv);
+    writer->bolt = bolt_writer_new();
+    writer->annex = annex;
+    writer->opened = annex != NULL ? annex->open(annex->context) : NULL;
+    etcd_small_copy(kv, &writer->small);
+    if (writer->bolt == NULL || (annex != NULL && writer->opened == NULL) || writer->small.failed ||
+        !copy_all_leases(writer, kv)) {
+        etcd_writer_free(writer);
+        return NULL;
+    }
+    begin_pass(writer);
+    return writer;
+}
+
+void etcd_writer_free(struct etcd_writer *writer)
+{
+    if (writer == NULL)
+        return;
+    if (writer->opened != NULL)
+        writer->annex->close(writer->opened);
+    kv_unpin(writer->start.kv);
+    bolt_writer_free(writer->bolt);
+    byte_buffer_release(&writer->small);
+    free(writer->leases);
+    free(writer);
+}
+
+int etcd_writer_measure(struct etcd_writer *writer)
+{
+    int state = 0;
+
+    if (!kv_walk_is_ready(&writer->start) || !sort_some_leases(writer))
+        return ANNEX_MORE;
+    for (unsigned work = 0; state == 0 && work < WORK_PER_CALL && !writer->is_measured;)
+        state = add_next(writer, &work);
+    return state != 0 || writer->is_measured ? state : ANNEX_MORE;
+}
+
+uint64_t etcd_writer_left(const struct etcd_writer *writer)
+{
+    assert(writer->is_measured);
+    return writer->left;
+}
+
+static void add_value_part(struct etcd_writer *writer)
+{
+    struct kv_bytes part = etcd_entry_part(&writer->entry, writer->entry.bytes - writer->entry_left,
+                                           BOLT_LEAF_BYTES);
+
+    bolt_writer_value(writer->bolt, part);
+    writer->entry_left -= part.size;
+}
+
+int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, size_t *ret_size)
+{
+    size_t done = 0;
+    int error = 0;
+
+    assert(writer->is_measured);
+    size = size < writer->left ? size : (size_t)writer->left;
+    if (writer->entry_left > 0 &&
+        writer->stage == STAGE_HISTORY) /* its slab may have moved to a file */
+        etcd_history_again(&writer->history, &writer->entry);
+    for (unsigned work = 0; done < size && error == 0 && work < WORK_PER_CALL;) {
+        if (bolt_writer_has_bytes(writer->bolt))
+            done += bolt_writer_take(writer->bolt, data + done, size - done);
+        else if (writer->entry_left > 0)
+            add_value_part(writer);
+        else
+            error = add_next(writer, &work);
+    }
+    assert(error <= 0);
+    writer->left -= done;
+    *ret_size = done;
+    return error;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_writer.h -- writes a store as a database of etcd (etcd_database.h, annex.h), in slices while the store goes on.
+ *
+ *     new -> measure ... measure -> read ... read -> free
+ *
+ * The file shows the store as it is when the writer is made. Leases, users and alarms are copied then. The history is read twice
+ * from the store, which frees no memory until the writer is freed. Besides these copies, the writer needs 250 KiB for a store of
+ * any size. Stores that have applied the same commands give the same bytes.
+ */
+#ifndef DECREE_ETCD_ETCD_WRITER_H
+#define DECREE_ETCD_ETCD_WRITER_H
+
+#include "annex.h"
+
+struct etcd_writer;
+
+/* Both are borrowed until etcd_writer_free(); annex may be NULL. Returns NULL without memory. */
+struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex);
+void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
+
+/* Does a slice of the work. Returns ANNEX_MORE, ANNEX_WAITS, or 0 when the size is known. Errors: those of the annex. */
+int etcd_writer_measure(struct etcd_writer *writer);
+
+/* The bytes that are not read yet, once they are measured. */
+uint64_t etcd_writer_left(const struct etcd_writer *writer);
+
+/* Gives the next bytes, up to size. A call does a slice of work, so it may give none. Errors: those of the annex. */
+int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
+
+#endif

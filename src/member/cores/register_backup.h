@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: MIT */
+/* register_backup.h -- the registers of one member as bytes, from which each member of a new cluster can begin.
+ *
+ * Registers have no common order, so a backup is of no single moment. Each key is copied at some moment after the backup began.
+ * Before that, the member asks its peers to confirm that it has all their versions (register/catch_up.h). With the confirmations
+ * of a prepare quorum, the backup has each version that was chosen before it began, unless that is compacted.
+ *
+ * A vote whose outcome this member does not know is in the backup too, as if it were chosen. It may be the only copy of an
+ * acknowledged set that the backup can reach. Promises, ballots and blanks are left out, because the new cluster has no
+ * proposers in common with the old one.
+ *
+ * Version 1 is a stream of elements (state_stream.h). Their heads:
+ *
+ *    4       "DREG"
+ *    1       1: the version
+ *    1       1 if a quorum has confirmed the versions, else 0
+ *
+ *    for each key, in any order:
+ *      1       1
+ *      varint  the versions below this one are compacted; at least 1, and not above the key's last version
+ *      varint  size of the key; the body is the key
+ *      for each version, rising; there is at least one:
+ *        1       2 a value, 3 a value of a named version, 4 a deletion, 5 a loss (register/mark.h)
+ *        varint  the version, from 1
+ *        varint  size of the value, at most 1 MiB, and 0 for a deletion or a loss; the body is the value
+ *
+ *    1       0
+ *    8       the sum
+ *
+ * A member without registers gives no bytes at all.
+ */
+#ifndef DECREE_MEMBER_REGISTER_BACKUP_H
+#define DECREE_MEMBER_REGISTER_BACKUP_H
+
+#include <decree/register.h>
+
+#define REGISTER_BACKUP_NAME "base.registers" /* in a data directory that was restored from one */
+
+/* ---- writing ---- */
+
+struct register_backup;
+
+/* Begins to ask the peers; the core needs a wake then. Returns NULL without memory. */
+struct register_backup *register_backup_new(struct decree_registers *core);
+void register_backup_free(struct register_backup *backup); /* NULL is fine */
+
+bool register_backup_is_confirmed(const struct register_backup *backup,
+                                  const struct decree_registers *core);
+
+/* Copies some versions, with references to their values. Returns 1 if there are more, else 0. Errors: NOMEM. */
+int register_backup_copy(struct register_backup *backup, const struct decree_registers *core);
+
+/* After the copy, as save_next of struct decree_machine. After the last bytes it begins again. */
+int register_backup_read(struct register_backup *backup, uint8_t *data, size_t size,
+                         size_t *ret_size);
+
+/* ---- reading ---- */
+
+struct register_totals {
+    uint64_t keys; /* without deleted ones */
+    bool is_confirmed;
+};
+
+struct register_seeding;
+
+/* Gives all versions to a core as chosen, before its first record. With NULL, the bytes are only checked. Returns NULL without
+ * memory. */
+struct register_seeding *register_seeding_new(struct decree_registers *core);
+void register_seeding_free(struct register_seeding *seeding); /* NULL is fine */
+
+/* Takes any bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
+int register_seeding_add(struct register_seeding *seeding, const uint8_t *data, size_t size);
+
+/* Returns false unless the bytes were complete. */
+bool register_seeding_end(const struct register_seeding *seeding,
+                          struct register_totals *ret_totals);
+
+#endif

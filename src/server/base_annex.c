@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: MIT */
+/* base_annex.c -- see base_annex.h. */
+#include "base_annex.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "data_files.h"
+#include "sentence.h"
+#include "state_stream.h"
+
+#define PATH_BYTES 4200u
+#define PORTION_BYTES ((size_t)32 << 10)
+
+const char *const base_annex_names[ANNEX_STREAMS] = {
+    [ANNEX_LOG] = "base.log", [ANNEX_REGISTERS] = REGISTER_BACKUP_NAME};
+
+/* ---- the streams ---- */
+
+int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes)
+{
+    struct annex_load *load = context;
+
+    load->stream = stream;
+    if (stream == ANNEX_LOG) {
+        load->log_load = load->log_load != NULL ? load->log_load : log_load_new();
+        return load->log_load == NULL ? DECREE_NOMEM
+                                      : log_load_next(load->log_load, bytes.data, bytes.size);
+    }
+    load->seeding = load->seeding != NULL ? load->seeding : register_seeding_new(NULL);
+    return load->seeding == NULL ? DECREE_NOMEM
+                                 : register_seeding_add(load->seeding, bytes.data, bytes.size);
+}
+
+int annex_load_end(struct annex_load *load)
+{
+    load->stream = ANNEX_LOG;
+    if (load->log_load != NULL && (load->log = log_load_take(load->log_load)) == NULL)
+        return DECREE_CORRUPT;
+    load->stream = ANNEX_REGISTERS;
+    return load->seeding == NULL || register_seeding_end(load->seeding, &load->registers)
+               ? 0
+               : DECREE_CORRUPT;
+}
+
+void annex_load_release(struct annex_load *load)
+{
+    if (load->log_load != NULL)
+        log_load_free(load->log_load);
+    register_seeding_free(load->seeding);
+    ordered_log_free(load->log);
+}
+
+int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence)
+{
+    const char *part = load->stream == ANNEX_LOG ? "the ordered log" : "the registers";
+
+    if (error == DECREE_CORRUPT)
+        return sentence_fail(
+            sentence, error,
+            "'%.500s' is damaged in the part that holds %s; restore from a whole snapshot", path,
+            part);
+    if (error == DECREE_VERSION)
+        return sentence_fail(sentence, error,
+                             "'%.500s' holds %s in the format of a later decree; use that release",
+                             path, part);
+    return sentence_explain(sentence, error);
+}
+
+/* ---- the files ---- */
+
+struct annex_file {
+    char path[PATH_BYTES];
+    FILE *file; /* NULL: it does not exist */
+};
+
+static int annex_file_fail(const struct annex_file *file, char *sentence)
+{
+    return sentence_fail(sentence, DECREE_IO, "cannot read '%.500s': %s", file->path,
+                         strerror(errno));
+}
+
+static int annex_file_open(struct annex_file *file, const char *data_dir, enum annex_stream stream,
+                           char *sentence)
+{
+    (void)snprintf(file->path, sizeof(file->path), "%s/%s", data_dir, base_annex_names[stream]);
+    file->file = fopen(file->path, "rbe");
+    return file->file != NULL || errno == ENOENT ? 0 : annex_file_fail(file, sentence);
+}
+
+/* The sum of a missing file is zero. */
+static int annex_file_sum(const char *data_dir, enum annex_stream stream,
+                          uint8_t ret_sum[STATE_SUM_BYTES], long *ret_size, char *sentence)
+{
+    struct annex_file file;
+    int error = annex_file_open(&file, data_dir, stream, sentence);
+
+    memset(ret_sum, 0, STATE_SUM_BYTES);
+    *ret_size = 0;
+    if (file.file == NULL)
+        return error;
+    if (fseek(file.file, -(long)STATE_SUM_BYTES, SEEK_END) != 0 ||
+        fread(ret_sum, 1, STATE_SUM_BYTES, file.file) != STATE_SUM_BYTES)
+        error = annex_file_fail(&file, sentence);
+    *ret_size = ftell(file.file);
+    (void)fclose(file.file);
+    return error;
+}
+
+int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence)
+{
+    int error = 0;
+
+    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS && error == 0; stream++) {
+        uint8_t own[STATE_SUM_BYTES];
+        long size;
+
+        error = annex_file_sum(data_dir, stream, own, &size, sentence);
+        for (size_t i = 0; i < STATE_SUM_BYTES; i++)
+            sum[(size_t)stream * STATE_SUM_BYTES + i] ^= own[i];
+    }
+    return error;
+}
+
+void base_annex_shrink(const char *data_dir)
+{
+    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS; stream++) {
+        char sentence[SENTENCE_BYTES];
+        uint8_t sum[STATE_SUM_BYTES];
+        long size;
+
+        if (annex_file_sum(data_dir, stream, sum, &size, sentence) == 0 && size > (long)sizeof(sum))
+            (void)data_files_replace(data_dir, base_annex_names[stream], sum, sizeof(sum));
+    }
+}
+
+static int annex_file_load(const char *data_dir, enum annex_stream stream, struct annex_load *load,
+                           char *sentence)
+{
+    uint8_t portion[PORTION_BYTES];
+    struct annex_file file;
+    int error = annex_file_open(&file, data_dir, stream, sentence);
+
+    if (file.file == NULL)
+        return error;
+    while (error == 0 && !feof(file.file) && !ferror(file.file))
+        error = annex_load_add(
+            load, stream,
+            (struct kv_bytes){portion, fread(portion, 1, sizeof(portion), file.file)});
+    if (error == 0)
+        error = annex_load_end(load);
+    error = ferror(file.file) ? annex_file_fail(&file, sentence)
+                              : annex_load_explain(load, error, file.path, sentence);
+    (void)fclose(file.file);
+    return error;
+}
+
+int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence)
+{
+    int error = 0;
+
+    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS && error == 0; stream++) {
+        struct annex_load load = {0};
+
+        error = annex_file_load(data_dir, stream, &load, sentence);
+        if (error == 0 && load.log != NULL) {
+            ordered_log_free(*log);
+            *log = load.log;
+            load.log = NULL;
+        }
+        annex_load_release(&load);
+    }
+    return error;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* base_annex.h -- the ordered log and the registers of a snapshot, in the data directory that was restored from it.
+ *
+ *     base.log         the bytes of machines/log/log_state.h
+ *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
+ *
+ * A file is missing if the snapshot has nothing for it. Each ends with a checksum of 8 bytes, and shrinks to that after
+ * base.snapshot has shrunk. The checksums are a part of the cluster's token, so members that began differently refuse each other.
+ */
+#ifndef DECREE_SERVER_BASE_ANNEX_H
+#define DECREE_SERVER_BASE_ANNEX_H
+
+#include "annex.h"
+#include "etcd_ports.h"
+#include "log_state.h"
+#include "register_backup.h"
+
+extern const char *const base_annex_names[ANNEX_STREAMS];
+
+/* ---- checks the streams, wherever they come from ---- */
+
+struct annex_load { /* all zero at first */
+    struct log_load *log_load;
+    struct register_seeding *seeding;
+    /* After the end: */
+    struct ordered_log *log; /* NULL: there was none. The owner may take it */
+    struct register_totals registers;
+    enum annex_stream stream; /* after an error: the one that has it */
+};
+
+/* As take of struct annex_reader, with the load as context. Errors of both: CORRUPT, VERSION, NOMEM. */
+int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes);
+int annex_load_end(struct annex_load *load);
+void annex_load_release(struct annex_load *load);
+
+/* Describes such an error of the file at path, and returns it. */
+int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence);
+
+/* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
+
+/* Combines their checksums with that of base.snapshot. Errors: IO. */
+int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
+
+/* Checks both, and replaces *log if there is one. Errors: IO, and those above. */
+int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence);
+
+/* A file that cannot be shrunk stays. */
+void base_annex_shrink(const char *data_dir);
+
+#endif
