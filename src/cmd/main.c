@@ -15,6 +15,7 @@
 #include "commands.h"
 #include "environment.h"
 #include "etcdctl_name.h"
+#include "etcdutl.h"
 #include "output_finish.h"
 #include "version.h"
 
@@ -47,7 +48,7 @@ static int print_version(bool with_help)
     if (with_help)
         printf("Usage: decree version\nPrints the version, as decree --version does.\n");
     else if (etcdctl_is_name())
-        printf("etcdctl version: 3.5.16\nAPI version: 3.5\n");
+        printf("etcdctl version: " ETCDCTL_VERSIONS);
     else
         printf("decree %s\n", DECREE_VERSION);
     return output_finish();
@@ -175,6 +176,8 @@ int main(int argc, char **argv)
     fill_standard_descriptors();
     take_signals_as_init();
     survive_file_size_limit();
+    if (etcdutl_is_name())
+        return etcdutl_run(argc - 1, argv + 1);
     if (main_is_server(argc, argv))
         return serve_as_etcd(argc, argv);
     return main_check_api() ? etcdctl_usual_status(main_run_words(argc - 1, argv + 1))

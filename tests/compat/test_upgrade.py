@@ -176,3 +176,40 @@ def test_rolling_upgrade(released, tmp_path, transport):
         raise
     finally:
         cluster.close()
+
+
+def test_hashes_and_snapshots_across_releases(released, tmp_path):
+    def run(program, *words):
+        return subprocess.run([program, *map(str, words)], capture_output=True, text=True, timeout=120, check=True).stdout
+
+    def hashes(**fields):
+        request = messages.HashKVRequest(revision=revision, **fields)
+        return {node.client.call("/etcdserverpb.Maintenance/HashKV", request, messages.HashKVResponse, 20).hash
+                for node in cluster.nodes if node.client.range(b"a")}
+
+    def each_program_can_use_its_backup(node):
+        for program, options, reader in (released, [], released), (DECREE, [], DECREE), (DECREE, ["--native"], released):
+            run(program, "snapshot", "save", tmp_path / "backup", "--endpoints", node.endpoint, *options)
+            run(reader, "snapshot", "status", tmp_path / "backup")
+
+    cluster = Cluster(tmp_path)
+    try:
+        for node in cluster.nodes:
+            node.program = released
+        revision = cluster.started().nodes[0].client.put(b"a", b"1").header.revision
+        before = hashes()
+        for node in cluster.nodes:
+            assert hashes() == before
+            each_program_can_use_its_backup(cluster.nodes[0])
+            assert node.terminate() == 0
+            node.program = DECREE
+            cluster.start(node)
+            cluster.wait_for_leader()
+        wait_until(lambda: hashes() == {2587454935}, 60, "all give the hash of etcd")
+        assert hashes(native=True) == before
+        each_program_can_use_its_backup(cluster.nodes[0])
+        run(DECREE, "snapshot", "save", tmp_path / "backup", "--endpoints", cluster.nodes[0].endpoint)
+        run(DECREE, "snapshot", "convert", "--native", tmp_path / "backup", tmp_path / "converted")
+        run(released, "snapshot", "restore", tmp_path / "converted", "--data", tmp_path / "back")
+    finally:
+        cluster.close()

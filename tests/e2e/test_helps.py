@@ -10,7 +10,8 @@ from manual_pages import PAGES, text_of
 from nodes import DECREE
 
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
-PARTS = {"snapshot": ["save", "status", "restore"], "register": ["set", "get", "cas", "history", "compact", "del"],
+PARTS = {"snapshot": ["save", "status", "restore", "convert"],
+         "register": ["set", "get", "cas", "history", "compact", "del"],
          "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
          "alarm": ["list", "disarm"], "check": ["perf", "datascale"],
          "cert": ["init", "member", "client", "revoke", "rotate"],

@@ -23,8 +23,8 @@ def decree(*arguments, status=0):
     return done.stdout if status == 0 else done.stderr
 
 
-def save(node, file):
-    decree("snapshot", "save", file, "--endpoints", node.endpoint)
+def save(node, file, *options):
+    decree("snapshot", "save", file, "--endpoints", node.endpoint, *options)
     return file.read_bytes()
 
 
@@ -178,7 +178,7 @@ def test_the_base_stays_what_it_is(single, tmp_path, closing):
 def test_damage_is_named_with_its_place(single, tmp_path):
     for i in range(100):
         single.nodes[0].client.put(b"key/%03d" % i, VALUE)
-    data = save(single.nodes[0], tmp_path / "file")
+    data = save(single.nodes[0], tmp_path / "file", "--native")
     told = json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))
     assert told["totalKey"] == 100 and told["totalSize"] == len(data) and told["sha256"] == data[-32:].hex()
     assert "| REVISION |" in decree("snapshot", "status", tmp_path / "file", "-w", "table")
@@ -242,7 +242,7 @@ def test_one_that_has_lost_the_others_can_be_saved(cluster, tmp_path):
         if node is not cluster.nodes[1]:
             node.kill()
     save(cluster.nodes[1], tmp_path / "file")
-    assert json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))["totalKey"] == 1
+    assert json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))["revision"] == 2
 
 
 def test_what_can_not_be_saved(single, tmp_path):
@@ -254,5 +254,5 @@ def test_what_can_not_be_saved(single, tmp_path):
     decree("snapshot", status=64)
     decree("snapshot", "keep", file, status=64)
     assert os.listdir(tmp_path) == ["cluster0"]
-    for part in ([], ["save"], ["status"], ["restore"]):
+    for part in ([], ["save"], ["status"], ["restore"], ["convert"]):
         assert "Usage:" in decree("snapshot", *part, "--help")

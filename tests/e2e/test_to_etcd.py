@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_to_etcd.py -- decree's hashes are etcd's, and etcd goes on from decree's snapshots."""
 import json
+import os
 import random
 import subprocess
 
@@ -8,9 +9,12 @@ import pytest
 
 import rpc
 from etcd_files import Etcd, database, delete, message, program, put, revision
-from nodes import DECREE, Cluster
+from log_nodes import LineClient
+from nodes import DECREE, Cluster, free_ports
+from registers import Registers
 from rpc import messages
 from wait import wait_until
+from watches import Stream
 
 LEASES = [7, -3, 1 << 62]
 
@@ -25,6 +29,19 @@ def call(client, service, method, request=None, **fields):
     request = request or method
     return client.call(f"/etcdserverpb.{service}/{method}", getattr(messages, request + "Request")(**fields),
                        getattr(messages, request + "Response"), 20)
+
+
+def answers(client):
+    try:
+        return client.range(b"x")
+    except rpc.Failure as failure:
+        return "user name is empty" in failure.text
+
+
+def start(cluster, *nodes):
+    for node in nodes:
+        node.start(cluster.spec, [*cluster.arguments, "--log-listen", f"127.0.0.1:{node.log_port}"])
+    wait_until(lambda: all(node.ballots()[1] for node in nodes), 60, "there is a leader")
 
 
 class Servers:
@@ -43,19 +60,20 @@ class Servers:
         etcd = Etcd(folder)
         etcd.folder = folder
         self.stops.append(etcd.stop)
-        etcd.await_start()
+        wait_until(lambda: answers(etcd.client), 60, "etcd serves")
         return etcd
 
     def decree(self, file=None, *options, count=1, arguments=()):
         folder = self.folder / f"decree{len(self.stops)}"
         folder.mkdir()
-        cluster = Cluster(folder, count, ["--bcrypt-cost", "4", *arguments])
+        cluster = Cluster(folder, count, ["--bcrypt-cost", "4", "--heartbeat-ms", "20", "--election-ms", "300", *arguments])
         self.stops.append(cluster.close)
         for node in cluster.nodes if file else []:
             node.report = run(DECREE, "snapshot", "restore", file, "--name", node.name, "--cluster", cluster.spec,
                               "--data", node.data, *options).stderr
-        cluster.start()
-        wait_until(lambda: all(node.ballots()[1] for node in cluster.nodes), 60, "there is a leader")
+        for node, port in zip(cluster.nodes, free_ports(count)):
+            node.log_port = port
+        start(cluster, *cluster.nodes)
         cluster.nodes[0].cluster = cluster
         return cluster.nodes[0]
 
@@ -97,6 +115,30 @@ def hash_of(client, at=0, **fields):
     return answer.hash, answer.compact_revision
 
 
+def saved(server, file, *options):
+    run(DECREE, "snapshot", "save", file, "--endpoints", server.endpoint, *options)
+    return file
+
+
+def pairs(client, at=0):
+    return list(client.range(b"\0", b"\0", revision=at).kvs)
+
+
+def lease_of(client, lease):
+    return call(client, "Lease", "LeaseTimeToLive", ID=lease, keys=True)
+
+
+def history(endpoint, first, last):
+    stream, events = Stream(endpoint), []
+    stream.create(b"\0", b"\0", start_revision=first, prev_kv=True)
+    while not events or events[-1].kv.mod_revision < last:
+        response = stream.next()
+        assert not response.canceled, response
+        events += response.events
+    stream.close()
+    return events
+
+
 def test_the_same_calls_give_the_hash_of_etcd(servers):
     node, draw, compacted = servers.decree(), random.Random(1), 1
     ours, theirs = clients = node.client, servers.etcd().client
@@ -133,4 +175,160 @@ def test_the_hash_stays_after_a_bumped_revision(servers, tmp_path):
         client.put(b"c", b"1")
         client.delete(b"c")
     compact(1002, *clients)
-    assert hash_of(clients[0]) == hash_of(clients[1])
+    assert hash_of(clients[0]) == hash_of(clients[1]) == hash_of(servers.etcd(saved(node, tmp_path / "back")).client)
+
+
+def test_etcd_goes_on_from_a_snapshot(servers, tmp_path):
+    node, draw = servers.decree(), random.Random(2)
+    grant_leases(node.client)
+    for first in range(0, 1200, 100):  # enough for two levels of branches
+        puts = [messages.PutRequest(key=b"many/%04d" % i, value=bytes(450)) for i in range(first, first + 100)]
+        call(node.client, "KV", "Txn", success=[messages.RequestOp(request_put=each) for each in puts])
+    write_at_random(draw, 60, node.client)
+    node.client.put(b"k" * 40000, bytes(1000000))
+    compacted = node.client.delete(b"key/", b"key/1").header.revision
+    last = write_at_random(draw, 60, node.client)
+    compact(compacted, node.client)
+    call(node.client, "Maintenance", "Alarm", action="ACTIVATE", memberID=5, alarm="NOSPACE")
+    file = saved(node, tmp_path / "snapshot")
+    run(DECREE, "alarm", "disarm", "--endpoints", node.endpoint)
+    ours, theirs = (json.loads(run(tool, "snapshot", "status", file, "-w", "json").stdout)
+                    for tool in (DECREE, program("etcdutl", "etcdctl")))
+    assert all(ours[name] == theirs[name] for name in ["hash", "revision", "totalSize"])
+    assert "version" in theirs or ours == theirs  # since 3.6, it counts other keys
+
+    etcd = servers.etcd(file)
+    for at in 0, compacted, compacted + 20:
+        assert pairs(etcd.client, at) == pairs(node.client, at)
+    assert history(etcd.endpoint, compacted + 1, last) == history(node.endpoint, compacted + 1, last)
+    assert hash_of(etcd.client) == hash_of(node.client)
+    for lease in LEASES:
+        ours, theirs = (lease_of(server.client, lease) for server in (node, etcd))
+        assert (ours.grantedTTL, sorted(ours.keys)) == (theirs.grantedTTL, sorted(theirs.keys))
+    for end in b"many/0100", b"many/1190":  # a wrong tree fails only when etcd changes it
+        last = write_at_random(draw, 20, node.client, etcd.client)
+        for client in node.client, etcd.client:
+            client.delete(b"many/", end)
+        compact(last + 1, node.client, etcd.client)
+    etcd.stop()
+    etcd = servers.etcd_on(etcd.folder)
+    assert pairs(etcd.client) == pairs(node.client) and hash_of(etcd.client) == hash_of(node.client)
+    run(program("etcdctl"), "--endpoints", etcd.endpoint, "snapshot", "save", file)
+    run(program("etcdutl", "etcdctl"), "snapshot", "status", file)  # it checks the tree
+
+
+def test_users_have_the_same_rights_in_etcd(servers, tmp_path):
+    node = servers.decree()
+    for line in ["user add root:secret", "role add zoo", "role add apps", "user grant-role root zoo", "user grant-role root root",
+                 "user grant-role root apps", "user add reader:word", "user add device --no-password",
+                 "role grant-permission apps write app/own", "role grant-permission apps read app/ --prefix",
+                 "user grant-role reader apps", "put app/a 1", "auth enable"]:
+        run(DECREE, "--endpoints", node.endpoint, *line.split())
+    etcd = servers.etcd(saved(node, tmp_path / "snapshot", "--user", "root:secret"))
+    allowed = ["root:secret user list", "root:secret role get apps", "reader:word get app/a", "reader:word put app/own 2"]
+    for line in [*allowed, "reader:word put app/a 2", "reader:wrong get app/a", "device:any get app/a"]:
+        ours, theirs = (subprocess.run([DECREE, "--endpoints", endpoint, "--user", *line.split()], timeout=120,
+                                       capture_output=True, check=False) for endpoint in (node.endpoint, etcd.endpoint))
+        assert ours.stdout == theirs.stdout and (ours.returncode == 0) == (theirs.returncode == 0) == (line in allowed), line
+
+
+def own_state(node):
+    """Of the registers and the ordered log."""
+    registers, lines = Registers(node), LineClient(node.log_port)
+    try:
+        with pytest.raises(rpc.Failure, match="NOT_FOUND"):
+            registers.get(b"gone")
+        return [registers.history(key) for key in (b"color", b"jump", b"missed")], lines.get(1, 10)
+    finally:
+        lines.close()
+
+
+def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
+    node = servers.decree(count=3)
+    cluster, registers, lines = node.cluster, Registers(node), LineClient(node.log_port)
+    call(node.client, "Lease", "LeaseGrant", ID=7, TTL=3000)
+    for value in b"red", b"", bytes(100000), b"green":
+        registers.set(b"color", value)
+    registers.compact(b"color", 1)
+    registers.set(b"jump", b"far", version=70)
+    registers.set(b"gone", b"soon")
+    wait_until(lambda: all("state=settled" in each.text_of_log() for each in cluster.nodes), 60, "all members have met")
+    registers.delete(b"gone")
+    lines.prop(1, "first")
+    lines.prop(2, bytes(50000))
+    lines.close()
+    cluster.nodes[2].kill()
+    registers.set(b"missed", b"by n3")
+    wanted = own_state(node)
+    start(cluster, cluster.nodes[2])
+    leader = cluster.wait_for_leader()
+    for each in cluster.nodes[2], leader:
+        if each is leader:  # a question to another member would put the time into the log
+            wait_until(lambda: lease_of(leader.client, 7).TTL < 2998, 60, "the lease has lost some seconds")
+        file = saved(each, tmp_path / "snapshot")
+        told = json.loads(run(DECREE, "snapshot", "status", file, "--json").stdout)
+        assert (told["registers"], told["registersConfirmed"], told["logItems"]) == (3, True, 2)
+    cluster.close()
+
+    node = servers.decree(file, count=2, arguments=["--journal-bytes", "1048576"])
+    assert own_state(node) == wanted and "warning" not in node.report
+    assert lease_of(node.client, 7).TTL < 2999
+    assert Registers(node).set(b"gone", b"again") == 2 and Registers(node).compare_and_set(b"jump", 70, b"next").version == 71
+    Registers(node).delete(b"gone")
+    Registers(node).compact(b"color", 2)
+    wanted = own_state(node)
+    for restart in "from the base", "from a checkpoint", "without the base":
+        while restart == "from a checkpoint" and not any(name.endswith(".checkpoint") for name in os.listdir(node.data)):
+            node.client.put(b"large", bytes(500000))
+        for each in node.cluster.nodes:
+            assert each.terminate() == 0
+        start(node.cluster, *node.cluster.nodes)
+        node.cluster.nodes[1].client.close()
+        node.client.close()
+        node.cluster.wait_for_leader()
+        assert own_state(node) == wanted, restart
+    assert os.path.getsize(os.path.join(node.data, "base.registers")) == 8
+
+    etcd = servers.etcd(file)
+    etcd.client.put(b"from", b"etcd")
+    node = servers.decree(saved(etcd, tmp_path / "of-etcd"))
+    assert "before the move to etcd" in node.report and pairs(node.client) == pairs(etcd.client)
+    assert lease_of(node.client, 7).TTL >= 2998 and Registers(node).get(b"missed") == (0, b"by n3")
+
+
+def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
+    node = servers.decree()
+    for value in b"1", b"2", b"3":
+        node.client.put(b"a", value)
+    compact(3, node.client)
+    monkeypatch.chdir(tmp_path)
+    for name in "etcdutl", "etcdctl":
+        os.symlink(DECREE, name)
+    run("./etcdctl", "--endpoints", node.endpoint, "--command-timeout=9s", "snapshot", "save", "backup")
+    saved(node, "native", "--native")
+    run(DECREE, "snapshot", "convert", "native", "converted")
+    assert (tmp_path / "converted").read_bytes() == (tmp_path / "backup").read_bytes()
+    monkeypatch.setenv("ETCDCTL_WRITE_OUT", "fields")
+
+    number = hash_of(node.client)[0]
+    assert run("./etcdutl", "hashkv", "backup").stdout == run("./etcdutl", "hash", "native").stdout == f"{number}, 4, 3\n"
+    assert json.loads(run("./etcdutl", "-w", "json", "--rev=3", "hashkv", "backup").stdout) == {
+        "hash": hash_of(node.client, 3)[0], "hashRevision": 3, "compactRevision": 3}
+    assert "has been compacted" in run("./etcdutl", "hashkv", "--rev", "2", "backup", status=1).stderr
+    assert "| HASH REVISION |" in run("./etcdutl", "--timeout", "0", "hashkv", "backup", "--write-out=table").stdout
+    assert run("./etcdutl", "snapshot", "status", "backup").stdout.split(", ")[1:] == ["4", "6", "57 kB\n"]
+    monkeypatch.delenv("ETCDCTL_WRITE_OUT")
+    for tool in "./etcdutl", "./etcdctl":
+        assert "TOTAL KEYS" in run(tool, "--write-out=table", "snapshot", "status", "backup").stdout
+        run(tool, "--data-dir", tool + ".data", "--name=m1", "--skip-hash-check", "snapshot", "restore", "backup",
+            "--initial-cluster=m1=http://127.0.0.1:2380", "--initial-advertise-peer-urls", "http://127.0.0.1:2380")
+        assert run(tool, "defrag", "--data-dir", tool + ".data").stdout == ""
+        run(tool, "snapshot", "status", "missing", status=1)
+        run(tool, "snapshot", "restore", status=128)
+    run("./etcdutl", "snapshot", "restore", "backup", "--bump-revision", "1000", "--mark-compacted")
+    assert run("./etcdutl", "hashkv", "default.etcd/base.snapshot").stdout.endswith(", 1004, 1004\n")
+    assert run("./etcdutl", "version").stdout.startswith("etcdutl version: 3.5.")
+    assert run("./etcdutl").stdout == run("./etcdutl", "--help").stdout != ""
+    for words, text in [("defrag", "data-dir"), ("get a", "unknown command"), ("backup", "decree snapshot save"),
+                        ("migrate --data-dir x --target-version 3.5", "no such step")]:
+        assert text in run("./etcdutl", *words.split(), status=1).stderr

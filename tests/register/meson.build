@@ -9,3 +9,5 @@ endforeach
 test('register-no_memory', executable('test_register_no_memory', 'test_no_memory.c', dependencies: [register_bed_dep, cmocka_dep],
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=decree_registers_step']),
   suite: 'register', timeout: 120)
+test('register-backup', executable('test_register_backup', 'test_backup.c', dependencies: [register_bed_dep, engine_dep, cmocka_dep]),
+  suite: 'register', timeout: 60)

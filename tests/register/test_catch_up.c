@@ -141,6 +141,27 @@ static void test_a_compaction_reaches_a_node_that_keeps_more_after_restarts(void
     assert_int_equal(registers_find_cell(bed->nodes[3].registers, bed_key("k"))->first, 3);
 }
 
+static void test_a_confirmation_comes_with_the_last_version(void **state)
+{
+    struct bed *bed = *state;
+    struct decree_registers *third = bed->nodes[3].registers;
+    uint64_t question;
+
+    set_without_node_3(bed, KEYS);
+    bed->links[3][1].cut = bed->links[3][2].cut = true;
+    question = catch_up_ask(third);
+    (void)run_ticks(bed);
+    assert_false(catch_up_is_confirmed(third, question));
+    bed->links[3][2].cut = false;
+    for (unsigned i = 0; !catch_up_is_confirmed(third, question); i++) {
+        assert_true(i < 40);
+        (void)carry_notes(bed);
+        bed_run(bed, 100 * BED_MS);
+    }
+    assert_int_equal(registers_kept_bytes(third), registers_kept_bytes(bed->nodes[2].registers));
+    assert_false(catch_up_is_confirmed(third, catch_up_ask(third)));
+}
+
 static void test_garbage_makes_a_node_learn_nothing(void **state)
 {
     struct bed *bed = *state;
@@ -169,6 +190,8 @@ int main(void)
                                         close_bed),
         cmocka_unit_test_setup_teardown(
             test_a_compaction_reaches_a_node_that_keeps_more_after_restarts, open_bed, close_bed),
+        cmocka_unit_test_setup_teardown(test_a_confirmation_comes_with_the_last_version, open_bed,
+                                        close_bed),
         cmocka_unit_test_setup_teardown(test_garbage_makes_a_node_learn_nothing, open_bed,
                                         close_bed),
     };

@@ -24,12 +24,12 @@ VALUE = bytes(range(256)) * 64  # 16 KiB
 class Snapshot:
     """A stream of blobs, each taken when it is asked for."""
 
-    def __init__(self, server, seconds=120):
+    def __init__(self, server, seconds=120, **fields):
         self.channel = grpc.insecure_channel(f"127.0.0.1:{server.port}", options=[
             ("grpc.use_local_subchannel_pool", 1), ("grpc.http2.bdp_probe", 0)])  # the window stays small
         self.call = self.channel.unary_stream(
             SNAPSHOT, request_serializer=lambda message: message.SerializeToString(),
-            response_deserializer=messages.SnapshotResponse.FromString)(messages.SnapshotRequest(), timeout=seconds)
+            response_deserializer=messages.SnapshotResponse.FromString)(messages.SnapshotRequest(**fields), timeout=seconds)
 
     def first(self):
         response = next(self.call)
@@ -89,7 +89,7 @@ def records(entries):
         yield delta, key, value
 
 
-def parse(data):
+def parse_native(data):
     """What src/machines/kv/snapshot.h says, read by another: (revision, [(revision, key, value)])."""
     magic, version, _, size, revision = struct.unpack_from("<8sIIQq", data)
     assert magic == b"decreeK\n" and version == 1 and size == len(data) and size % 512 == 0
@@ -108,6 +108,27 @@ def parse(data):
     return revision, found
 
 
+def entries_of(data, page):
+    """Of a tree of bbolt."""
+    kind, count = struct.unpack_from("<HH", data, page * 4096 + 8)
+    for at in range(page * 4096 + 16, page * 4096 + 16 + 16 * count, 16):
+        if kind == 1:
+            yield from entries_of(data, struct.unpack_from("<Q", data, at + 8)[0])
+        else:
+            _, place, key_size, size = struct.unpack_from("<4I", data, at)
+            yield data[at + place:at + place + key_size], data[at + place + key_size:at + place + key_size + size]
+
+
+def parse(data):
+    """The same of a database of etcd."""
+    buckets = dict(entries_of(data, struct.unpack_from("<Q", data, 32)[0]))
+    found = []
+    for key, value in entries_of(data, struct.unpack_from("<Q", buckets[b"key"])[0]):
+        pair = messages.PutResponse().prev_kv.FromString(value)
+        found.append((int.from_bytes(key[:8], "big"), pair.key, None if key[17:] == b"t" else pair.value))
+    return found[-1][0] if found else 1, found
+
+
 @pytest.fixture
 def client(server):
     client = rpc.Client(f"127.0.0.1:{server.port}")
@@ -115,8 +136,8 @@ def client(server):
     client.close()
 
 
-def take(server):
-    snapshot = Snapshot(server)
+def take(server, **fields):
+    snapshot = Snapshot(server, **fields)
     try:
         return snapshot.rest()
     finally:
@@ -132,7 +153,7 @@ def compact(client, revision):
 
 
 def test_an_empty_store(server):
-    assert parse(take(server)) == (1, [])
+    assert parse(take(server)) == parse_native(take(server, format="NATIVE")) == (1, [])
 
 
 def test_all_that_is_kept_is_in_it_by_revision(server, client):
@@ -141,7 +162,17 @@ def test_all_that_is_kept_is_in_it_by_revision(server, client):
     assert parse(take(server)) == (revision, kept + [(revision, b"key/00003", None)])
     compact(client, revision)
     kept = [one for one in kept if one[1] != b"key/00003"] + [(revision, b"key/00003", None)]
-    assert parse(take(server)) == (revision, kept)
+    assert parse(take(server)) == parse_native(take(server, format="NATIVE")) == (revision, kept)
+
+
+def test_the_program_of_earlier_releases_gets_the_native_format(server, client):
+    """gRPC's library adds to any user-agent, so the call is made by hand."""
+    client.put(b"a", b"1")
+    for agent, is_native in ("decree", True), ("decree-like", False):
+        done = subprocess.run(["curl", "-s", "--http2-prior-knowledge", "-A", agent, "-H", "content-type: application/grpc",
+                               "--data-binary", "@-", f"http://127.0.0.1:{server.port}{SNAPSHOT}"], input=bytes(5),
+                              capture_output=True, timeout=60, check=True)
+        assert (b"decreeK\n" in done.stdout) == is_native and b"a" in done.stdout
 
 
 def test_etcdctl_saves_it(server, client, tmp_path):
@@ -183,7 +214,7 @@ def test_what_is_left_by_those_who_go_is_free(server, client):
     revision = client.delete(b"key/", b"key0").header.revision
     compact(client, revision)
     compact(client, client.put(b"a", b"b").header.revision)
-    assert len(taken) > 400 * len(VALUE) and len(take(server)) == 512
+    assert len(taken) > 400 * len(VALUE) and len(take(server)) == 14 * 4096
 
 
 def test_there_may_be_eight_at_a_time(server, client):

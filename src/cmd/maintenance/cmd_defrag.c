@@ -65,7 +65,7 @@ static int defrag_check_folder(const char *folder)
         return EXIT_OK;
     return command_fail(
         EXIT_FAILED,
-        "decree defrag: '%s' is not a data directory of decree, or cannot be read; `etcdutl defrag` "
+        "decree defrag: '%s' is not a data directory of decree, or cannot be read; etcd's own `etcdutl defrag` "
         "defragments one of etcd\n",
         folder);
 }
@@ -74,10 +74,12 @@ int cmd_defrag(int argc, char **argv)
 {
     static const struct argp argp = {
         options, defrag_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
-    struct defrag_arguments arguments = {0};
+    struct defrag_arguments arguments = {.settings.client.access.is_unused = etcdutl_is_name()};
 
     command_line_parse(&argp, "decree defrag", argc, argv, &arguments);
     if (arguments.data_dir != NULL)
         return defrag_check_folder(arguments.data_dir);
+    if (etcdutl_is_name())
+        return command_fail(EXIT_FAILED, "Error: required flag(s) \"data-dir\" not set\n");
     return each_endpoint_run(&arguments.settings, defrag_ask, NULL);
 }

@@ -10,13 +10,15 @@ static const char help[] =
     "Usage: decree snapshot save FILE [OPTION...]\n"
     "  or:  decree snapshot status FILE [OPTION...]\n"
     "  or:  decree snapshot restore FILE [OPTION...]\n"
+    "  or:  decree snapshot convert FILE NEW_FILE [OPTION...]\n"
     "Saves the whole store to a file, and restores a cluster from it. The file has\n"
     "every key with its history since the last compaction, leases, alarms,\n"
-    "users, roles, and whether authentication is on.\n"
+    "users, roles, registers and the ordered log. etcd can restore it too.\n"
     "\n"
     "  save      save the store of one server\n"
     "  status    check a snapshot, and print its contents in numbers\n"
     "  restore   create the data directory for a member of a new cluster\n"
+    "  convert   write a snapshot in etcd's format, or in that of earlier releases\n"
     "\n"
     "To restore a lost cluster, restore each member from the same file:\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2379     (before)\n"
@@ -31,6 +33,7 @@ int cmd_snapshot(int argc, char **argv)
     static const struct command_part parts[] = {{"save", snapshot_save},
                                                 {"status", snapshot_status},
                                                 {"restore", snapshot_restore},
+                                                {"convert", snapshot_convert},
                                                 {NULL, NULL}};
 
     return command_run_part("snapshot", parts, help, argc, argv);

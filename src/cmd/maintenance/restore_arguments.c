@@ -27,9 +27,9 @@ static const struct argp_option options[] = {
 static const char help[] =
     "Usage: decree snapshot restore FILE [OPTION...]\n"
     "Creates the data directory for a member of a new cluster from a snapshot. The\n"
-    "new store begins with the snapshot's keys and leases. Restore every member from\n"
-    "the same file: members with different snapshots refuse to connect. A snapshot\n"
-    "does not contain the ordered log and the registers.\n"
+    "new cluster begins with the snapshot's keys, leases, users, registers and\n"
+    "ordered log. Restore every member from the same file: members with different\n"
+    "snapshots refuse to connect.\n"
     "\n"
     "FILE may also be a snapshot of etcd 3.4 to 3.7, or the file member/snap/db of an\n"
     "etcd that has stopped cleanly. Keys, history, revisions, leases, users and\n"
@@ -155,5 +155,5 @@ void restore_arguments_parse(struct restore_arguments *arguments, int argc, char
     if (arguments->serve.snapshot != NULL)
         return;
     fprintf(stderr, COMMAND ": the file is missing: " COMMAND " FILE --name ... --data ...\n");
-    exit(EXIT_USAGE);
+    exit(etcdctl_usual_status(EXIT_USAGE));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_commands.h -- the three parts of `decree snapshot`; each gets its own word as argv[0] and
+/* snapshot_commands.h -- the parts of `decree snapshot`; each gets its own word as argv[0] and
  * returns the exit status. */
 #ifndef DECREE_CMD_SNAPSHOT_COMMANDS_H
 #define DECREE_CMD_SNAPSHOT_COMMANDS_H
@@ -7,5 +7,6 @@
 int snapshot_save(int argc, char **argv);
 int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
+int snapshot_convert(int argc, char **argv);
 
 #endif

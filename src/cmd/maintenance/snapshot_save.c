@@ -1,158 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_save.c -- decree snapshot save: writes blob after blob, and checks the sum at the end. */
 #include <argp.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sysexits.h>
-#include <unistd.h>
 
 #include "client_connection.h"
 #include "client_options.h"
 #include "command_line.h"
 #include "commands.h"
 #include "etcdctl_name.h"
-#include "fs.h"
 #include "message_json.h"
 #include "output.h"
 #include "output_finish.h"
 #include "sha256.h"
 #include "short_text.h"
 #include "snapshot_commands.h"
-
-/* ---- the target ---- */
-
-/* The place that `decree snapshot save` writes to. Only a plain file is ever replaced.
- *
- *     the path leads to                        the snapshot
- *     nothing, or a plain file                 is written to FILE.part, which is synced and renamed; links stay
- *     standard output, a pipe, or a device     is written through
- *     a terminal, a disk, a folder, a socket   is refused, and so is a link without a target
- *
- * Functions return 0, or an exit status after an error text on stderr.
- */
-
-struct snapshot_target {
-    int file;
-    bool is_stdout;
-    char path[PATH_MAX];
-    char part[PATH_MAX + sizeof(".part")]; /* empty: the snapshot is written through */
-};
-
-static int target_fail(const char *path, const char *reason)
-{
-    return command_fail(EX_IOERR, "decree: cannot write '%s': %s\n", path, reason);
-}
-
-static bool target_is_open_as(const char *path, int file)
-{
-    struct stat named, opened;
-
-    return stat(path, &named) == 0 && fstat(file, &opened) == 0 && named.st_dev == opened.st_dev &&
-           named.st_ino == opened.st_ino;
-}
-
-/* A part that an earlier run has left is made anew, since other users may be able to read it. */
-static int target_open_part(struct snapshot_target *target)
-{
-    struct stat left;
-
-    snprintf(target->part, sizeof(target->part), "%s.part", target->path);
-    if (lstat(target->part, &left) == 0 && !S_ISREG(left.st_mode))
-        return target_fail(target->part, "it exists, and is not a plain file; move it away");
-    (void)unlink(target->part);
-    target->file = open(target->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return target->file >= 0 ? EXIT_OK : target_fail(target->part, strerror(errno));
-}
-
-/* Standard output is not opened again: it may be a socket, or another user's pipe. */
-static int target_open_stream(struct snapshot_target *target)
-{
-    target->file = target->is_stdout ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
-                                     : open(target->path, O_WRONLY | O_NOCTTY | O_CLOEXEC);
-    if (target->file < 0)
-        return target_fail(target->path, strerror(errno));
-    if (!isatty(target->file))
-        return EXIT_OK;
-    close(target->file);
-    return target_fail(target->path,
-                       "it is a terminal, which changes bytes; name a file or a pipe");
-}
-
-static int snapshot_target_open(struct snapshot_target *target, const char *path)
-{
-    struct stat found;
-
-    *target = (struct snapshot_target){.is_stdout = target_is_open_as(path, STDOUT_FILENO)};
-    if (snprintf(target->path, sizeof(target->path), "%s", path) >= (int)sizeof(target->path))
-        return target_fail(path, strerror(ENAMETOOLONG));
-    if (lstat(path, &found) != 0)
-        return errno == ENOENT ? target_open_part(target) : target_fail(path, strerror(errno));
-    if (stat(path, &found) != 0)
-        return target_fail(path, errno == ENOENT
-                                     ? "it is a link without a target; name the file itself"
-                                     : strerror(errno));
-    if (target->is_stdout || S_ISFIFO(found.st_mode) || S_ISCHR(found.st_mode))
-        return target_open_stream(target);
-    if (!S_ISREG(found.st_mode))
-        return target_fail(path, S_ISDIR(found.st_mode)
-                                     ? "it is a folder; name a file in it"
-                                     : "it is a disk or a socket; name a file or a pipe");
-    return realpath(path, target->path) != NULL ? target_open_part(target)
-                                                : target_fail(path, strerror(errno));
-}
-
-static int snapshot_target_write(const struct snapshot_target *target, const uint8_t *data,
-                                 size_t size)
-{
-    for (size_t at = 0; at < size;) {
-        ssize_t written = write(target->file, data + at, size - at);
-
-        if (written > 0)
-            at += (size_t)written;
-        else if (written == 0 || errno != EINTR)
-            return target_fail(target->path, strerror(written == 0 ? ENOSPC : errno));
-    }
-    return EXIT_OK;
-}
-
-static int target_keep(struct snapshot_target *target)
-{
-    struct fs *fs = fs_system();
-    char folder[PATH_MAX];
-    int error = fsync(target->file) == 0 ? 0 : -errno;
-
-    if (!target_is_open_as(target->part, target->file))
-        return target_fail(target->part, "another process has replaced it");
-    memcpy(folder, target->path, sizeof(folder));
-    if (error == 0)
-        error = fs->ops->rename(fs, target->part, target->path);
-    if (error == 0)
-        error = fs->ops->sync_directory(fs, dirname(folder));
-    return error == 0 ? EXIT_OK : target_fail(target->path, strerror(-error));
-}
-
-/* Keeps the file if status is 0, and otherwise deletes the part and returns status. */
-static int snapshot_target_close(struct snapshot_target *target, int status)
-{
-    if (status == EXIT_OK && target->part[0] != '\0')
-        status = target_keep(target);
-    if (target_is_open_as(target->part, target->file))
-        (void)unlink(target->part);
-    if (close(target->file) != 0 && status == EXIT_OK)
-        return target_fail(target->path, strerror(errno));
-    return status;
-}
-
-/* ---- the command ---- */
+#include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
 
@@ -160,7 +24,10 @@ static const char doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
     "at the time of the request. This also works for a server without a leader. The file is called FILE.part until "
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
-    "output are written through.\v"
+    "output are written through.\n"
+    "\n"
+    "The file has etcd's format, so both etcd and decree restore it. --native asks for the format of releases before "
+    "0.3.0, which lacks registers and the ordered log. Servers of those releases send only that format.\v"
     "Examples:\n"
     "  decree snapshot save backup\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2381 --json\n"

@@ -15,6 +15,7 @@
 #include "output_finish.h"
 #include "sha256.h"
 #include "short_text.h"
+#include "snapshot_annex.h"
 #include "snapshot_commands.h"
 #include "snapshot_file.h"
 #include "table.h"
@@ -26,11 +27,12 @@ static const char doc[] =
     "  decree snapshot status backup -w table\n"
     "  decree snapshot status backup --json\n"
     "\n"
-    "Like etcdctl, it prints the hash (the first four bytes of the SHA-256), the revision, the number of keys with "
-    "all their revisions, and the size. --native adds the oldest readable revision (-1: nothing was compacted) and "
-    "the number of leases.\n"
+    "It prints what etcd's own command prints: a checksum of the contents, the revision of the last change, the number "
+    "of entries, and the size. --native adds the oldest readable revision (-1: nothing was compacted) and the number of "
+    "leases, and those of registers and of the log's items if there are any.\n"
     "\n"
-    "For a snapshot or a bare database of etcd, it prints the hash and the numbers that etcd's own command prints.\n"
+    "For a native snapshot, the hash is the first four bytes of the SHA-256, and the entries are the keys with all their "
+    "revisions. FILE may also be a bare database of etcd.\n"
     "\n"
     "Exit status: 0 the snapshot is intact; 64 FILE is not a snapshot, or wrong command line; 74 FILE "
     "cannot be read; 78 FILE is damaged, or has a later version.";
@@ -65,9 +67,23 @@ struct status_row {
     uint32_t hash;
     int64_t revision, compacted;
     uint64_t keys, bytes, leases, alarms;
-    char sha256[2 * SHA256_BYTES + 1];         /* of decree's snapshots only */
+    char sha256[2 * SHA256_BYTES + 1];         /* a bare database has none */
     char version[ETCD_DATABASE_VERSION_BYTES]; /* of etcd's only, since 3.6 */
+    struct snapshot_annex annex;
 };
+
+/* The sum was checked before. */
+static void read_sum(const char *path, struct status_row *row)
+{
+    FILE *file = fopen(path, "rbe");
+    uint8_t sum[SHA256_BYTES];
+
+    if (file == NULL)
+        return;
+    if (fseek(file, -(long)sizeof(sum), SEEK_END) == 0 && fread(sum, sizeof(sum), 1, file) == 1)
+        short_text_hex(row->sha256, sum, sizeof(sum));
+    (void)fclose(file);
+}
 
 static int check_etcd(const char *path, struct status_row *ret_row, char *sentence)
 {
@@ -85,7 +101,11 @@ static int check_etcd(const char *path, struct status_row *ret_row, char *senten
                                    .leases = database->lease_count,
                                    .alarms = database->alarm_count};
     memcpy(ret_row->version, database->version, sizeof(database->version));
-    return 0;
+    if (snapshot.has_sum)
+        read_sum(path, ret_row);
+    error = snapshot_annex_read(path, NULL, &ret_row->annex, sentence);
+    ret_row->alarms += ret_row->annex.alarms;
+    return error;
 }
 
 static int check_file(const char *path, struct status_row *ret_row, char *sentence)
@@ -118,6 +138,11 @@ static void snapshot_status_print_json(const struct status_row *row, bool native
     if (native)
         printf(",\"compactRevision\":%" PRId64 ",\"leases\":%" PRIu64 ",\"alarms\":%" PRIu64,
                row->compacted, row->leases, row->alarms);
+    if (native && row->annex.has_registers)
+        printf(",\"registers\":%" PRIu64 ",\"registersConfirmed\":%s", row->annex.registers.keys,
+               row->annex.registers.is_confirmed ? "true" : "false");
+    if (native && row->annex.has_log)
+        printf(",\"logItems\":%" PRIu64, row->annex.log_items);
     if (native && row->sha256[0] != '\0')
         printf(",\"sha256\":\"%s\"", row->sha256);
     puts("}");
@@ -133,13 +158,17 @@ static void snapshot_status_print_fields(const struct status_row *row, bool nati
     if (native)
         printf("\"Compacted\" : %" PRId64 "\n\"Leases\" : %" PRIu64 "\n", row->compacted,
                row->leases);
+    if (native && (row->annex.has_registers || row->annex.has_log))
+        printf("\"Registers\" : %" PRIu64 "\n\"LogItems\" : %" PRIu64 "\n",
+               row->annex.registers.keys, row->annex.log_items);
 }
 
 static int print_row(const struct status_row *row, enum output_format format, bool native)
 {
-    const char *heads[] = {"HASH",      "REVISION", "TOTAL KEYS", "TOTAL SIZE",
-                           "COMPACTED", "LEASES",   "VERSION"};
-    unsigned count = native ? 6 : 4;
+    const char *heads[9] = {"HASH",      "REVISION", "TOTAL KEYS", "TOTAL SIZE",
+                            "COMPACTED", "LEASES",   "REGISTERS",  "LOG ITEMS"};
+    bool shows_annex = native && (row->annex.has_registers || row->annex.has_log);
+    unsigned count = shows_annex ? 8 : native ? 6 : 4;
     struct table table;
     char size[SHORT_TEXT_SIZE_BYTES];
 
@@ -154,6 +183,10 @@ static int print_row(const struct status_row *row, enum output_format format, bo
     if (native) {
         table_add(&table, "%" PRId64, row->compacted);
         table_add(&table, "%" PRIu64, row->leases);
+    }
+    if (shows_annex) {
+        table_add(&table, "%" PRIu64, row->annex.registers.keys);
+        table_add(&table, "%" PRIu64, row->annex.log_items);
     }
     if (row->version[0] != '\0')
         table_add(&table, "%s", row->version);
@@ -191,5 +224,6 @@ int snapshot_status(int argc, char **argv)
         fprintf(stderr, "decree snapshot status: %s\n", sentence);
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
+    snapshot_annex_warn(&row.annex);
     return snapshot_status_print(&row, arguments.settings.format, arguments.settings.native);
 }

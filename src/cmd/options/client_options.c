@@ -119,7 +119,7 @@ static uint64_t client_parse_time(int key, const char *text, const char *what,
 
     if (duration_parse(text, &ms))
         return ms;
-    if (!go_duration_parse(text, &ns) || (ns <= 0 && key == OPTION_TIMEOUT))
+    if (!go_duration_parse(text, &ns) || (ns <= 0 && key == OPTION_TIMEOUT && !etcdutl_is_name()))
         command_line_fail(state, COMMAND_LINE_BAD_FLAG,
                           "%s: '%s' is not a time such as 5s or 500ms", what, text);
     return ns <= 0 ? DAY_MS : (uint64_t)MIN((ns - 1) / 1000000 + 1, DAY_MS);

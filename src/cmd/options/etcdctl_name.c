@@ -9,7 +9,13 @@
 
 bool etcdctl_is_name(void)
 {
-    return strncmp(program_invocation_short_name, "etcdctl", strlen("etcdctl")) == 0;
+    return strncmp(program_invocation_short_name, "etcdctl", strlen("etcdctl")) == 0 ||
+           etcdutl_is_name();
+}
+
+bool etcdutl_is_name(void)
+{
+    return strncmp(program_invocation_short_name, "etcdutl", strlen("etcdutl")) == 0;
 }
 
 int etcdctl_status(int as_decree, int as_etcdctl)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcdctl_name.h -- the program under the name etcdctl, as through a link.
+/* etcdctl_name.h -- the program under the name etcdctl or etcdutl, as through a link.
  *
  * Where decree and etcdctl give the same words different meanings, the program's name decides.
  * docs/running/etcdctl.md lists these cases.
@@ -15,7 +15,11 @@
 #define ETCDCTL_EXIT_INTERRUPTED 5
 #define ETCDCTL_EXIT_ARGUMENTS 128
 
+#define ETCDCTL_VERSIONS "3.5.16\nAPI version: 3.5\n"
+
+/* The first is true under both names, because etcdutl has the habits and exit statuses of etcdctl. */
 bool etcdctl_is_name(void);
+bool etcdutl_is_name(void);
 
 /* Returns the exit status that suits the program's name. */
 int etcdctl_status(int as_decree, int as_etcdctl);

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: MIT */
+/* file_store.c -- see file_store.h. */
+#include "file_store.h"
+
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "environment.h"
+#include "etcd_snapshot.h"
+#include "exit_status.h"
+#include "snapshot_file.h"
+
+static void file_store_out_of_memory(void *context, size_t size)
+{
+    (void)context;
+    fprintf(
+        stderr,
+        "decree: out of memory, of %zu bytes more; raise the limit of memory, or free space on the disk\n",
+        size);
+    _Exit(exit_status(DECREE_NOMEM));
+}
+
+/* Files in /dev, as beside /dev/stdout, would be memory. */
+static void file_store_choose_folder(struct file_store *store, const char *near)
+{
+    const char *temporary = environment_setting("TMPDIR"), *folder;
+    char path[sizeof(store->folder)];
+
+    (void)snprintf(path, sizeof(path), "%s", near);
+    folder = dirname(path);
+    if (strcmp(folder, "/dev") == 0 || access(folder, W_OK) != 0)
+        folder = temporary != NULL ? temporary : "/tmp";
+    (void)snprintf(store->folder, sizeof(store->folder), "%s", folder);
+}
+
+static int file_store_load_etcd(struct file_store *store, const char *path,
+                                const struct kv_options *options, char *sentence)
+{
+    struct etcd_snapshot snapshot = {.path = path};
+    int error;
+
+    store->kv = kv_new(options);
+    error = store->kv != NULL ? etcd_snapshot_read(&snapshot, store->kv, sentence)
+                              : sentence_explain(sentence, DECREE_NOMEM);
+    return error != 0 ? error : snapshot_annex_read(path, store->kv, &store->annex, sentence);
+}
+
+int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence)
+{
+    struct memory_limit limit = memory_limit_find("", 0);
+    struct kv_slab_file_port files;
+    struct kv_options options;
+    struct snapshot_summary summary;
+    int error;
+
+    memset(store, 0, sizeof(*store));
+    file_store_choose_folder(store, near);
+    member_memory_prepare_process(&limit);
+    error = member_memory_init(&store->memory, &limit, 0, store->folder, NULL);
+    if (error == 0)
+        error = host_store_init(&store->host, store->folder, &store->memory);
+    if (error != 0)
+        return sentence_explain(sentence, error);
+    host_store_options(&store->host, &files, &options);
+    options.out_of_memory = file_store_out_of_memory;
+    error = snapshot_file_load(path, &options, &store->kv, &summary, sentence);
+    return error == DECREE_INVALID ? file_store_load_etcd(store, path, &options, sentence) : error;
+}
+
+void file_store_close(struct file_store *store)
+{
+    kv_free(store->kv);
+    kv_backend_release(&store->host.backend);
+    member_memory_release(&store->memory);
+}

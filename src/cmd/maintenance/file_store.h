@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* file_store.h -- the store of a snapshot of either format, or of a bare database of etcd, for a command without a server. It
+ * keeps to the budget of memory as a member does. */
+#ifndef DECREE_CMD_FILE_STORE_H
+#define DECREE_CMD_FILE_STORE_H
+
+#include "host_store.h"
+#include "snapshot_annex.h"
+
+struct file_store {
+    struct member_memory memory;
+    struct host_store host;
+    char folder[4096]; /* of the files without names that hold its values */
+    struct kv *kv;
+    struct snapshot_annex annex;
+};
+
+/* The values go beside the file `near`, or to a temporary folder if that is read-only. It needs a close after an error too.
+ * Errors: as snapshot_file_load() and etcd_snapshot_read(). */
+int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence);
+void file_store_close(struct file_store *store);
+
+#endif

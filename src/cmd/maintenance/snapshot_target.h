@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/* snapshot_target.h -- the place that a command writes a snapshot to. Only a plain file is ever replaced.
+ *
+ *     the path leads to                        the snapshot
+ *     nothing, or a plain file                 is written to FILE.part, which is synced and renamed; links stay
+ *     standard output, a pipe, or a device     is written through
+ *     a terminal, a disk, a folder, a socket   is refused, and so is a link without a target
+ *
+ * Functions return 0, or an exit status after an error text on stderr.
+ */
+#ifndef DECREE_CMD_SNAPSHOT_TARGET_H
+#define DECREE_CMD_SNAPSHOT_TARGET_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct snapshot_target {
+    int file;
+    bool is_stdout;
+    char path[PATH_MAX];
+    char part[PATH_MAX + sizeof(".part")]; /* empty: the snapshot is written through */
+};
+
+int snapshot_target_open(struct snapshot_target *target, const char *path);
+int snapshot_target_write(const struct snapshot_target *target, const uint8_t *data, size_t size);
+
+/* Keeps the file if status is 0, and otherwise deletes the part and returns status. */
+int snapshot_target_close(struct snapshot_target *target, int status);
+
+#endif

@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: MIT */
+/* test_etcd_writer.c -- written databases keep bbolt's rules, and load as the store that they were written from. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "bolt_checker.h"
+#include "bolt_writer.h"
+#include "byte_buffer.h"
+#include "etcd_database.h"
+#include "etcd_hash.h"
+#include "etcd_writer.h"
+#include "kv_auth.h"
+#include "kv_build.h"
+#include "prng.h"
+#include "snapshot.h"
+
+#define VALUE_BYTES_MAX 700000u
+
+static uint8_t noise[VALUE_BYTES_MAX + 256];
+
+static struct kv_bytes text(const char *string)
+{
+    return (struct kv_bytes){(const uint8_t *)string, strlen(string)};
+}
+
+static int read_buffer(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    memcpy(data, ((struct byte_buffer *)context)->data + at, size);
+    return 0;
+}
+
+static struct bolt_file file_of(struct byte_buffer *buffer)
+{
+    return (struct bolt_file){.context = buffer, .size = buffer->size, .read = read_buffer};
+}
+
+/* ---- trees ---- */
+
+static void drain(struct bolt_writer *writer, struct byte_buffer *file)
+{
+    while (bolt_writer_has_bytes(writer))
+        byte_buffer_grew(file, bolt_writer_take(writer, byte_buffer_reserve(file, 9999), 9999));
+}
+
+static struct bolt_findings check_tree(uint32_t count, size_t key_bytes, size_t value_bytes,
+                                       size_t *ret_size)
+{
+    struct bolt_writer *writer = bolt_writer_new();
+    struct byte_buffer file = {0};
+    struct bolt_findings findings;
+
+    for (int pass = 0; pass < 2; pass++) {
+        bolt_writer_bucket(writer, "bucket");
+        for (uint32_t i = 0; i < count; i++) {
+            uint8_t key[BOLT_WRITTEN_KEY_BYTES_MAX] = {(uint8_t)(i >> 8), (uint8_t)i};
+
+            drain(writer, &file);
+            bolt_writer_add(writer, (struct kv_bytes){key, key_bytes}, value_bytes);
+            for (size_t left = value_bytes, part; pass == 1 && left > 0; left -= part) {
+                part = left < BOLT_LEAF_BYTES ? left : BOLT_LEAF_BYTES;
+                drain(writer, &file);
+                bolt_writer_value(writer, (struct kv_bytes){noise, part});
+            }
+        }
+        *ret_size = (size_t)bolt_writer_end(writer);
+    }
+    drain(writer, &file);
+    assert_int_equal(file.size, *ret_size);
+    findings = bolt_check(file.data, file.size);
+    assert_int_equal(findings.entries, count);
+    bolt_writer_free(writer);
+    byte_buffer_release(&file);
+    return findings;
+}
+
+/* Each entry fills a leaf, and 13 children fill a branch. So the levels end with every number of children. */
+static void test_no_branch_has_a_single_child(void **state)
+{
+    size_t size;
+
+    (void)state;
+    for (uint32_t count = 0; count < 240; count += count < 45 || count > 180 ? 1 : 9)
+        (void)check_tree(count, 256, 3800, &size);
+    assert_int_equal(check_tree(3000, 256, 3800, &size).depth, 5);
+    assert_int_equal(check_tree(65536, 2, 0, &size).depth, 3);
+}
+
+static void test_entries_that_end_near_the_end_of_a_page(void **state)
+{
+    static const size_t ends[] = {2056, 4096, 8192, BOLT_LEAF_BYTES, 36864, 65536, 69632};
+    size_t size;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+        for (size_t bytes = ends[i] - 52; bytes <= ends[i] - 46; bytes++)
+            (void)check_tree(3, 17, bytes, &size);
+}
+
+static void test_little_of_a_file_is_unused(void **state)
+{
+    size_t size;
+
+    (void)state;
+    for (size_t bytes = 700; bytes < 40000; bytes += bytes / 4) {
+        (void)check_tree(100, 17, bytes, &size);
+        assert_in_range(size, 100 * bytes, 100 * (bytes + 33) * 5 / 4 + 6 * BOLT_PAGE_BYTES);
+    }
+}
+
+/* ---- stores ---- */
+
+static void apply(struct kv *kv, struct command command)
+{
+    size_t size = command_size(&command);
+    uint8_t *data = malloc(size);
+    struct kv_result result;
+
+    command_encode(&command, data, size);
+    kv_apply(kv, data, size, &result);
+    free(data);
+}
+
+static int64_t lease_at_random(struct prng *prng)
+{
+    return ((int64_t)prng_below(prng, 600) - 300) * INT64_C(0x10000000001);
+}
+
+static void change_users(struct kv *kv, struct prng *prng, const char *name)
+{
+    static const enum auth_action actions[] = {AUTH_USER_ADD, AUTH_ROLE_ADD, AUTH_ROLE_GRANT,
+                                               AUTH_USER_GRANT_ROLE};
+    struct command_auth change = {.action = actions[prng_below(prng, 4)]};
+    char role[] = {(char)('a' + prng_below(prng, 4)), '\0'};
+
+    if (change.action == AUTH_USER_ADD || change.action == AUTH_USER_GRANT_ROLE)
+        change.user = (struct kv_bytes){(const uint8_t *)name, 3};
+    if (change.action != AUTH_USER_ADD)
+        change.role = text(role);
+    else if (!(change.no_password = prng_below(prng, 3) == 0))
+        change.secret = text(name);
+    if (change.action == AUTH_ROLE_GRANT)
+        change.permission = (struct auth_permission){(enum auth_access)(1 + prng_below(prng, 3)),
+                                                     text(name),
+                                                     text(prng_below(prng, 2) ? "z" : "")};
+    apply(kv, (struct command){.op = COMMAND_AUTH, .u.auth = change});
+}
+
+static void change_at_random(struct kv *kv, struct prng *prng)
+{
+    static const size_t sizes[] = {1, 100, 100, 100, 100, 1000, 5000, 40000};
+    uint64_t kind = prng_below(prng, 100);
+    struct kv_bytes value = {noise + prng_below(prng, 256),
+                             (size_t)prng_below(prng, kind == 99 && prng_below(prng, 4) == 0
+                                                          ? VALUE_BYTES_MAX
+                                                          : sizes[prng_below(prng, 8)])};
+    int64_t lease = lease_at_random(prng);
+    char key[16];
+
+    snprintf(key, sizeof(key), "k%03u", (unsigned)prng_below(prng, 200));
+    if (kind < 1)
+        apply(kv, (struct command){.op = COMMAND_COMPACT,
+                                   .u.compact = (uint64_t)kv_revision(kv) -
+                                                prng_below(prng, 2) *
+                                                    prng_below(prng, (uint64_t)kv_revision(kv))});
+    else if (kind < 12)
+        apply(kv, (struct command){.op = COMMAND_DELETE_RANGE,
+                                   .u.delete_range = {.key = text(key),
+                                                      .range_end = text(kind == 1 ? "l" : "")}});
+    else if (kind < 30)
+        apply(kv, (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {lease, 10 + kind}});
+    else if (kind < 36)
+        change_users(kv, prng, key);
+    else if (kind < 42)
+        (void)kv_tidy(kv);
+    else
+        apply(kv, (struct command){
+                      .op = COMMAND_PUT,
+                      .u.put = {.key = text(key), .value = value, .lease = kind < 65 ? lease : 0}});
+}
+
+/* A file's memory is freed when it is unmapped, so the sanitizer finds a writer that keeps bytes between slices. */
+static void slab_write(void *context, const uint8_t *bytes, size_t size)
+{
+    *(uint8_t **)context = memcpy(malloc(size), bytes, size);
+}
+
+static bool slab_finish(void *context, bool wait, const uint8_t **ret_mapped)
+{
+    (void)wait;
+    *ret_mapped = *(uint8_t **)context;
+    return true;
+}
+
+static void slab_unmap(void *context, const uint8_t *mapped, size_t size)
+{
+    (void)context, (void)size;
+    free((void *)(uintptr_t)mapped);
+}
+
+/* With a prng, the store changes between the slices. */
+static struct byte_buffer written(struct kv *kv, const struct annex_source *annex,
+                                  struct prng *prng)
+{
+    struct etcd_writer *writer = etcd_writer_new(kv, annex);
+    struct byte_buffer file = {0};
+    int state;
+
+    while ((state = etcd_writer_measure(writer)) > 0)
+        if (prng != NULL)
+            change_at_random(kv, prng);
+    assert_int_equal(state, 0);
+    while (etcd_writer_left(writer) > 0) {
+        size_t size = prng != NULL ? 1 + (size_t)prng_below(prng, 30000) : 32768;
+
+        assert_int_equal(etcd_writer_read(writer, byte_buffer_reserve(&file, size), size, &size),
+                         0);
+        byte_buffer_grew(&file, size);
+        if (prng != NULL)
+            change_at_random(kv, prng);
+    }
+    etcd_writer_free(writer);
+    return file;
+}
+
+static uint32_t etcd_hash_of(struct kv *kv, struct prng *prng)
+{
+    struct etcd_hasher *hasher;
+    uint32_t hash;
+
+    assert_int_equal(etcd_hasher_new(kv, 0, &hasher), KV_OK);
+    while (etcd_hasher_step(hasher))
+        for (int i = 0; prng != NULL && i < 50; i++)
+            change_at_random(kv, prng);
+    hash = etcd_hasher_sum(hasher);
+    etcd_hasher_free(hasher);
+    return hash;
+}
+
+static struct kv *loaded(struct byte_buffer *file)
+{
+    struct kv *kv = kv_new(NULL);
+    struct etcd_database database;
+
+    assert_int_equal(etcd_database_load(file_of(file), &database, kv), 0);
+    assert_int_equal(database.missing_leases, 0);
+    return kv;
+}
+
+static void assert_same_bytes(struct byte_buffer wanted, struct byte_buffer got)
+{
+    assert_int_equal(got.size, wanted.size);
+    assert_true(memcmp(got.data, wanted.data, got.size) == 0);
+    byte_buffer_release(&got);
+}
+
+static void assert_same_store(const struct kv *kv, const struct kv *copy)
+{
+    struct kv_lease lease, other;
+    struct kv_user user, other_user;
+    struct kv_role role, other_role;
+    uint64_t hash, other_hash;
+
+    assert_true(kv_revision(kv) == kv_revision(copy) && kv_compacted(kv) == kv_compacted(copy));
+    assert_true(kv_hash(kv, 0, &hash) == KV_OK && kv_hash(copy, 0, &other_hash) == KV_OK);
+    assert_true(hash == other_hash && kv_auth_revision(kv) == kv_auth_revision(copy));
+    for (size_t at = 0; kv_next_lease(kv, &at, &lease);)
+        assert_true(kv_lease(copy, lease.id, &other) && other.granted == lease.granted);
+    for (size_t i = 0; kv_user_at(kv, i, &user); i++)
+        assert_true(kv_user(copy, user.name, &other_user) &&
+                    other_user.role_count == user.role_count &&
+                    other_user.no_password == user.no_password &&
+                    other_user.password_hash.size == user.password_hash.size);
+    for (size_t i = 0; kv_role_at(kv, i, &role); i++)
+        assert_true(kv_role(copy, role.name, &other_role) &&
+                    other_role.permission_count == role.permission_count);
+}
+
+static void test_random_stores_come_back_as_they_were_at_one_moment(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 30; seed++) {
+        uint8_t *slab;
+        struct kv_slab_file_port files = {.context = &slab,
+                                          .slabs_in_memory = 1,
+                                          .write = slab_write,
+                                          .finish = slab_finish,
+                                          .unmap = slab_unmap};
+        struct kv *kv = kv_new(&(struct kv_options){.slab_files = &files, .keys_per_step = 4}),
+                  *copy;
+        struct byte_buffer file;
+        struct prng prng;
+
+        prng_init(&prng, seed);
+        for (uint64_t i = 0; i < 3 * (seed - 1) * seed; i++)
+            change_at_random(kv, &prng);
+        file = written(kv, NULL, NULL);
+        assert_int_equal(bolt_check(file.data, file.size).buckets, 10);
+        copy = loaded(&file);
+        assert_same_store(kv, copy);
+        assert_same_bytes(file, written(copy, NULL, NULL));
+        if (seed % 3 == 0)
+            while (kv_tidy(kv)) {}
+        if (seed % 2 == 0)
+            assert_same_bytes(file, written(kv, NULL, &prng));
+        else
+            assert_int_equal(etcd_hash_of(kv, &prng), etcd_hash_of(copy, NULL));
+        assert_int_equal(kv_pins(kv), 0);
+        byte_buffer_release(&file);
+        kv_free(kv);
+        kv_free(copy);
+    }
+}
+
+static struct kv *through_native_snapshot(const struct kv *kv, bool stays_released)
+{
+    struct snapshot_writer *writer = snapshot_writer_new(kv);
+    struct snapshot_loader *loader = snapshot_loader_new(NULL);
+    uint8_t data[SNAPSHOT_UNIT];
+    struct kv *copy;
+    size_t size;
+
+    if (stays_released)
+        snapshot_writer_stay_released(writer);
+    while (snapshot_writer_measure(writer)) {}
+    assert_true(snapshot_writer_read(writer, data, sizeof(data), &size));
+    assert_int_equal(data[8], stays_released ? 1 : 3);
+    assert_int_equal(snapshot_loader_add(loader, data, size), SNAPSHOT_OK);
+    assert_int_equal(snapshot_loader_finish(loader, &copy), SNAPSHOT_OK);
+    snapshot_writer_free(writer);
+    snapshot_loader_free(loader);
+    return copy;
+}
+
+/* The numbers are those of etcd. */
+static void test_the_hash_covers_the_keyless_change_in_both_formats(void **state)
+{
+    struct kv *kv = kv_new(NULL), *copies[3];
+    struct byte_buffer file;
+
+    (void)state;
+    assert_int_equal(etcd_hash_of(kv, NULL), 1084519789);
+    apply(kv, (struct command){.op = COMMAND_PUT, .u.put = {.key = text("a"), .value = text("1")}});
+    assert_int_equal(etcd_hash_of(kv, NULL), 2587454935);
+    kv_begin_cluster(kv, 998);
+    kv_build_keyless(kv, 1000);
+    file = written(kv, NULL, NULL);
+    copies[0] = loaded(&file);
+    copies[1] = through_native_snapshot(kv, false);
+    copies[2] = through_native_snapshot(kv, true);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(etcd_hash_of(copies[i], NULL), i < 2 ? 3910232853 : 2587454935);
+        kv_free(copies[i]);
+    }
+    byte_buffer_release(&file);
+    kv_free(kv);
+}
+
+/* ---- the annex ---- */
+
+struct streams {
+    size_t sizes[ANNEX_STREAMS], read[ANNEX_STREAMS], taken[ANNEX_STREAMS];
+    bool has_waited;
+};
+
+static void *streams_open(void *context)
+{
+    return context;
+}
+
+static void streams_close(void *opened)
+{
+    (void)opened;
+}
+
+static int streams_read(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
+                        size_t *ret_size)
+{
+    struct streams *streams = opened;
+    size_t left = streams->sizes[stream] - streams->read[stream];
+
+    if (!streams->has_waited) {
+        streams->has_waited = true;
+        return ANNEX_WAITS;
+    }
+    size = size < 7000 ? size : 7000;
+    *ret_size = size < left ? size : left;
+    memcpy(data, noise + streams->read[stream], *ret_size);
+    streams->read[stream] = left == 0 ? 0 : streams->read[stream] + *ret_size;
+    return left == 0 ? 0 : ANNEX_MORE;
+}
+
+static int streams_take(void *context, enum annex_stream stream, struct kv_bytes bytes)
+{
+    struct streams *streams = context;
+
+    assert_memory_equal(bytes.data, noise + streams->taken[stream], bytes.size);
+    streams->taken[stream] += bytes.size;
+    return 0;
+}
+
+static void test_the_annex_comes_back(void **state)
+{
+    static const size_t sizes[] = {0, 1, 32727, 32728, 32729, 2 * 32728, 600000, 0};
+    struct kv *kv = kv_new(NULL);
+
+    (void)state;
+    assert_true(kv_build_lease(kv, -5, 100) && kv_build_lease(kv, 6, 100));
+    assert_true(kv_build_alarm(kv, &(struct kv_alarm){77, ALARM_CORRUPT}));
+    kv_build_remaining(kv, -5, 40);
+    for (size_t i = 0; i < 7; i++) {
+        struct streams streams = {.sizes = {sizes[i], sizes[i + 1]}};
+        struct annex_source source = {&streams, streams_open, streams_read, streams_close};
+        struct byte_buffer file = written(kv, &source, NULL);
+        struct annex_reader reader = {
+            .kv = loaded(&file), .context = &streams, .take = streams_take};
+        struct kv_lease lease;
+        size_t count;
+
+        (void)bolt_check(file.data, file.size);
+        assert_true(kv_lease(reader.kv, -5, &lease) && lease.remaining == 0);
+        (void)kv_alarms(reader.kv, &count);
+        assert_int_equal(count, 0);
+        assert_int_equal(annex_read(&reader, file_of(&file)), 0);
+        assert_memory_equal(streams.taken, streams.sizes, sizeof(streams.sizes));
+        assert_true(kv_lease(reader.kv, -5, &lease) && lease.remaining == 40);
+        assert_true(kv_alarms(reader.kv, &count)->member == 77 && count == 1);
+        kv_free(reader.kv);
+        byte_buffer_release(&file);
+    }
+    kv_free(kv);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_branch_has_a_single_child),
+        cmocka_unit_test(test_entries_that_end_near_the_end_of_a_page),
+        cmocka_unit_test(test_little_of_a_file_is_unused),
+        cmocka_unit_test(test_random_stores_come_back_as_they_were_at_one_moment),
+        cmocka_unit_test(test_the_hash_covers_the_keyless_change_in_both_formats),
+        cmocka_unit_test(test_the_annex_comes_back),
+    };
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (size_t i = 0; i < sizeof(noise); i++)
+        noise[i] = (uint8_t)prng_next(&prng);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
