@@ -58,8 +58,6 @@ void outbox_record(struct outbox *outbox, enum decree_record_type type,
     assert(!outbox->taken);
     assert(outbox->record_count < outbox->records_max);
     decree_value_ref(pvalue->command.value);
-    if (outbox->appended == outbox->persisted)
-        outbox->moved_at_ns = outbox->now_ns;
     outbox->records[outbox->record_count++] = (struct decree_record){
         .lsn = ++outbox->appended, .type = type, .pvalue = *pvalue};
     if (pvalue->command.value == NULL)
@@ -124,6 +122,9 @@ void outbox_hold(struct outbox *outbox, const struct held *held)
     assert(outbox->held_end - outbox->held_first < OUTBOX_HELD_MAX);
     if (outbox_join_held(outbox, held))
         return;
+    /* Earlier records may be old, but nobody has asked the journal to sync them. */
+    if (outbox->held_released == outbox->held_end)
+        outbox->moved_at_ns = outbox->now_ns;
     last = outbox_held_at(outbox, outbox->held_end++);
     *last = *held;
     last->lsn = outbox->appended;

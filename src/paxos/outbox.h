@@ -90,7 +90,7 @@ struct outbox {
     decree_lsn marked_lsn;   /* when this record is durable, ... */
     uint64_t marked_bytes;   /* ... so are this many bytes */
     uint64_t durable_bytes;  /* a lower bound, by the last mark */
-    uint64_t moved_at_ns;    /* when the journal last reported progress, or had nothing to do */
+    uint64_t moved_at_ns;    /* when the journal last reported progress, or a reply began to wait */
 
     uint64_t timers_ns[TIMERS];
     uint64_t dropped_messages;

@@ -279,6 +279,24 @@ static void test_a_journal_that_stands_still_is_noticed(void **state)
     decree_paxos_close(paxos);
 }
 
+/* Nobody asks the journal to sync the record of a decision, so the age of that record says nothing. */
+static void test_a_journal_that_was_not_asked_is_not_stalled(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct outbox *outbox = &paxos->outbox;
+
+    (void)state;
+    outbox_record(outbox, DECREE_RECORD_DECIDE, &(struct decree_pvalue){.slot = 0});
+    outbox->now_ns += 5000 * ALONE_MS;
+    p1a(paxos, alone_ballot(2, 2), 1);
+    outbox->now_ns += 600 * ALONE_MS;
+    assert_false(outbox_is_stalled(outbox));
+    p1a(paxos, alone_ballot(3, 2), 1); /* a further reply gives the journal no more time */
+    outbox->now_ns += 401 * ALONE_MS;
+    assert_true(outbox_is_stalled(outbox));
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +311,7 @@ int main(void)
         cmocka_unit_test(test_p1b_says_the_first_run_from_the_slot_and_the_last_slot),
         cmocka_unit_test(test_a_page_asked_for_again_is_given_again),
         cmocka_unit_test(test_a_journal_that_stands_still_is_noticed),
+        cmocka_unit_test(test_a_journal_that_was_not_asked_is_not_stalled),
     };
 
     return cmocka_run_group_tests_name("acceptor", tests, NULL, NULL);
