@@ -53,11 +53,13 @@ struct side {
     bool deaf; /* the log does not come here */
     bool held; /* what it proposes is on its way */
     bool closed;
+    bool full; /* it takes no proposal */
+    unsigned reads;
     uint64_t believes;
 };
 
 struct world {
-    struct tasks tasks;   /* never gets a turn */
+    struct tasks tasks;   /* few tests give it a turn */
     struct side sides[2]; /* members 1 and 2 */
     uint64_t leader, term;
 };
@@ -77,11 +79,14 @@ static int offer(struct side *side, struct decree_value *command, decree_done *d
 static int propose(struct backend *backend, struct decree_value *command, decree_done *done,
                    void *argument)
 {
+    if (side_of(backend)->full)
+        return DECREE_FULL;
     return offer(side_of(backend), command, done, argument);
 }
 
 static int read_store(struct backend *backend, decree_done *done, void *argument)
 {
+    side_of(backend)->reads++;
     return offer(side_of(backend), NULL, done, argument);
 }
 
@@ -331,6 +336,21 @@ static void test_a_lease_ends_when_its_time_is_up(void **state)
     assert_false(lives(*state));
     assert_int_equal(renew(*state, 0), 0);
     assert_int_equal(renew(*state, 1), 0);
+}
+
+static void test_an_expiry_that_finds_no_room_waits(void **state)
+{
+    struct world *world = *state;
+
+    grant(world, 1);
+    world->sides[0].full = true;
+    pass(world, 2);
+    assert_int_equal(world->sides[0].reads, 1);
+    world->sides[0].full = false;
+    clock_ns += TASKS_POLL_MS * MS_NS;
+    tasks_turn(&world->tasks);
+    settle(world);
+    assert_false(lives(world));
 }
 
 static void test_a_checkpoint_outlives_its_leader(void **state)
@@ -758,6 +778,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, open_world, close_world)
     const struct CMUnitTest tests[] = {
         TEST(a_lease_ends_when_its_time_is_up),
+        TEST(an_expiry_that_finds_no_room_waits),
         TEST(a_checkpoint_outlives_its_leader),
         TEST(a_checkpoint_of_an_earlier_leader_ends_nothing),
         TEST(a_renewal_waits_behind_a_checkpoint_on_its_way),

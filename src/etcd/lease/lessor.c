@@ -213,6 +213,7 @@ static void on_expired(void *argument, int error, decree_slot slot, void *result
     (void)slot;
     assert(lessor->expiries_open > 0);
     lessor->expiries_open--;
+    task_cancel(&lessor->room);
     if (error == 0 && !list_alone(&lessor->ended))
         lessor_wake(lessor);
     if (error != 0 || (outcome->error != KV_OK && outcome->error != KV_LEASE_NOT_FOUND))
@@ -233,8 +234,10 @@ static void expire_ended(struct lessor *lessor)
             .op = COMMAND_LEASE_EXPIRE,
             .u.lease_expire = {entry->id, kv_lease_stamp(lessor_kv(lessor))}};
 
-        if (kv_offer(lessor->backend, &command, on_expired, lessor) != 0)
+        if (kv_offer(lessor->backend, &command, on_expired, lessor) != 0) {
+            tasks_poll(lessor->tasks, &lessor->room);
             return;
+        }
         lessor->expiries_open++;
         lessor_clear_deadline(lessor, entry);
         entry->is_revoked = true;
@@ -255,10 +258,12 @@ static void on_proof(void *argument, int error, decree_slot slot, void *result)
     lessor_wake(lessor);
 }
 
+/* A proof may take no time, so an expiry that has found no room does not ask for the next one at once. */
 static void ask_for_proof(struct lessor *lessor)
 {
-    if (lessor->proof != LESSOR_PROOF_NONE ||
-        (list_alone(&lessor->new_renewals) && !can_expire(lessor)))
+    bool expires = can_expire(lessor) && !task_is_queued(&lessor->room);
+
+    if (lessor->proof != LESSOR_PROOF_NONE || (list_alone(&lessor->new_renewals) && !expires))
         return;
     if (lessor->backend->ops->read(lessor->backend, on_proof, lessor) != 0)
         return;
@@ -413,6 +418,11 @@ static void turn_lessor(struct task *task)
     lessor_turn(list_owner(task, struct lessor, turn));
 }
 
+static void look_for_room(struct task *task)
+{
+    lessor_wake(list_owner(task, struct lessor, room));
+}
+
 void lessor_tick(struct lessor *lessor)
 {
     lessor->has_work = true;
@@ -445,6 +455,7 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
     lessor->table.seed = seed;
     task_init(&lessor->turn, turn_lessor, NULL);
     task_init(&lessor->tick, tick_lessor, NULL);
+    task_init(&lessor->room, look_for_room, NULL);
     tasks_add_in(tasks, &lessor->tick, LESSOR_TICK_MS);
     lessor->clock_ms = lessor->now_ms = lessor_clock_ms(lessor);
     deadline_wheel_init(&lessor->wheel, lessor->now_ms);
@@ -497,6 +508,7 @@ void lessor_free(struct lessor *lessor)
     assert(list_alone(&lessor->questions));
     task_cancel(&lessor->turn);
     task_cancel(&lessor->tick);
+    task_cancel(&lessor->room);
     lessor->backend->on_lease_event = NULL;
     lease_table_release(&lessor->table);
     free(lessor);

@@ -36,6 +36,7 @@ enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED 
 struct lessor {
     struct tasks *tasks;
     struct task turn, tick; /* the first is queued while the next turn has work */
+    struct task room;       /* queued after the backend had no room for an expiry */
     struct backend *backend;
     bool has_work;     /* besides new renewals */
     uint64_t clock_ms; /* the machine's */
