@@ -15,9 +15,11 @@ void tasks_init(struct tasks *tasks, const struct task_clock *clock, uint32_t st
     *tasks = (struct tasks){.clock = *clock, .steps_max = steps_max > 0 ? steps_max : TURN_STEPS};
     list_init(&tasks->round);
     list_init(&tasks->due);
+    list_init(&tasks->retries);
     list_init(&tasks->later);
     list_init(&tasks->polling);
     list_init(&tasks->timed);
+    list_init(&tasks->timers);
 }
 
 void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(struct task *task))
@@ -88,20 +90,25 @@ void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms)
 
 /* ---- turns ---- */
 
-static void tasks_begin_round(struct tasks *tasks)
+static void tasks_take_timers(struct tasks *tasks, uint64_t now_ms)
 {
-    uint64_t now_ms = tasks_now_ms(tasks);
-
     while (!list_alone(&tasks->timed) && task_at(tasks->timed.next)->at_ms <= now_ms) {
         struct list_link *first = tasks->timed.next;
 
         list_remove(first);
-        list_append(&tasks->round, first);
+        list_append(&tasks->timers, first);
     }
-    if (tasks->poll_ms <= now_ms)
-        list_move_all(&tasks->round, &tasks->polling);
-    list_move_all(&tasks->round, &tasks->later);
-    list_move_all(&tasks->round, &tasks->due);
+}
+
+static void tasks_begin_rounds(struct tasks *tasks, uint64_t now_ms)
+{
+    if (list_alone(&tasks->retries)) {
+        if (tasks->poll_ms <= now_ms)
+            list_move_all(&tasks->retries, &tasks->polling);
+        list_move_all(&tasks->retries, &tasks->later);
+    }
+    if (list_alone(&tasks->round))
+        list_move_all(&tasks->round, &tasks->due);
 }
 
 bool tasks_spend(struct tasks *tasks)
@@ -115,22 +122,48 @@ bool tasks_spend(struct tasks *tasks)
     return true;
 }
 
+static void run_first(struct list_link *list)
+{
+    struct task *task = task_at(list->next);
+
+    task_cancel(task);
+    task->run(task);
+}
+
+/* The first task runs whatever the timers have left of the budget. */
+static void tasks_run_rounds(struct tasks *tasks)
+{
+    struct list_link *first = tasks->round_is_first ? &tasks->round : &tasks->retries;
+    struct list_link *second = tasks->round_is_first ? &tasks->retries : &tasks->round;
+    bool has_run = false;
+
+    while (!list_alone(first) || !list_alone(second)) {
+        struct list_link *list = list_alone(first) ? second : first;
+
+        if (has_run && !tasks_spend(tasks))
+            return;
+        has_run = true;
+        tasks->round_is_first = list == &tasks->retries;
+        run_first(list);
+    }
+    tasks->round_is_first = false;
+}
+
 void tasks_turn(struct tasks *tasks)
 {
+    uint64_t now_ms = tasks_now_ms(tasks);
+
     assert(!tasks->is_turning);
-    if (list_alone(&tasks->round))
-        tasks_begin_round(tasks);
-    if (list_alone(&tasks->round))
+    tasks_take_timers(tasks, now_ms);
+    tasks_begin_rounds(tasks, now_ms);
+    if (list_alone(&tasks->timers) && list_alone(&tasks->retries) && list_alone(&tasks->round))
         return;
     tasks->is_turning = true;
     tasks->until_ns = tasks_now_ns(tasks) + TURN_NS;
     tasks->steps_left = tasks->steps_max - 1;
-    do {
-        struct task *task = task_at(tasks->round.next);
-
-        task_cancel(task);
-        task->run(task);
-    } while (!list_alone(&tasks->round) && tasks_spend(tasks));
+    while (!list_alone(&tasks->timers))
+        run_first(&tasks->timers);
+    tasks_run_rounds(tasks);
     tasks->is_turning = false;
 }
 
@@ -138,7 +171,7 @@ uint64_t tasks_next_ms(const struct tasks *tasks)
 {
     uint64_t at_ms = list_alone(&tasks->timed) ? TASKS_NEVER : task_at(tasks->timed.next)->at_ms;
 
-    if (!list_alone(&tasks->round) || !list_alone(&tasks->due))
+    if (!list_alone(&tasks->round) || !list_alone(&tasks->due) || !list_alone(&tasks->retries))
         return 0;
     return !list_alone(&tasks->polling) && tasks->poll_ms < at_ms ? tasks->poll_ms : at_ms;
 }
@@ -149,6 +182,8 @@ void tasks_stop(struct tasks *tasks)
     struct list_link all;
 
     list_init(&all);
+    list_move_all(&all, &tasks->timers);
+    list_move_all(&all, &tasks->retries);
     list_move_all(&all, &tasks->round);
     list_move_all(&all, &tasks->due);
     list_move_all(&all, &tasks->later);

@@ -2,13 +2,17 @@
 /* tasks.h -- one queue for all work that is done later or in slices, with one budget for a turn.
  *
  *     tasks_add()         in the next round, which comes at once
- *     tasks_add_later()   in the next round that comes for another reason
+ *     tasks_add_later()   in the next turn that comes for another reason
  *     tasks_poll()        after 10 ms at most, together with all others that poll
  *     tasks_add_in()      after a given time
  *
  * A round runs each of its tasks once, oldest first. A task that has more to do adds itself again, and so
  * goes into the next round. A turn ends when its budget is used, and the next turn continues the round. So
  * the owner reads its sockets every few milliseconds however many tasks there are, and no task starves.
+ *
+ * A round of hundreds of slices takes as many turns, so the other tasks do not wait for it. Timers run at the start of
+ * the first turn after their time. Tasks that try again, later or by polling, may be thousands too. They have a round
+ * of their own, and while both rounds have work, each comes first in every other turn.
  *
  * The queue has no clock of its own and never waits: its owner gives it turns.
  */
@@ -43,12 +47,14 @@ struct task { /* embedded in its owner */
 
 struct tasks {
     struct task_clock clock;
-    struct list_link round, due, later, polling;
-    struct list_link timed; /* the earliest first */
+    struct list_link round, due;
+    struct list_link retries, later, polling; /* the first is the round of the other two */
+    struct list_link timed, timers; /* the earliest first; those of this turn */
     uint64_t poll_ms;
     uint64_t until_ns; /* with steps_left: the budget of this turn */
     uint32_t steps_left, steps_max;
     bool is_turning, is_stopped;
+    bool round_is_first; /* the retries have used up the last turn */
 };
 
 /* steps_max bounds a turn also where the clock stands still; 0: the default. */

@@ -18,10 +18,10 @@ static struct world {
         struct task task;
         unsigned runs_left;
         uint64_t cost_ns;
-    } workers[3];
+    } workers[5];
     uint64_t now_ns;
     unsigned wakes;
-    char trace[32]; /* a, b, c: a worker has run; A, B, C: it was dropped */
+    char trace[32]; /* a to e: a worker has run; A to E: it was dropped */
 } world;
 
 static uint64_t read_ns(void *context)
@@ -64,7 +64,7 @@ static void open_world(uint32_t steps_max)
 {
     world = (struct world){.now_ns = 1000 * MS_NS};
     tasks_init(&world.tasks, &(struct task_clock){&world, read_ms, read_ns, wake}, steps_max);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 5; i++) {
         task_init(&world.workers[i].task, run, drop);
         world.workers[i].runs_left = 1;
     }
@@ -129,6 +129,43 @@ static void test_waiting_tasks_cause_no_early_turn(void **state)
     assert_true(tasks_next_ms(&world.tasks) == TASKS_NEVER);
 }
 
+static void begin_long_round(void)
+{
+    open_world(1);
+    for (size_t i = 0; i < 3; i++) {
+        world.workers[i].runs_left = 9;
+        tasks_add(&world.tasks, &world.workers[i].task);
+    }
+    assert_string_equal(turn(), "a");
+}
+
+static void test_timers_do_not_wait_for_the_round(void **state)
+{
+    (void)state;
+    begin_long_round();
+    tasks_add_in(&world.tasks, task_of('d'), 5);
+    tasks_add_in(&world.tasks, task_of('e'), 4);
+    world.now_ns += 5 * MS_NS;
+    assert_string_equal(turn(), "edb");
+    assert_string_equal(turn(), "c");
+}
+
+static void test_tasks_that_try_again_share_the_turns_with_the_round(void **state)
+{
+    char order[9] = "";
+
+    (void)state;
+    begin_long_round();
+    tasks_poll(&world.tasks, task_of('e'));
+    world.now_ns += TASKS_POLL_MS * MS_NS;
+    for (size_t i = 0; i < 8; i++) {
+        if (!task_is_queued(task_of('d')))
+            tasks_add_later(&world.tasks, task_of('d'));
+        order[i] = turn()[0];
+    }
+    assert_string_equal(order, "ebdcdadb");
+}
+
 static void test_a_stop_drops_all_that_do_not_outlast_it(void **state)
 {
     (void)state;
@@ -149,6 +186,8 @@ int main(void)
         cmocka_unit_test(test_a_round_runs_each_task_once_in_order),
         cmocka_unit_test(test_the_budget_ends_a_turn_and_starves_nobody),
         cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
+        cmocka_unit_test(test_timers_do_not_wait_for_the_round),
+        cmocka_unit_test(test_tasks_that_try_again_share_the_turns_with_the_round),
         cmocka_unit_test(test_a_stop_drops_all_that_do_not_outlast_it),
     };
 
