@@ -416,6 +416,7 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
     options->tail_bytes = 0;
     if (prng_below(&prng, 3) == 0)
         spare_cluster(options);
+    options->reload = options->watchers > 0 ? choose_fault(&prng, 200 * MS, 2000 * MS) : 0;
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -438,9 +439,10 @@ static const char *check_etcd(const struct sim_options *options)
 {
     if (!options->etcd)
         return (options->watchers | options->sessions | options->lease_time | options->compact |
-                options->users | options->clock_jump | options->depose | options->stop) == 0
+                options->users | options->clock_jump | options->depose | options->reload |
+                options->stop) == 0
                    ? NULL
-                   : "watchers, sessions, lease-time, compact, users, clock-jump, depose and stop need --etcd";
+                   : "watchers, sessions, lease-time, compact, users, clock-jump, depose, reload and stop need --etcd";
     if (options->roster == 0 || options->register_clients != 0 || options->broadcast != 0)
         return "with --etcd, roster must be 1, and register-clients and broadcast 0";
     if (options->watchers > SIM_CLIENTS_MAX || options->sessions > SIM_CLIENTS_MAX)

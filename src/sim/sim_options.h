@@ -103,6 +103,7 @@
     X(users, DURATION, "mean time between changes of users and roles; with --etcd")               \
     X(clock_jump, DURATION, "mean time between jumps of a wall clock; with --etcd")               \
     X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd")  \
+    X(reload, DURATION, "mean time until a member loads its own store anew; with --etcd")         \
     X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };

@@ -50,7 +50,8 @@ static int teardown(void **state)
 
 static struct check_call call_of(const struct model_op *op, unsigned user)
 {
-    return (struct check_call){op, {user, UINT32_MAX}, checks.model.step, world.now_ns, 1};
+    return (struct check_call){op, {user, UINT32_MAX},        checks.model.step, world.now_ns, 1,
+                               0,  checks.lessors[1].awake_ms};
 }
 
 static struct check_call offer(struct command command, unsigned user)
@@ -272,6 +273,48 @@ static void no_lease_ends_before_its_promise(void **state)
     assert_fails("leases", check_lease_renewed(&checks, &renewal, 2, 2));
 }
 
+static void prove(uint64_t asked_ms, uint64_t arrived_ms)
+{
+    check_lessor_runs(&checks, 1, asked_ms);
+    world.now_ns = asked_ms * SIM_MILLISECOND;
+    check_lessor_asks(&checks, 1);
+    check_lessor_runs(&checks, 1, arrived_ms);
+    world.now_ns = arrived_ms * SIM_MILLISECOND;
+    check_lessor_is_proven(&checks, 1);
+}
+
+static void a_renewal_needs_a_quick_and_recent_proof(void **state)
+{
+    struct check_call call;
+
+    (void)state;
+    grant(1, 5);
+    decide((struct command){.op = COMMAND_LEASE_RENEW});
+    world.now_ns = SIM_SECOND;
+    call = call_of(NULL, MODEL_ROOT);
+    prove(900, 990);
+    assert_fails("leases", check_lease_renewed(&checks, &call, 1, 5));
+    prove(960, 1000);
+    check_lease_renewed(&checks, &call, 1, 5);
+    assert_fails("leases", check_lease_renewed(&checks, &call, 2, 0));
+    world.now_ns = 2 * SIM_SECOND;
+    call = call_of(NULL, MODEL_ROOT);
+    prove(2000, 2251);
+    check_lease_renewed(&checks, &call, 2, 0);
+    assert_fails("leases", check_lease_renewed(&checks, &call, 1, 5));
+}
+
+static void a_pause_of_the_leader_does_not_count(void **state)
+{
+    (void)state;
+    grant(1, 1);
+    check_lessor_step(&checks, 1);
+    check_lessor_runs(&checks, 1, 5000);
+    assert_fails("leases", check_lessor_expires(&checks, 1, 1));
+    check_lessor_runs(&checks, 1, 5500);
+    check_lessor_expires(&checks, 1, 1);
+}
+
 static void leaders_leave_each_other_a_grace(void **state)
 {
     struct check_call call;
@@ -282,6 +325,7 @@ static void leaders_leave_each_other_a_grace(void **state)
     decide((struct command){.op = COMMAND_LEASE_RENEW});
     world.now_ns = 1100 * SIM_MILLISECOND;
     assert_fails("leases", expire(1));
+    prove(1100, 1100);
     call = call_of(NULL, MODEL_ROOT);
     check_lease_renewed(&checks, &call, 2, 1);
     call.node = 2;
@@ -400,6 +444,8 @@ int main(void)
         TEST(events_are_ordered_whole_and_without_gaps),
         TEST(marks_and_cancellations_are_true),
         TEST(no_lease_ends_before_its_promise),
+        TEST(a_renewal_needs_a_quick_and_recent_proof),
+        TEST(a_pause_of_the_leader_does_not_count),
         TEST(leaders_leave_each_other_a_grace),
         TEST(a_lease_ends_in_a_steady_cluster),
         TEST(only_the_oldest_key_holds_a_lock),

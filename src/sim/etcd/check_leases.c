@@ -15,7 +15,6 @@
 
 #include <inttypes.h>
 
-#define MILLION UINT64_C(1000000)
 #define MS SIM_MILLISECOND
 #define ROUNDING_NS (3 * MS) /* members count whole milliseconds */
 #define GRACE_MS 250         /* that a new leader adds to each lease */
@@ -26,17 +25,6 @@
 static uint64_t later(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
-}
-
-/* The world's time in which the fastest clock counts so many milliseconds; and the slowest. */
-static uint64_t at_least_ns(const struct etcd_checks *checks, int64_t ms)
-{
-    return (uint64_t)ms * MS * 1000 / ((MILLION + checks->skew) / 1000 + 1);
-}
-
-static uint64_t at_most_ns(const struct etcd_checks *checks, int64_t ms)
-{
-    return (uint64_t)ms * MS * 1000 / ((MILLION - checks->skew) / 1000);
 }
 
 static bool is_listed(const int64_t *ids, size_t count, int64_t id)
@@ -60,7 +48,7 @@ static void check_promise(struct etcd_checks *checks, const struct model_lease *
                          lease->id, steps[lease->end_step].slot, steps[lease->end_step].at_ns / MS,
                          lease->promised_ns / MS);
     if (lease->end_step == 0 && lease->remaining > 0 &&
-        checks->world->now_ns + at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) +
+        checks->world->now_ns + check_at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) +
                 ROUNDING_NS <
             lease->promised_ns)
         etcd_checks_fail(checks, "leases",
@@ -91,8 +79,12 @@ static size_t find_since(const struct model *model, int64_t id, size_t step,
 static void promise(struct etcd_checks *checks, const struct check_call *call,
                     struct model_lease *lease, int64_t seconds)
 {
-    lease->promised_ns = later(lease->promised_ns,
-                               call->sent_ns + at_least_ns(checks, 1000 * seconds));
+    uint64_t until_ns = call->sent_ns + check_at_least_ns(checks, 1000 * seconds);
+
+    if (lease->promised_ns < until_ns) {
+        lease->promised_ns = until_ns;
+        lease->promise_made_ns = checks->world->now_ns;
+    }
     check_promise(checks, lease);
 }
 
@@ -132,7 +124,7 @@ static void check_leader_knows(struct etcd_checks *checks, const struct check_ca
     const struct model_step *begun = &checks->model.steps[checks->model.begun_step];
 
     if (lease->renewed_step <= call->floor && begun->node != call->node &&
-        begun->at_ns + at_most_ns(checks, GRACE_MS) < call->sent_ns)
+        begun->at_ns + check_at_most_ns(checks, GRACE_MS) < call->sent_ns)
         etcd_checks_fail(checks, "leases",
                          "node %u renews lease %" PRId64
                          " without the log; expected that the leader of slot %" PRIu64
@@ -149,11 +141,12 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
     check_lease_touched(checks, id);
     if (seconds == 0) {
         check_missing(checks, call, id);
+        check_lessor_misses(checks, call, id);
         return;
     }
     while (step > 0 && checks->model.steps[step].at_ns + PROOF_NS > call->sent_ns)
         step--;
-    check_may_renew(checks, call, id, step);
+    check_may_renew(checks, call, id, later(step, call->own_step));
     count = find_since(&checks->model, id, step, &lease);
     if (count == 0 || (count == 1 && seconds != lease->granted))
         etcd_checks_fail(checks, "leases",
@@ -164,6 +157,7 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
         return;
     promise(checks, call, lease, seconds);
     check_leader_knows(checks, call, lease);
+    check_lessor_renews(checks, call, lease);
 }
 
 /* ---- not late ---- */
@@ -196,7 +190,7 @@ static void check_not_too_long(struct etcd_checks *checks, const struct model_le
     if (left < lease->granted &&
         (checks->steady_ns > at_ns ||
          at_ns <= counted_since_ns(checks, lease) + checks->slack_ns +
-                      at_most_ns(checks, 1000 * (lease->granted - left) + GRACE_MS)))
+                      check_at_most_ns(checks, 1000 * (lease->granted - left) + GRACE_MS)))
         return;
     etcd_checks_fail(checks, "leases",
                      "lease %" PRId64 " of %" PRId64 " s is reported with more than %" PRId64
@@ -208,21 +202,36 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
 {
     uint64_t since_ns = counted_since_ns(checks, lease), now_ns = checks->world->now_ns;
     uint64_t noted_ns = later(since_ns, checks->model.steps[lease->checkpoint_step].at_ns);
-    int64_t seconds = lease->remaining > 0 ? lease->remaining : lease->granted;
+    int64_t seconds = model_seconds_of(lease);
 
-    if (now_ns >
-            since_ns + at_most_ns(checks, 1000 * lease->granted + GRACE_MS) + checks->slack_ns ||
-        now_ns > noted_ns + at_most_ns(checks, 1000 * seconds + GRACE_MS) + checks->slack_ns)
+    if (now_ns > since_ns + check_at_most_ns(checks, 1000 * lease->granted + GRACE_MS) +
+                     checks->slack_ns ||
+        now_ns > noted_ns + check_at_most_ns(checks, 1000 * seconds + GRACE_MS) + checks->slack_ns)
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
                          " ms; expected that it has ended",
                          lease->id, seconds, noted_ns / MS);
     if (seconds >= CHECKPOINTED_SECONDS &&
-        now_ns > noted_ns + at_most_ns(checks, 500 * seconds + 1000 + GRACE_MS) + checks->slack_ns)
+        now_ns >
+            noted_ns + check_at_most_ns(checks, 500 * seconds + 1000 + GRACE_MS) + checks->slack_ns)
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
                          " ms; expected a checkpoint after half of them",
                          lease->id, seconds, noted_ns / MS);
+}
+
+/* Another member waits for that checkpoint. A leader without room tries again, but other commands may come first. */
+static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
+{
+    const struct model_step *asked = &checks->model.steps[lease->question_step];
+
+    if (model_is_questioned(&checks->model, lease) &&
+        asked->at_ns > later(checks->steady_ns, checks->crowded_ns) &&
+        checks->world->now_ns > asked->at_ns + checks->slack_ns)
+        etcd_checks_fail(checks, "leases",
+                         "slot %" PRIu64 " asks about lease %" PRId64
+                         "; expected that the leader answers with a checkpoint",
+                         asked->slot, lease->id);
 }
 
 size_t check_leases_end(struct etcd_checks *checks)
@@ -233,8 +242,10 @@ size_t check_leases_end(struct etcd_checks *checks)
         if (checks->model.leases[i].end_step != 0)
             continue;
         count++;
-        if (checks->steady_ns != UINT64_MAX)
-            check_overdue(checks, &checks->model.leases[i]);
+        if (checks->steady_ns == UINT64_MAX)
+            continue;
+        check_overdue(checks, &checks->model.leases[i]);
+        check_question(checks, &checks->model.leases[i]);
     }
     return count;
 }
@@ -247,13 +258,11 @@ static void check_inherited(struct etcd_checks *checks, struct model_lease *leas
 
     if (model->begun_step == model->step && lease->end_step == 0)
         lease->inherited_ns = now_ns +
-                              at_least_ns(checks, 1000 * (lease->remaining > 0 ? lease->remaining
-                                                                               : lease->granted) +
-                                                      GRACE_MS);
+                              check_at_least_ns(checks, 1000 * model_seconds_of(lease) + GRACE_MS);
     if (lease->end_step == model->step && lease->is_expired &&
         now_ns + ROUNDING_NS +
                 (is_listed(checks->renewed_ids, checks->renewed_count, lease->id)
-                     ? at_most_ns(checks, GRACE_MS)
+                     ? check_at_most_ns(checks, GRACE_MS)
                      : 0) <
             lease->inherited_ns)
         etcd_checks_fail(checks, "leases",
@@ -297,6 +306,19 @@ static const char *keys_of(struct model *model, int64_t id, size_t step)
     return text_take(&model->text);
 }
 
+static void check_not_too_short(struct etcd_checks *checks, const struct check_call *call,
+                                const struct model_lease *lease, int64_t left)
+{
+    if (lease->promise_made_ns < call->sent_ns &&
+        checks->world->now_ns + check_at_most_ns(checks, 1000 * (left + 1) + GRACE_MS) +
+                ROUNDING_NS <
+            lease->promised_ns)
+        etcd_checks_fail(checks, "leases",
+                         "node %u reports %" PRId64 " whole seconds of lease %" PRId64
+                         "; expected that it lasts until %" PRIu64 " ms, as a client was promised",
+                         call->node, left, lease->id, lease->promised_ns / MS);
+}
+
 void check_lease_told(struct etcd_checks *checks, const struct check_call *call, int64_t id,
                       int64_t left, int64_t granted, const char *keys)
 {
@@ -319,6 +341,7 @@ void check_lease_told(struct etcd_checks *checks, const struct check_call *call,
         if (find_since(model, id, call->floor, &lease) > 1)
             return;
         check_not_too_long(checks, lease, call->sent_ns, left);
+        check_not_too_short(checks, call, lease, left);
         if (left > 0)
             promise(checks, call, lease, left);
         return;
@@ -330,12 +353,23 @@ void check_lease_told(struct etcd_checks *checks, const struct check_call *call,
         call->node, model_user_name(call->caller.user), id, granted, keys != NULL ? keys : "");
 }
 
+static void check_may_list(struct etcd_checks *checks, const struct check_call *call, int64_t id)
+{
+    for (size_t step = call->floor; step <= checks->model.step; step++)
+        if (model_judge_lease(&checks->model, step, call->caller, AUTH_READ, id) == KV_OK)
+            return;
+    etcd_checks_fail(checks, "rights", "node %u lists lease %" PRId64 " for %s; expected a refusal",
+                     call->node, id, model_user_name(call->caller.user));
+}
+
 /* A list may take several turns, so it need not be of one step. */
 void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
                          const int64_t *ids, size_t count)
 {
     struct model_lease *lease;
 
+    for (size_t i = 0; i < count; i++)
+        check_may_list(checks, call, ids[i]);
     for (size_t i = 0; i < count; i++)
         if (is_listed(ids, i, ids[i]) ||
             find_since(&checks->model, ids[i], call->floor, &lease) == 0)

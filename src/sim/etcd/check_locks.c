@@ -77,3 +77,103 @@ void check_locks_step(struct etcd_checks *checks)
                 step->slot, held->key);
     }
 }
+
+/* ---- elections ---- */
+
+void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
+                      const struct model_pair *wanted, int64_t revision)
+{
+    const struct model_pair *pair = model_find(&checks->model, wanted->key, revision);
+
+    if (pair == NULL || pair->mod != revision || pair->create != wanted->create ||
+        pair->value.size != wanted->value.size ||
+        memcmp(pair->value.data, wanted->value.data, pair->value.size) != 0)
+        etcd_checks_fail(checks, "locks",
+                         "node %u proclaims for key %s at revision %" PRId64
+                         "; expected the value there, in the key that revision %" PRId64
+                         " has made",
+                         call->node, wanted->key, revision, wanted->create);
+}
+
+/* After a compaction the observer may begin again, with the leader's present value. */
+static bool may_begin_again(const struct model *model, const struct check_observer *observer)
+{
+    return model_now(model)->compacted > observer->last.mod;
+}
+
+static bool comes_next(const struct model *model, const struct check_observer *observer,
+                       const struct model_pair *pair)
+{
+    const struct model_pair *last = &observer->last;
+
+    if (pair->create != last->create)
+        return pair->create > last->create;
+    return pair->version == last->version + 1 ||
+           (pair->version >= last->version && may_begin_again(model, observer));
+}
+
+void check_observed(struct etcd_checks *checks, struct check_observer *observer,
+                    const struct model_pair *pair)
+{
+    const struct model *model = &checks->model;
+    const struct check_call *call = &observer->call;
+    const struct model_pair *led = NULL;
+
+    for (size_t step = call->floor; step <= model->step && pair->key != NULL; step++) {
+        const struct model_step *state = &model->steps[step];
+
+        if (led == NULL && state->revision >= pair->mod) {
+            led = oldest_key(model, call->op, state->revision);
+            led = led != NULL && model_pairs_are_equal(led, pair) ? led : NULL;
+        }
+        if (led != NULL && comes_next(model, observer, pair) &&
+            model_judge(model, step, call->caller, call->op) == KV_OK) {
+            observer->last = *led;
+            return;
+        }
+    }
+    etcd_checks_fail(checks, led != NULL && comes_next(model, observer, pair) ? "rights" : "locks",
+                     "node %u shows %s the leader's value of revision %" PRId64
+                     " after that of %" PRId64
+                     "; expected the next value of an oldest key, for a user with the right",
+                     call->node, model_user_name(call->caller.user), pair->mod, observer->last.mod);
+}
+
+void check_observer_complete(struct etcd_checks *checks, const struct check_observer *observer,
+                             int64_t revision)
+{
+    const struct model_pair *last = &observer->last;
+    const struct model_pair *pair = last->key != NULL
+                                        ? model_find(&checks->model, last->key, revision)
+                                        : NULL;
+
+    if (pair != NULL && pair->create == last->create && pair->mod > last->mod &&
+        !may_begin_again(&checks->model, observer))
+        etcd_checks_fail(checks, "locks",
+                         "node %u is through with revision %" PRId64
+                         "; expected that the observer gets the value of %" PRId64 " first",
+                         observer->call.node, revision, pair->mod);
+}
+
+void check_observer_knows(struct etcd_checks *checks, const struct check_observer *observer,
+                          uint64_t patience_ns)
+{
+    const struct model *model = &checks->model;
+    uint64_t now_ns = checks->world->now_ns,
+             since_ns = now_ns > patience_ns ? now_ns - patience_ns : 0;
+    const struct model_pair *then, *leader;
+    size_t step = model->step;
+
+    if (checks->steady_ns >= since_ns || observer->call.sent_ns >= since_ns ||
+        observer->reads_since_ns >= since_ns)
+        return;
+    while (model->steps[step].at_ns > since_ns)
+        step--;
+    then = oldest_key(model, observer->call.op, model->steps[step].revision);
+    leader = oldest_key(model, observer->call.op, model_now(model)->revision);
+    if (then != NULL && leader != NULL && leader->create == then->create &&
+        observer->last.create != leader->create)
+        etcd_checks_fail(checks, "liveness",
+                         "node %u is silent; expected that the observer hears of leader %s",
+                         observer->call.node, leader->key);
+}

@@ -60,13 +60,6 @@ static void fail_revision(struct etcd_checks *checks, const struct check_watch *
         watch->call.node, watch->key, watch->end, watch->next, what, revision, expected);
 }
 
-static bool pairs_are_equal(const struct model_pair *a, const struct model_pair *b)
-{
-    return strcmp(a->key, b->key) == 0 && a->create == b->create && a->mod == b->mod &&
-           a->version == b->version && a->lease == b->lease && a->value.size == b->value.size &&
-           (a->value.size == 0 || memcmp(a->value.data, b->value.data, a->value.size) == 0);
-}
-
 /* The previous pair may be missing if a compaction has taken it. */
 static void check_previous(struct etcd_checks *checks, const struct check_watch *watch,
                            const struct check_event *event, const struct model_change *change)
@@ -76,7 +69,7 @@ static void check_previous(struct etcd_checks *checks, const struct check_watch 
     if (!watch->prev_kv || before->version == 0)
         before = NULL;
     if (event->previous.key != NULL
-            ? before == NULL || !pairs_are_equal(&event->previous, before)
+            ? before == NULL || !model_pairs_are_equal(&event->previous, before)
             : before != NULL && change->pair.mod > model_now(&checks->model)->compacted)
         fail_pair(checks, watch, "the previous pair is", &event->previous, before);
 }
@@ -104,12 +97,24 @@ void check_watch_created(struct etcd_checks *checks, struct check_watch *watch, 
     const struct model *model = &checks->model;
 
     watch->part = 0;
+    watch->offered = 0;
     if (revision > model_now(model)->revision ||
         (watch->next == 0 && revision < model->steps[watch->call.floor].revision))
         fail_revision(checks, watch, "it is created at revision", revision,
                       "one that its member had during the call");
     if (watch->next == 0)
         watch->next = revision + 1;
+}
+
+void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor)
+{
+    for (size_t step = floor; step <= checks->model.step; step++)
+        if (model_rights_on_keys(checks->model.steps[step].rights, watch->call.caller, AUTH_READ,
+                                 watch->key, watch->end) != KV_OK)
+            return;
+    etcd_checks_fail(
+        checks, "rights", "node %u denies a watch of %s..%s to %s; expected that it has the right",
+        watch->call.node, watch->key, watch->end, model_user_name(watch->call.caller.user));
 }
 
 void check_watch_complete(struct etcd_checks *checks, const struct check_watch *watch,
@@ -145,7 +150,7 @@ void check_watch_events(struct etcd_checks *checks, struct check_watch *watch, i
     for (size_t i = 0; i < count; i++, at = next_wanted(model, watch, at + 1)) {
         const struct model_change *change = at < model->change_count ? &model->changes[at] : NULL;
 
-        if (change == NULL || !pairs_are_equal(&events[i].pair, &change->pair)) {
+        if (change == NULL || !model_pairs_are_equal(&events[i].pair, &change->pair)) {
             fail_pair(checks, watch, "an event is", &events[i].pair,
                       change != NULL ? &change->pair : NULL);
             return;
@@ -167,7 +172,8 @@ void check_watch_compacted(struct etcd_checks *checks, const struct check_watch 
                            int64_t compacted)
 {
     for (size_t step = watch->call.floor; step <= checks->model.step; step++)
-        if (checks->model.steps[step].compacted == compacted && watch->next < compacted)
+        if (checks->model.steps[step].compacted == compacted && watch->next < compacted &&
+            watch->offered + 1 < compacted)
             return;
     fail_revision(checks, watch, "it is cancelled for a compaction at", compacted,
                   "a compaction that has taken its next revision");

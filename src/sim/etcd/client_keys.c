@@ -225,7 +225,7 @@ static bool draw_repair(struct etcd_client *client, const struct model_rights *r
             return set_action(op, AUTH_USER_GRANT_ROLE, name, name);
         if (name != MODEL_ROOT && rights->roles[name].count == 0)
             return set_permission(op, AUTH_ROLE_GRANT, name,
-                                  permissions[client_one_in(client, 4) ? 1 + name % 2 : 0]);
+                                  permissions[client_one_in(client, 2) ? 1 + name % 2 : 0]);
     }
     return !rights->is_enabled && set_action(op, AUTH_ENABLE, 0, 0);
 }

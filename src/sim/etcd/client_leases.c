@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* client_leases.c -- sessions and their keepers; see etcd_client.h.
+/* client_leases.c -- sessions; see etcd_client.h.
  *
- * A session has one lease at a time. It attaches keys to it, asks about it, and takes locks with it. Its keeper renews
- * the lease on a stream: in good time, at the last moment, in bursts, or not at all.
+ * A session has one lease at a time. It attaches keys to it, asks about it, and takes locks with it.
  */
 #include "etcd_client.h"
 
@@ -11,34 +10,7 @@
 #include "election.pb-c.h"
 #include "lock.pb-c.h"
 
-#define RENEWALS_MAX 4u /* of a keeper, at a time */
-
-struct session {
-    struct etcd_client client;
-    int64_t lease, seconds; /* 0: it has none */
-    int64_t last_lease;
-    uint64_t renewed_ns; /* when the last grant or renewal was sent */
-    const char *held;    /* the key of its lock; NULL: none */
-    int64_t asked;       /* the lease of its question; 0: it has asked for the list */
-    bool with_keys, campaigns, has_won;
-};
-
-struct keeper {
-    struct etcd_client client;
-    struct renewal {
-        int64_t id; /* 0: the place is free */
-        struct check_call call;
-    } renewals[RENEWALS_MAX];
-    uint64_t percent; /* of the lease's time after which it renews next */
-    unsigned
-        chance_node; /* not 0: it renews this lease there when it acts next; lease 0: a recent one */
-    int64_t chance_lease;
-};
-
-/* ---- sessions ---- */
-
-/* A lock that it holds ends with the lease. */
-static void session_drop_lease(struct session *session)
+void session_drop_lease(struct session *session)
 {
     session->last_lease = session->lease < MODEL_LEASE_IDS ? session->lease : 0;
     session->lease = 0;
@@ -86,7 +58,7 @@ static void session_lock(struct session *session)
 
     keys->key = is_rare ? "a1/" : "a0/";
     keys->end = is_rare ? "a10" : "a00";
-    session->campaigns = client_one_in(client, 4);
+    session->campaigns = client_one_in(client, 2);
     session->has_won = false;
     pb_string(&client->clients->out, 1, is_rare ? "a1" : "a0");
     pb_number(&client->clients->out, 2, session->lease);
@@ -110,6 +82,23 @@ static void session_unlock(struct session *session)
     client_perform(client, op, false);
 }
 
+/* At times it names a key of another revision, which must be refused. */
+static void session_proclaim(struct session *session)
+{
+    struct etcd_client *client = &session->client;
+    struct byte_buffer *out = &client->clients->out;
+
+    session->proclaimed = (struct model_pair){.key = session->held,
+                                              .value = client_draw_value(client)};
+    session->proclaimed.create = session->made - client_one_in(client, 5);
+    pb_string(out, 2, session->held);
+    pb_number(out, 3, session->proclaimed.create);
+    pb_number(out, 4, session->lease);
+    pb_wrap(out, 1, 0);
+    pb_string(out, 2, (const char *)session->proclaimed.value.data);
+    client_invoke(client, "/v3electionpb.Election/Proclaim", "proclaim");
+}
+
 static uint64_t session_act(struct etcd_client *client)
 {
     struct session *session = (struct session *)client;
@@ -118,11 +107,14 @@ static uint64_t session_act(struct etcd_client *client)
 
     if (client_member(client) == NULL)
         return client->clients->options->heartbeat;
+    session->proclaimed.key = NULL;
     if (client->clients->phase != ETCD_PHASE_WORK) {
         if (check_leases_end(client->clients->checks) > 0 && choice < 16)
             session_ask(session);
     } else if (session->lease == 0) {
         session_grant(session);
+    } else if (session->held != NULL && session->made != 0 && client_one_in(client, 2)) {
+        session_proclaim(session);
     } else if (choice < 10) {
         if (session->held == NULL)
             session_lock(session);
@@ -181,13 +173,26 @@ static void session_on_listed(struct etcd_client *client, const uint8_t *message
     check_leases_listed(client->clients->checks, &client->call, ids, list->n_leases);
 }
 
+static void session_on_proclaimed(struct session *session, const uint8_t *message, size_t size)
+{
+    struct etcd_client *client = &session->client;
+    const V3electionpb__ProclaimResponse *response = client_read(
+        client, &v3electionpb__proclaim_response__descriptor, message, size);
+
+    if (response != NULL)
+        check_proclaimed(client->clients->checks, &client->call, &session->proclaimed,
+                         response->header != NULL ? response->header->revision : 0);
+}
+
 static void session_answered(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct session *session = (struct session *)client;
     const struct model_op *op = client->call.op;
     const Etcdserverpb__LeaseGrantResponse *grant;
 
-    if (op == NULL && session->asked != 0) {
+    if (session->proclaimed.key != NULL) {
+        session_on_proclaimed(session, message, size);
+    } else if (op == NULL && session->asked != 0) {
         session_on_told(session, message, size);
     } else if (op == NULL) {
         session_on_listed(client, message, size);
@@ -221,6 +226,7 @@ static bool session_receive(struct etcd_client *client, const uint8_t *message, 
         return true;
     key = session->campaigns ? campaign->leader->key : lock->key;
     session->held = model_string(&client_model(client)->heap, key.data, key.len);
+    session->made = session->campaigns ? campaign->leader->rev : 0;
     session->has_won = true;
     client_trace(client, client->stream_call.node, "HOLDS %s", session->held);
     check_lock_won(client->clients->checks, &client->stream_call, session->held,
@@ -250,174 +256,3 @@ const struct etcd_role etcd_session = {.size = sizeof(struct session),
                                        .receive = session_receive,
                                        .closed = session_closed,
                                        .waits = session_waits};
-
-/* ---- keepers ---- */
-
-static struct session *session_of(const struct etcd_client *keeper)
-{
-    return (struct session *)keeper->clients->all[keeper->id - 2];
-}
-
-static struct renewal *find_renewal(struct keeper *keeper, int64_t id)
-{
-    for (unsigned i = 0; i < RENEWALS_MAX; i++)
-        if (keeper->renewals[i].id == id)
-            return &keeper->renewals[i];
-    return NULL;
-}
-
-/* Answers may overtake each other, so a lease has one renewal at a time. */
-static void keeper_renew(struct keeper *keeper, int64_t id)
-{
-    struct etcd_client *client = &keeper->client;
-    struct renewal *renewal = find_renewal(keeper, 0);
-
-    if (renewal == NULL || find_renewal(keeper, id) != NULL)
-        return;
-    if (client->stream == NULL)
-        client_open(client, "/etcdserverpb.Lease/LeaseKeepAlive", NULL);
-    *renewal = (struct renewal){id, client_describe(client, client->node, NULL, false)};
-    check_lease_touched(client->clients->checks, id);
-    client_trace(client, client->node, "renew %" PRId64, id);
-    pb_number(&client->clients->out, 1, id);
-    client_send(client);
-}
-
-static bool keeper_waits_since(const struct keeper *keeper, uint64_t since_ns)
-{
-    for (unsigned i = 0; i < RENEWALS_MAX; i++)
-        if (keeper->renewals[i].id != 0 && keeper->renewals[i].call.sent_ns <= since_ns)
-            return true;
-    return false;
-}
-
-static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t lease)
-{
-    struct keeper *keeper = (struct keeper *)client;
-    const struct sim_options *options = client->clients->options;
-
-    if (lease != 0 && !client_one_in(client, options->sessions))
-        return;
-    keeper->chance_node = node;
-    keeper->chance_lease = lease;
-    client_rest(client, client_one_in(client, 2) && lease == 0
-                            ? random_between(&client->prng, 0, options->election)
-                            : random_magnitude(&client->prng, 10 * SIM_MICROSECOND,
-                                               2 * options->heartbeat));
-}
-
-/* The renewal is the lease's last one as a rule, so that its promise is put to the test. */
-static void keeper_take_chance(struct keeper *keeper)
-{
-    struct etcd_client *client = &keeper->client;
-    struct session *session = session_of(client);
-    int64_t id = keeper->chance_lease != 0                         ? keeper->chance_lease
-                 : session->lease != 0 && client_one_in(client, 2) ? session->lease
-                                                                   : client_draw_lease(client);
-    unsigned node = keeper->chance_node;
-
-    if (keeper->chance_lease != 0 || client_one_in(client, 4))
-        keeper->chance_node = 0;
-    if (keeper->chance_lease != 0 && client_one_in(client, 3))
-        node = 1 + node % client->clients->members->cluster->node_count;
-    if (!etcd_member_serves(&client->clients->members->all[node]) ||
-        (client->clients->nodes >> node & 1) == 0)
-        return;
-    if (client->stream_call.node != node)
-        client_close(client);
-    client->node = node;
-    keeper_renew(keeper, id);
-    if (session->lease == id)
-        keeper->percent = 200;
-}
-
-static uint64_t keeper_act(struct etcd_client *client)
-{
-    static const uint64_t percents[] = {0,  0,  1,  2,  10,  33,  33,  33,
-                                        50, 60, 80, 95, 100, 103, 110, 150};
-    struct keeper *keeper = (struct keeper *)client;
-    struct session *session = session_of(client);
-    const struct sim_options *options = client->clients->options;
-    uint64_t now_ns = client_now(client), look_ns = 2 * options->heartbeat;
-    uint64_t limit_ns = client_patience_ns(client);
-    uint64_t due_ns = session->renewed_ns +
-                      (uint64_t)session->seconds * SIM_SECOND * keeper->percent / 100;
-
-    if (now_ns > limit_ns && client->clients->checks->steady_ns < now_ns - limit_ns &&
-        keeper_waits_since(keeper, now_ns - limit_ns))
-        etcd_checks_fail(client->clients->checks, "liveness",
-                         "node %u leaves a renewal open; expected that a steady cluster answers",
-                         client->stream_call.node);
-    if (client->clients->phase != ETCD_PHASE_WORK)
-        return options->election;
-    if (keeper->chance_node != 0) {
-        keeper_take_chance(keeper);
-        return random_magnitude(&client->prng, SIM_MILLISECOND, options->election / 2);
-    }
-    if (client->clients->checks->steady_ns == UINT64_MAX &&
-        client_one_in(client, now_ns > options->timeout &&
-                                      keeper_waits_since(keeper, now_ns - options->timeout)
-                                  ? 3
-                                  : 24)) {
-        client_close(client);
-        client_move(client);
-    }
-    if (client_member(client) == NULL)
-        return look_ns;
-    if (client_one_in(client, client->is_stirred ? 2 : 16))
-        keeper_renew(keeper, client_draw_lease(client));
-    if (session->lease == 0 || (now_ns < due_ns && !client->is_stirred))
-        return session->lease != 0 && due_ns - now_ns < look_ns ? due_ns - now_ns : look_ns;
-    keeper_renew(keeper, session->lease);
-    if (client_one_in(client, 4))
-        keeper_renew(keeper, client_draw_lease(client));
-    session->renewed_ns = now_ns;
-    keeper->percent = percents[prng_below(&client->prng, sizeof(percents) / sizeof(percents[0]))];
-    return random_magnitude(&client->prng, SIM_MILLISECOND, options->heartbeat);
-}
-
-static bool keeper_receive(struct etcd_client *client, const uint8_t *message, size_t size)
-{
-    const Etcdserverpb__LeaseKeepAliveResponse *response = client_read(
-        client, &etcdserverpb__lease_keep_alive_response__descriptor, message, size);
-    struct renewal *renewal = response != NULL && response->id != 0
-                                  ? find_renewal((struct keeper *)client, response->id)
-                                  : NULL;
-    struct etcd_member *member = &client->clients->members->all[client->stream_call.node];
-
-    if (renewal == NULL) {
-        etcd_checks_fail(client->clients->checks, "leases",
-                         "node %u answers a renewal; expected one that was sent",
-                         client->stream_call.node);
-        return true;
-    }
-    client_trace(client, renewal->call.node, "renewed %" PRId64 " for %" PRId64 " s", response->id,
-                 response->ttl);
-    check_lease_renewed(client->clients->checks, &renewal->call, response->id, response->ttl);
-    if (response->ttl == 0 && session_of(client)->lease == response->id)
-        session_drop_lease(session_of(client));
-    renewal->id = 0;
-    if (member->status.leading && client_one_in(client, 12)) /* its proof is still fresh */
-        etcd_member_depose(member);
-    client->clients->answers++;
-    return true;
-}
-
-static void keeper_closed(struct etcd_client *client)
-{
-    struct keeper *keeper = (struct keeper *)client;
-
-    memset(keeper->renewals, 0, sizeof(keeper->renewals));
-}
-
-static bool keeper_waits(const struct etcd_client *client)
-{
-    return keeper_waits_since((const struct keeper *)client, UINT64_MAX);
-}
-
-const struct etcd_role etcd_keeper = {.size = sizeof(struct keeper),
-                                      .act = keeper_act,
-                                      .receive = keeper_receive,
-                                      .closed = keeper_closed,
-                                      .tempt = keeper_tempt,
-                                      .waits = keeper_waits};

@@ -3,12 +3,18 @@
  *
  * A watcher has several watches on one stream. It creates and cancels them, asks for progress, stops reading for a
  * while, and moves to other members. There it creates each watch again, from the revision that it lacks.
+ *
+ * Two spare watches are for moments that chance would seldom hit: the edge of a compaction, and a large revision that
+ * the member is still sending.
  */
 #include "etcd_client.h"
 
 #include <inttypes.h>
 
-#define WATCHES_MAX 5u
+#define WATCHES_FEW 4u
+#define WATCHES_MANY 10u /* more than the first table of ids has room for */
+#define SPARE 0u         /* the place of the first of two */
+#define WATCHES_MAX (WATCHES_MANY + 2)
 #define STREAM_ID (-1) /* in the progress of a whole stream */
 
 enum watch_state { WATCH_FREE = 0, WATCH_WANTED, WATCH_ASKED, WATCH_OPEN, WATCH_CANCELLED };
@@ -17,12 +23,16 @@ struct client_watch {
     struct check_watch check;
     enum watch_state state;
     int64_t id;      /* while it is asked for: the client's choice, or 0 */
+    bool is_wrong;   /* there can be no such watch */
     uint64_t number; /* of its request; the answers come in that order */
 };
 
 struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
+    unsigned usual_count; /* of watches beside the spare ones */
+    bool meets_large;     /* it acts because its member has a large revision */
+    size_t first_step;    /* of its member, when the stream began */
     uint64_t requests;
     uint64_t reads_left; /* messages that it takes before it stops reading */
     bool is_blocked;     /* it has refused one */
@@ -65,6 +75,15 @@ static void watch_draw(struct etcd_client *client, struct client_watch *watch)
         check->next = client_draw_revision(client);
 }
 
+static void watch_spoil(struct etcd_client *client, struct client_watch *watch)
+{
+    watch->is_wrong = true;
+    if (client_one_in(client, 3))
+        watch->check.next = -1;
+    else
+        watch->check.end = client_one_in(client, 2) ? watch->check.key : "a";
+}
+
 static void watch_create(struct watching *watching, struct client_watch *watch)
 {
     struct etcd_client *client = &watching->client;
@@ -73,7 +92,7 @@ static void watch_create(struct watching *watching, struct client_watch *watch)
 
     watch->state = WATCH_ASKED;
     watch->number = ++watching->requests;
-    watch->id = client_one_in(client, 4) ? (int64_t)random_between(&client->prng, 1, WATCHES_MAX)
+    watch->id = client_one_in(client, 4) ? (int64_t)random_between(&client->prng, 1, WATCHES_FEW)
                                          : 0;
     check->call = client_describe(client, client->node, NULL, true);
     pb_range(out, 1, check->key, check->end);
@@ -119,26 +138,85 @@ static void watcher_read(struct watching *watching, uint64_t count)
     if (!watching->is_blocked || count == 0)
         return;
     watching->is_blocked = false;
-    grpc_local_writable(client->stream);
-    etcd_member_wake(&client->clients->members->all[client->node]);
+    client_read_on(client);
+}
+
+/* The first must be cancelled, and the second, which reads history together with it, must not. */
+static void watcher_straddle(struct watching *watching)
+{
+    struct etcd_client *client = &watching->client;
+    struct client_watch *spare = &watching->watches[SPARE];
+    int64_t compacted = client_model(client)->steps[client_stream_member(client)->step].compacted;
+
+    if (compacted < 3 || spare[0].state != WATCH_FREE || spare[1].state != WATCH_FREE)
+        return;
+    for (int i = 0; i < 2; i++) {
+        watch_draw(client, &spare[i]);
+        spare[i].check.next = compacted - 1 + i;
+    }
+}
+
+static void watcher_meet_large(struct watching *watching)
+{
+    struct etcd_client *client = &watching->client;
+    struct client_watch *spare =
+        &watching->watches[SPARE + (watching->watches[SPARE].state != WATCH_FREE)];
+
+    if (spare->state == WATCH_FREE) {
+        watch_draw(client, spare);
+        spare->check.next = client_one_in(client, 4)
+                                ? kv_revision(client_stream_member(client)->backend.stores.kv)
+                                : 0;
+    } else if (spare->state == WATCH_OPEN && client_one_in(client, 2)) {
+        watch_cancel(client, spare);
+    } else {
+        ask_for_progress(client);
+    }
+}
+
+static void watcher_sees(struct etcd_client *client)
+{
+    struct watching *watching = (struct watching *)client;
+    const struct etcd_member *member = client_stream_member(client);
+    const struct kv *kv = member->backend.stores.kv;
+    int64_t revision = kv_revision(kv);
+
+    if (client_model(client)->steps[member->turn_step].revision == revision ||
+        client->has_said_all ||
+        (kv_settled(kv) == revision && kv_next_large(kv, revision, revision) == 0) ||
+        client_one_in(client, 2))
+        return;
+    watching->meets_large = true;
+    client_rest(client, random_magnitude(&client->prng, 1, member->turn_ns));
 }
 
 static void watcher_change(struct watching *watching)
 {
     struct etcd_client *client = &watching->client;
-    struct client_watch *watch = &watching->watches[prng_below(&client->prng, WATCHES_MAX)];
+    struct client_watch *watch =
+        &watching->watches[2 + prng_below(&client->prng, watching->usual_count)];
+    struct client_watch *spare = &watching->watches[SPARE + prng_below(&client->prng, 2)];
     uint64_t choice = prng_below(&client->prng, 16);
 
     if (watching->reads_left == 0 && choice < 5)
         watcher_read(watching, choice < 3 ? UINT64_MAX : random_magnitude(&client->prng, 1, 8));
     else if (choice == 5)
         watcher_read(watching, prng_below(&client->prng, 3));
+    if (client->has_said_all)
+        return;
     if (client_one_in(client, 4))
         ask_for_progress(client);
-    if (watch->state == WATCH_FREE)
+    if (spare->state == WATCH_OPEN)
+        watch_cancel(client, spare);
+    else if (client_one_in(client, 12))
+        watcher_straddle(watching);
+    if (watch->state == WATCH_FREE) {
         watch_draw(client, watch);
-    else if (watch->state == WATCH_OPEN && client_one_in(client, 6))
+        if (client_one_in(client, 16))
+            watch_spoil(client, watch);
+    } else if (watch->state == WATCH_OPEN && client_one_in(client, 6)) {
         watch_cancel(client, watch);
+    }
 }
 
 /* In the quiet phases a watch of a future revision is cancelled, because it holds back the progress of its stream. */
@@ -161,8 +239,13 @@ static uint64_t watcher_act(struct etcd_client *client)
     struct watching *watching = (struct watching *)client;
     const struct sim_options *options = client->clients->options;
     bool works = client->clients->phase == ETCD_PHASE_WORK;
+    bool meets_large = works && watching->meets_large;
 
-    if (works && client_one_in(client, 24)) {
+    watching->meets_large = false;
+    if (watching->usual_count == 0)
+        watching->usual_count = client_one_in(client, 8) ? WATCHES_MANY : WATCHES_FEW;
+    if (client->has_said_all ? !works || client_one_in(client, 4)
+                             : works && !meets_large && client_one_in(client, 32)) {
         client_close(client);
         client_move(client);
     }
@@ -171,14 +254,19 @@ static uint64_t watcher_act(struct etcd_client *client)
     if (client->stream == NULL) {
         client_open(client, "/etcdserverpb.Watch/Watch", NULL);
         watching->reads_left = UINT64_MAX;
+        watching->first_step = client->stream_call.own_step;
     }
-    if (works)
+    if (meets_large && !client->has_said_all)
+        watcher_meet_large(watching);
+    else if (works)
         watcher_change(watching);
     else
         watcher_finish(watching);
-    for (unsigned i = 0; i < WATCHES_MAX; i++)
+    for (unsigned i = 0; i < WATCHES_MAX && !client->has_said_all; i++)
         if (watching->watches[i].state == WATCH_WANTED)
             watch_create(watching, &watching->watches[i]);
+    if (works && !client->has_said_all && client_one_in(client, 96))
+        client_half_close(client);
     return works ? client_pause(client, 2 * options->heartbeat) : options->election;
 }
 
@@ -206,7 +294,14 @@ static void on_created(struct watching *watching, const Etcdserverpb__WatchRespo
     if (watch == NULL) {
         watcher_fail(client, response, "a request for it");
     } else if (response->canceled && client_is_refused(client, response->cancel_reason)) {
+        if (!watch->is_wrong &&
+            strstr(response->cancel_reason, kv_error_text(KV_PERMISSION_DENIED)) != NULL)
+            check_watch_denied(client->clients->checks, &watch->check, watching->first_step);
         watch->state = client->needs_login && client_one_in(client, 2) ? WATCH_WANTED : WATCH_FREE;
+    } else if (watch->is_wrong) {
+        if (!response->canceled || response->watch_id != STREAM_ID)
+            watcher_fail(client, response, "a refusal of an empty range or a negative revision");
+        watch->state = WATCH_FREE;
     } else if (watch->id != 0 && find_open(watching, watch->id) != NULL && response->canceled) {
         watch->state = WATCH_WANTED;
     } else if (response->canceled || find_open(watching, response->watch_id) != NULL ||
@@ -225,6 +320,7 @@ static void on_events(struct etcd_client *client, struct client_watch *watch,
 {
     struct model_heap *heap = &client->clients->scratch;
     struct check_event *events = model_new(heap, response->n_events * sizeof(*events));
+    size_t limit = client_stream_member(client)->fragment_bytes, bytes = 0;
 
     for (size_t i = 0; i < response->n_events; i++) {
         const Mvccpb__Event *event = response->events[i];
@@ -235,6 +331,9 @@ static void on_events(struct etcd_client *client, struct client_watch *watch,
             watcher_fail(client, response, "events whose type fits their pair");
             return;
         }
+        if (watch->check.fragment && limit != 0 && bytes >= limit)
+            watcher_fail(client, response, "that it is split into fragments");
+        bytes += event->kv->key.len + event->kv->value.len;
     }
     check_watch_events(client->clients->checks, &watch->check, response->header->revision, events,
                        response->n_events, response->fragment);
@@ -311,9 +410,19 @@ static void watcher_rests(struct etcd_client *client, int64_t revision)
     if (watching->is_blocked || watching->rested == revision)
         return;
     watching->rested = revision;
-    for (unsigned i = 0; i < WATCHES_MAX; i++)
-        if (is_open(&watching->watches[i]))
-            check_watch_complete(client->clients->checks, &watching->watches[i].check, revision);
+    for (unsigned i = 0; i < WATCHES_MAX; i++) {
+        if (!is_open(&watching->watches[i]))
+            continue;
+        check_watch_complete(client->clients->checks, &watching->watches[i].check, revision);
+        watching->watches[i].check.offered = revision;
+    }
+}
+
+/* Its watches still get events after it has closed its side. */
+static bool watcher_may_end(const struct etcd_client *client)
+{
+    (void)client;
+    return false;
 }
 
 /* A watch reaches the last revision by itself if it has asked for notifications, and else when the client asks. */
@@ -338,4 +447,6 @@ const struct etcd_role etcd_watcher = {.size = sizeof(struct watching),
                                        .receive = watcher_receive,
                                        .closed = watcher_closed,
                                        .rests = watcher_rests,
+                                       .sees = watcher_sees,
+                                       .may_end = watcher_may_end,
                                        .waits = watcher_waits};

@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#define MILLION UINT64_C(1000000)
+
 void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct verdict *verdict)
 {
     *checks = (struct etcd_checks){.world = world, .verdict = verdict, .steady_ns = UINT64_MAX};
@@ -31,6 +33,16 @@ void etcd_checks_fail(struct etcd_checks *checks, const char *checker, const cha
     va_end(arguments);
     verdict_fail(checks->verdict, checker, checks->world->now_ns, "%s", text);
     world_stop(checks->world);
+}
+
+uint64_t check_at_least_ns(const struct etcd_checks *checks, int64_t ms)
+{
+    return (uint64_t)ms * SIM_MILLISECOND * 1000 / ((MILLION + checks->skew) / 1000 + 1);
+}
+
+uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms)
+{
+    return (uint64_t)ms * SIM_MILLISECOND * 1000 / ((MILLION - checks->skew) / 1000);
 }
 
 void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,

@@ -5,7 +5,8 @@
  *     rights    check_txns.c      the caller had the rights at that step; a refusal has a reason
  *     watches   check_watches.c   a watch gets exactly the model's changes, in order, and its marks are true
  *     leases    check_leases.c    no lease ends before a promised time, or long after it
- *     locks     check_locks.c     the winner has the oldest key, and keeps it
+ *               check_lessors.c   a leader has its proofs, and counts no pause
+ *     locks     check_locks.c     the winner has the oldest key, and keeps it; an observer gets its values
  *     hashes    check_hashes.c    members that have made the same steps have the same store
  *
  * The order of the log is the witness of strict serializability, so no checker has to search for an order. A call may
@@ -16,6 +17,7 @@
 #define DECREE_SIM_ETCD_CHECKS_H
 
 #include "model_store.h"
+#include "network.h"
 #include "verdict.h"
 #include "world.h"
 
@@ -27,6 +29,15 @@ struct check_call {
     size_t floor;
     uint64_t sent_ns;
     unsigned node;
+    size_t own_step;   /* that this node had made then */
+    uint64_t awake_ms; /* of its lessor then */
+};
+
+struct check_lessor {
+    uint64_t clock_ms, awake_ms; /* the node's; the same without pauses */
+    uint64_t asked_ms, asked_ns; /* of its last read */
+    uint64_t proven_ns,
+        quickly_proven_ns; /* when the last read began that has ended; that was also quick */
 };
 
 struct etcd_checks {
@@ -37,7 +48,9 @@ struct etcd_checks {
     uint64_t slack_ns; /* that a healthy cluster may need to end a lease */
     uint64_t
         steady_ns; /* since then the cluster is healthy and has one leader; UINT64_MAX: not now */
+    uint64_t crowded_ns; /* when a member last had no room for a command */
     bool server_compacts;
+    struct check_lessor lessors[SIM_NODES_MAX + 1]; /* by node */
     struct open_write *writes; /* offered, and neither in the log nor refused */
     size_t write_count;
     int64_t *renewed_ids; /* of all leases that a client has ever tried to renew */
@@ -60,6 +73,10 @@ __attribute__((format(printf, 3, 4))) void etcd_checks_fail(struct etcd_checks *
                                                             const char *checker, const char *format,
                                                             ...);
 
+/* The world's time in which the fastest clock counts so many milliseconds; and the slowest. */
+uint64_t check_at_least_ns(const struct etcd_checks *checks, int64_t ms);
+uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms);
+
 /* ---- check_txns.c ---- */
 
 /* Returns false if another user has an equal write under way. The client must not send it then, because the log
@@ -81,6 +98,7 @@ struct check_watch {
     bool no_put, no_delete, prev_kv, progress_notify, fragment;
     int64_t next;           /* it has all earlier revisions; 0: it begins when it is created */
     size_t part;            /* events of the next revision that have come in fragments */
+    int64_t offered;        /* its member has rested at this revision, so it lacks none up to it */
     struct check_call call; /* that has created it; the floor is its member's */
 };
 
@@ -95,6 +113,9 @@ void check_watch_events(struct etcd_checks *checks, struct check_watch *watch, i
 void check_watch_progress(struct etcd_checks *checks, struct check_watch *watch, int64_t revision);
 void check_watch_compacted(struct etcd_checks *checks, const struct check_watch *watch,
                            int64_t compacted);
+
+/* The watch was refused for want of a permission. Its stream began at this step of its member. */
+void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor);
 
 /* The client reads, and its member rests at this revision: no event may be missing. */
 void check_watch_complete(struct etcd_checks *checks, const struct check_watch *watch,
@@ -121,6 +142,25 @@ void check_leases_step(struct etcd_checks *checks);
 /* Looks for leases that are overdue. Returns the number of leases. */
 size_t check_leases_end(struct etcd_checks *checks);
 
+/* ---- check_lessors.c ---- */
+
+/* The node runs now. This precedes the next four, and each turn of its services. */
+void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock_ms);
+
+/* It is the first to apply the last step; it proposes an expiry; its lessor begins a read; that read ends. */
+void check_lessor_step(struct etcd_checks *checks, unsigned node);
+void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id);
+void check_lessor_asks(struct etcd_checks *checks, unsigned node);
+void check_lessor_is_proven(struct etcd_checks *checks, unsigned node);
+
+/* The two answers to a renewal. */
+void check_lessor_renews(struct etcd_checks *checks, const struct check_call *call,
+                         struct model_lease *lease);
+void check_lessor_misses(struct etcd_checks *checks, const struct check_call *call, int64_t id);
+
+/* Returns a lease whose time may be up at this node, or 0. */
+int64_t check_lessor_find_due(const struct etcd_checks *checks, unsigned node);
+
 /* ---- check_locks.c ---- */
 
 /* call->op names the range of the lock's keys. revision is 0 if the answer does not say when the call has won. */
@@ -128,6 +168,25 @@ void check_lock_won(struct etcd_checks *checks, const struct check_call *call, c
                     int64_t revision);
 void check_lock_released(struct etcd_checks *checks, const char *key);
 void check_locks_step(struct etcd_checks *checks);
+
+/* A Proclaim was answered with this revision. wanted has the key, the revision that made it, and the value. */
+void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
+                      const struct model_pair *wanted, int64_t revision);
+
+struct check_observer {
+    struct check_call call; /* its op names the range of the election's keys */
+    struct model_pair last; /* that it has got; the key is NULL at first */
+    uint64_t reads_since_ns;
+};
+
+void check_observed(struct etcd_checks *checks, struct check_observer *observer,
+                    const struct model_pair *pair);
+
+/* The observer reads. Its member rests at this revision; a steady cluster must have told it within this time. */
+void check_observer_complete(struct etcd_checks *checks, const struct check_observer *observer,
+                             int64_t revision);
+void check_observer_knows(struct etcd_checks *checks, const struct check_observer *observer,
+                          uint64_t patience_ns);
 
 /* ---- check_hashes.c ---- */
 

@@ -244,10 +244,14 @@ static void client_on_done(void *context, enum grpc_status status, const char *t
 struct check_call client_describe(const struct etcd_client *client, unsigned node,
                                   const struct model_op *op, bool is_serializable)
 {
-    return (struct check_call){op, client->caller,
+    return (struct check_call){op,
+                               client->caller,
                                is_serializable ? member_of(client, node)->step
                                                : client_model(client)->step,
-                               client_now(client), node};
+                               client_now(client),
+                               node,
+                               member_of(client, node)->step,
+                               client->clients->checks->lessors[node].awake_ms};
 }
 
 static struct grpc_local_request client_request(struct etcd_client *client, const char *path)
@@ -362,10 +366,25 @@ static int client_on_stream_piece(void *context, struct grpc_call *call,
 static void client_forget_stream(struct etcd_client *client)
 {
     client->stream = NULL;
+    client->has_said_all = false;
     if (client->role->closed != NULL)
         client->role->closed(client);
     if (client->stream_call.op != NULL)
         client_think(client);
+}
+
+/* A member that stops drops the answers that it has not sent. */
+static void client_judge_end(struct etcd_client *client, enum grpc_status status, const char *text)
+{
+    const struct etcd_member *member = client_stream_member(client);
+
+    if (client->role->may_end == NULL || member->is_stopping || member->is_halted ||
+        status == GRPC_UNAVAILABLE || strstr(text, "not supported for learner") != NULL ||
+        (status == GRPC_OK && client->role->may_end(client)))
+        return;
+    etcd_checks_fail(client->clients->checks, client->role == &etcd_watcher ? "watches" : "leases",
+                     "node %u ends a stream with \"%s\"; expected that it goes on",
+                     client->stream_call.node, text);
 }
 
 static void client_on_ended(void *context, enum grpc_status status, const char *text)
@@ -373,8 +392,11 @@ static void client_on_ended(void *context, enum grpc_status status, const char *
     struct etcd_client *client = context;
 
     client_trace(client, client->stream_call.node, "stream ends: %s", text);
-    if (!client_is_refused(client, text) && status != GRPC_OK)
-        client_move(client);
+    if (!client_is_refused(client, text)) {
+        client_judge_end(client, status, text);
+        if (status != GRPC_OK)
+            client_move(client);
+    }
     client->answers += client->stream_call.op != NULL && status == GRPC_UNKNOWN;
     client_forget_stream(client);
 }
@@ -407,6 +429,20 @@ void client_send(struct etcd_client *client)
     out->size = 0;
     client->clients->calls++;
     etcd_member_wake(member_of(client, client->stream_call.node));
+}
+
+void client_half_close(struct etcd_client *client)
+{
+    client_trace(client, client->stream_call.node, "sends no more");
+    client->has_said_all = true;
+    grpc_local_half_close(client->stream);
+    etcd_member_wake(client_stream_member(client));
+}
+
+void client_read_on(struct etcd_client *client)
+{
+    grpc_local_writable(client->stream);
+    etcd_member_wake(client_stream_member(client));
 }
 
 void client_close(struct etcd_client *client)
@@ -500,6 +536,19 @@ static void clients_on_rest(void *context, unsigned node, int64_t revision)
     }
 }
 
+static void clients_on_steps(void *context, unsigned node)
+{
+    struct etcd_clients *clients = context;
+
+    for (unsigned i = 0; i < clients->count && clients->phase == ETCD_PHASE_WORK; i++) {
+        struct etcd_client *client = clients->all[i];
+
+        if (client->stream != NULL && client->stream_call.node == node &&
+            client->role->sees != NULL)
+            client->role->sees(client);
+    }
+}
+
 static void clients_on_chance(void *context, unsigned node, int64_t lease)
 {
     struct etcd_clients *clients = context;
@@ -536,6 +585,7 @@ void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *member
                                      .phase = ETCD_PHASE_WORK,
                                      .nodes = sim_cluster_everyone(members->cluster)};
     members->on_rest = clients_on_rest;
+    members->on_steps = clients_on_steps;
     members->on_chance = clients_on_chance;
     members->context = clients;
     members->cluster->observer = (struct sim_observer){.context = clients,

@@ -2,7 +2,9 @@
 /* etcd_client.h -- a simulated client of etcd's services: its member, its login, one call and one stream.
  *
  *     client_keys.c      writers: puts, deletes, ranges, txns; the administrator: users, compactions, the lead
- *     client_leases.c    sessions, which grant leases and take locks; keepers, which renew their leases
+ *     client_leases.c    sessions, which grant leases and take locks
+ *     client_keepers.c   keepers, which renew the leases of sessions
+ *     client_observer.c  the observer of an election
  *     client_watches.c   watchers
  *
  * A client acts, and then waits for the answer or rests. It repeats no write. Clients look at the model to choose
@@ -15,7 +17,7 @@
 #include "etcd_wire.h"
 #include "random_range.h"
 
-#define ETCD_CLIENTS_MAX (4 * SIM_CLIENTS_MAX + 1)
+#define ETCD_CLIENTS_MAX (4 * SIM_CLIENTS_MAX + 2)
 #define ETCD_TOKEN_BYTES 128u
 
 enum etcd_phase {
@@ -52,6 +54,10 @@ struct etcd_role {
     void (*closed)(struct etcd_client *client);
     /* The member of its stream has nothing to do. */
     void (*rests)(struct etcd_client *client, int64_t revision);
+    /* The member of its stream has applied commands. It must not call a member. */
+    void (*sees)(struct etcd_client *client);
+    /* Whether the server may end its stream without an error now. If it is NULL, every end is right. */
+    bool (*may_end)(const struct etcd_client *client);
     /* As etcd_members.on_chance. It must not call a member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
     /* In the quiet phases: it still waits for something on its stream. */
@@ -66,6 +72,7 @@ struct etcd_client {
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
     bool needs_login, lies;            /* lies: its login has a wrong password */
+    bool has_said_all;                 /* on its stream */
     bool is_stirred;                   /* it acts because of etcd_clients_stir() */
     uint64_t turn;                     /* events of an earlier turn are void */
     uint64_t answers;                  /* refusals for want of a right count too */
@@ -76,8 +83,23 @@ struct etcd_client {
     bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
 };
 
+struct session {
+    struct etcd_client client;
+    int64_t lease, seconds; /* 0: it has none */
+    int64_t last_lease;
+    uint64_t renewed_ns;          /* when the last grant or renewal was sent */
+    const char *held;             /* the key of its lock; NULL: none */
+    int64_t made;                 /* the revision of that key, if a campaign has won it; or 0 */
+    int64_t asked;                /* the lease of its question; 0: it has asked for the list */
+    struct model_pair proclaimed; /* by its call; the key is NULL for other calls */
+    bool with_keys, campaigns, has_won;
+};
+
+/* A lock that it holds ends with the lease. */
+void session_drop_lease(struct session *session);
+
 extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper,
-    etcd_watcher;
+    etcd_observer, etcd_watcher;
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
 void etcd_clients_release(struct etcd_clients *clients); /* after the members have stopped */
@@ -96,6 +118,11 @@ void etcd_clients_use(struct etcd_clients *clients, unsigned nodes);
 static inline struct model *client_model(const struct etcd_client *client)
 {
     return &client->clients->checks->model;
+}
+
+static inline struct etcd_member *client_stream_member(const struct etcd_client *client)
+{
+    return &client->clients->members->all[client->stream_call.node];
 }
 
 static inline uint64_t client_now(const struct etcd_client *client)
@@ -144,6 +171,10 @@ void client_open(struct etcd_client *client, const char *path, const struct mode
 /* Sends clients->out on the stream, whose member takes requests. */
 void client_send(struct etcd_client *client);
 void client_close(struct etcd_client *client);
+
+/* Likewise for a member that takes requests: the client sends no more; it takes messages again. */
+void client_half_close(struct etcd_client *client);
+void client_read_on(struct etcd_client *client);
 
 /* Returns the response, or fails the run and returns NULL. */
 void *client_read(struct etcd_client *client, const ProtobufCMessageDescriptor *descriptor,

@@ -7,33 +7,14 @@
 
 #include "etcd_fakes.h"
 #include "random_range.h"
-#include "sim_node_inside.h"
+#include "services.h"
 
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
-#define JUMP_MS_MAX 1000000u
 #define JOB_MS_MAX 60u
 #define STEPS_PER_CHECK \
     64u /* of the whole store; rarely, because reading it may do work that was left */
 #define SIZE_BYTES 8u
-
-static uint64_t member_now(const struct etcd_member *member)
-{
-    return member->members->cluster->world->now_ns;
-}
-
-bool etcd_member_serves(const struct etcd_member *member)
-{
-    return member->node != NULL && member->node->state == SIM_NODE_UP &&
-           member->backend.node.context != NULL && !member->is_stopping &&
-           member->node->member.fate == ENGINE_FATE_NONE &&
-           member->backend.base.role != BACKEND_GONE;
-}
-
-void etcd_member_wake(struct etcd_member *member)
-{
-    sim_node_turn_soon(member->node);
-}
 
 /* ---- the ports of the services ---- */
 
@@ -102,62 +83,65 @@ static void *port_resize(void *context, void *block, size_t size)
     return NULL;
 }
 
-/* ---- a leader that is deposed and does not know it ---- */
+/* ---- what its lessor asks for ---- */
 
-static void members_mend(void *context, uint64_t id, void *memory)
+static struct etcd_checks *member_runs(struct etcd_member *member)
 {
-    struct etcd_members *members = context;
-
-    (void)memory;
-    for (unsigned other = 1; other <= members->cluster->node_count && !members->are_healed; other++)
-        network_mend_both(&members->cluster->network, (unsigned)id, other, NETWORK_CUT_SCRIPT);
+    check_lessor_runs(member->members->checks, member->node->id, port_now_ms(member));
+    return member->members->checks;
 }
 
-static void members_elect(void *context, uint64_t id, void *memory)
-{
-    struct etcd_members *members = context;
-
-    (void)memory;
-    if (!members->are_healed && etcd_member_serves(&members->all[id]))
-        sim_node_campaign(members->all[id].node);
-}
-
-/* An election timeout would give the old leader as much time to notice. */
-void etcd_member_depose(struct etcd_member *member)
-{
-    struct etcd_members *members = member->members;
-    struct sim_cluster *cluster = members->cluster;
-    unsigned id = member->node->id, count = cluster->node_count;
-
-    if (members->options->depose == 0 || members->are_healed || count < 2)
-        return;
-    sim_trace_put(cluster->trace, member_now(member), id, "DEPOSED");
-    for (unsigned other = 1; other <= cluster->node_count; other++)
-        network_cut_both(&cluster->network, id, other, NETWORK_CUT_SCRIPT);
-    world_at(cluster->world, member_now(member), members_elect, members,
-             1 + (id + prng_below(&members->prng, count - 1)) % count, NULL);
-    world_at(cluster->world, member_now(member) + random_between(&members->prng, 0, SIM_SECOND),
-             members_mend, members, id, NULL);
-    members->on_chance(members->context, id, 0);
-}
-
+/* The beginning of a leader that is deposed then reaches the log late, through its successor. */
 static void member_on_proposal(struct etcd_member *member, const struct decree_value *value)
 {
     struct etcd_members *members = member->members;
+    uint8_t op = value->data[1];
     struct command command;
     struct reader reader;
 
-    if ((value->data[1] != COMMAND_LEASE_EXPIRE && value->data[1] != COMMAND_LEASE_CHECKPOINT) ||
+    if ((op != COMMAND_LEASE_EXPIRE && op != COMMAND_LEASE_CHECKPOINT &&
+         op != COMMAND_LEASE_RENEW) ||
         !command_decode(value->data, value->size, &command))
         return;
     if (prng_below(&members->prng, 6) == 0)
         etcd_member_depose(member);
-    if (command.op == COMMAND_LEASE_CHECKPOINT) {
+    if (op == COMMAND_LEASE_CHECKPOINT) {
         reader_init(&reader, command.u.checkpoint.items.data, command.u.checkpoint.items.size);
         members->on_chance(members->context, member->node->id, command_read_lease(&reader).id);
-    } else {
+    } else if (op == COMMAND_LEASE_EXPIRE) {
+        check_lessor_expires(member_runs(member), member->node->id, command.u.lease_expire.id);
         members->on_chance(members->context, member->node->id, command.u.lease_expire.id);
     }
+}
+
+static void member_on_proof(void *argument, int error, decree_slot slot, void *result)
+{
+    struct etcd_member *member = argument;
+
+    check_lessor_is_proven(member_runs(member), member->node->id);
+    member->on_proof(etcd_services(member->etcd)->lessor, error, slot, result);
+}
+
+/* A renewal at another member may still get ahead of the expiry that follows the proof. */
+static int read_in_view(struct backend *backend, decree_done *done, void *argument)
+{
+    struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
+    struct etcd_members *members = member->members;
+    int64_t due;
+    int error;
+
+    if (argument != etcd_services(member->etcd)->lessor)
+        return member->own_ops->read(backend, done, argument);
+    error = member->own_ops->read(backend, member_on_proof, member);
+    if (error != 0)
+        return error;
+    member->on_proof = done;
+    check_lessor_asks(member_runs(member), member->node->id);
+    due = check_lessor_find_due(members->checks, member->node->id);
+    if (due != 0 && (members->are_healed || prng_below(&members->prng, 3) == 0))
+        members->on_chance(members->context, 1 + member->node->id % members->cluster->node_count,
+                           due);
+    return 0;
 }
 
 /* ---- the ports of the backend ---- */
@@ -207,6 +191,8 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
     decree_value_unref(value);
     if (error == 0)
         member_on_proposal(member, command);
+    else
+        member->members->checks->crowded_ns = member_now(member);
     return error;
 }
 
@@ -226,7 +212,7 @@ static struct decree_machine store_of(struct etcd_member *member)
 static void *member_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct etcd_member *member = context;
-    struct etcd_checks *checks = member->members->checks;
+    struct etcd_checks *checks = member_runs(member);
     void *result;
 
     (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
@@ -238,6 +224,7 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
 
         etcd_checks_step(checks, slot, sim_cluster_node_of(member->members->cluster, origin), data,
                          size);
+        check_lessor_step(checks, member->node->id);
         sim_trace_put(member->members->cluster->trace, member_now(member), 0, "%" PRIu64 ": %s",
                       slot, model_now(&checks->model)->request);
     }
@@ -408,7 +395,7 @@ static struct etcd_options member_options(struct etcd_member *member)
     options.settings.watch_progress_ms = (uint32_t)random_magnitude(&member->prng, 100, 1000);
     options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
     options.stream_unsent_bytes_max = small_or(member, 1, 1024, 0);
-    options.watch_fragment_bytes = small_or(member, 64, 512, 0);
+    options.watch_fragment_bytes = member->fragment_bytes = small_or(member, 64, 512, 0);
     if (members->has_jwts)
         options.ports.jwt = etcd_fake_jwt(token_seconds);
     if (members->checks->server_compacts)
@@ -442,6 +429,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->own_ops = member->backend.base.ops;
     member->ops = *member->own_ops;
     member->ops.propose = propose_in_envelope;
+    member->ops.read = read_in_view;
     member->backend.base.ops = &member->ops;
     options = member_options(member);
     error = etcd_new(&member->etcd, &options);
@@ -502,6 +490,12 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     if (member->epoch != port_roster(member)->epoch)
         kv_backend_follow_roster(&member->backend);
     member->epoch = port_roster(member)->epoch;
+    check_lessor_runs(members->checks, node->id, now_ms);
+    if (member->reloads)
+        etcd_member_try_reload(member);
+    if (member->turn_step != member->step)
+        members->on_steps(members->context, node->id);
+    member->turn_step = member->step;
     kv_backend_after_turn(&member->backend);
     if (!list_alone(&member->jobs) && member->job_ms <= now_ms)
         member_end_job(member, false);
@@ -509,7 +503,8 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     if (etcd_has_stopped(member->etcd))
         world_at(node->cluster->world, member_now(member), member_exit, member, node->life, NULL);
     next_ms = etcd_next_ms(member->etcd);
-    if (next_ms > now_ms)
+    member->is_busy = next_ms <= now_ms;
+    if (!member->is_busy)
         members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
@@ -522,6 +517,7 @@ static void guest_halt(void *context, struct sim_node *node)
 {
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
+    member->is_halted = true;
     etcd_stop(member->etcd, ETCD_STOP_AT_ONCE);
     kv_backend_detach(&member->backend);
 }
@@ -553,74 +549,4 @@ void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster
     prng_init(&members->prng, options->seed);
     members->has_jwts = prng_below(&members->prng, 3) == 0;
     checks->server_compacts = options->compact != 0 && prng_below(&members->prng, 8) == 0;
-}
-
-/* ---- faults that only these members have ---- */
-
-enum member_fault { MEMBER_JUMP, MEMBER_STOP, MEMBER_DEPOSE };
-
-static void members_on_fault(void *context, uint64_t fault, void *memory);
-
-static void members_plan(struct etcd_members *members, enum member_fault fault)
-{
-    const struct sim_options *options = members->options;
-    uint64_t every_ns = (const uint64_t[]){options->clock_jump, options->stop,
-                                           options->depose}[fault];
-    struct world *world = members->cluster->world;
-
-    if (every_ns != 0)
-        world_at(world, world->now_ns + random_between(&members->prng, 0, 2 * every_ns),
-                 members_on_fault, members, fault, NULL);
-}
-
-static void members_on_fault(void *context, uint64_t fault, void *memory)
-{
-    struct etcd_members *members = context;
-    struct sim_cluster *cluster = members->cluster;
-    unsigned id = fault == MEMBER_DEPOSE || prng_below(&members->prng, 2) == 0
-                      ? sim_cluster_top_leader(cluster)
-                      : 0;
-    struct etcd_member *member =
-        &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
-    int64_t jump_ms = (int64_t)random_magnitude(&members->prng, 100, JUMP_MS_MAX);
-
-    (void)memory;
-    if (members->are_healed)
-        return;
-    members_plan(members, (enum member_fault)fault);
-    if (!etcd_member_serves(member))
-        return;
-    if (fault == MEMBER_DEPOSE) {
-        etcd_member_depose(member);
-        return;
-    }
-    if (fault == MEMBER_JUMP) {
-        member->wall_offset_ms = prng_below(&members->prng, 2) == 0 ? jump_ms : -jump_ms;
-        sim_trace_put(cluster->trace, member_now(member), member->node->id, "CLOCK %+" PRId64 " ms",
-                      member->wall_offset_ms);
-        return;
-    }
-    sim_trace_put(cluster->trace, member_now(member), member->node->id, "STOPS");
-    member->is_stopping = true;
-    etcd_stop(member->etcd, ETCD_STOP_GENTLY);
-    etcd_member_wake(member);
-}
-
-void etcd_members_disturb(struct etcd_members *members)
-{
-    members_plan(members, MEMBER_JUMP);
-    members_plan(members, MEMBER_STOP);
-    members_plan(members, MEMBER_DEPOSE);
-}
-
-void etcd_members_heal(struct etcd_members *members)
-{
-    members->are_healed = true;
-    for (unsigned id = 1; id <= members->cluster->node_count; id++) {
-        struct etcd_member *member = &members->all[id];
-
-        member->wall_offset_ms = 0;
-        if (member->is_stopping)
-            sim_node_crash(member->node, false);
-    }
 }

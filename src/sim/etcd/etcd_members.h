@@ -15,6 +15,7 @@
 #include "kv_backend.h"
 #include "memory_budget.h"
 #include "sim_cluster.h"
+#include "sim_node_inside.h"
 
 struct etcd_member {
     struct etcd_members *members;
@@ -33,8 +34,13 @@ struct etcd_member {
     uint64_t job_ms;  /* when the first of them ends */
     uint64_t turn_ns; /* the longest time between two slices of work, in which commands may come */
     size_t step;      /* of the model, that its store has made */
+    size_t turn_step; /* ... and had made in its last turn */
+    decree_done *on_proof; /* of the lessor's read */
+    size_t fragment_bytes; /* 0: the default */
+    bool is_busy;          /* its last turn has left work */
+    bool reloads;          /* at the next bad moment */
     char name[4];
-    bool is_stopping;
+    bool is_stopping, is_halted;
 };
 
 struct etcd_members {
@@ -48,8 +54,10 @@ struct etcd_members {
     bool has_jwts, are_healed;
     /* A member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
-    /* Now is a bad moment for a renewal at this node: it proposes the end or a checkpoint of the lease; or, with
-     * lease 0, it has lost the lead and does not know it. */
+    /* A member has applied commands, and its services have not seen them yet. */
+    void (*on_steps)(void *context, unsigned node);
+    /* Now is a bad moment for a renewal at this node: the lease's time is up at the leader, or the node proposes its end or a checkpoint;
+     * or, with lease 0, it has lost the lead and does not know it. */
     void (*on_chance)(void *context, unsigned node, int64_t lease);
     void *context;
 };
@@ -58,17 +66,38 @@ struct etcd_members {
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks);
 
-/* Wall clocks begin to jump, members to stop gently, and leaders to be deposed; all of that ends. */
+static inline bool etcd_member_serves(const struct etcd_member *member)
+{
+    return member->node != NULL && member->node->state == SIM_NODE_UP &&
+           member->backend.node.context != NULL && !member->is_stopping &&
+           member->node->member.fate == ENGINE_FATE_NONE &&
+           member->backend.base.role != BACKEND_GONE;
+}
+
+/* A client has given it something to do. */
+static inline void etcd_member_wake(struct etcd_member *member)
+{
+    sim_node_turn_soon(member->node);
+}
+
+static inline uint64_t member_now(const struct etcd_member *member)
+{
+    return member->members->cluster->world->now_ns;
+}
+
+/* ---- etcd_faults.c ---- */
+
+/* Wall clocks begin to jump, members to stop gently or to load their stores anew, and leaders to be deposed; all of
+ * that ends. */
 void etcd_members_disturb(struct etcd_members *members);
 void etcd_members_heal(struct etcd_members *members);
-
-bool etcd_member_serves(const struct etcd_member *member);
 
 /* Cuts the member off for a while, and lets another one campaign at once. Does nothing unless the run has that fault
  * now. */
 void etcd_member_depose(struct etcd_member *member);
 
-/* A client has given it something to do. */
-void etcd_member_wake(struct etcd_member *member);
+/* For a member that reloads, before a turn of its services. If the moment is bad for its watches, an image of its store
+ * takes the place of the store, as a checkpoint of a peer would. */
+void etcd_member_try_reload(struct etcd_member *member);
 
 #endif

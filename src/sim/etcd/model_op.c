@@ -77,6 +77,13 @@ static unsigned number_of_name(struct kv_bytes name)
     return name.size == 2 ? (unsigned)(name.data[1] - '0') % MODEL_NAMES : MODEL_ROOT;
 }
 
+bool model_pairs_are_equal(const struct model_pair *a, const struct model_pair *b)
+{
+    return strcmp(a->key, b->key) == 0 && a->create == b->create && a->mod == b->mod &&
+           a->version == b->version && a->lease == b->lease && a->value.size == b->value.size &&
+           (a->value.size == 0 || memcmp(a->value.data, b->value.data, a->value.size) == 0);
+}
+
 bool model_range_has(const char *key, const char *end, const char *other)
 {
     int order = strcmp(other, key);

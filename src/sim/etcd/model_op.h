@@ -80,6 +80,7 @@ void *model_grow(void *array, size_t count, size_t element_size);
 const char *model_user_name(unsigned user);
 const char *model_role_name(unsigned role);
 
+bool model_pairs_are_equal(const struct model_pair *a, const struct model_pair *b);
 bool model_range_has(const char *key, const char *end, const char *other);
 
 /* As in etcd, a txn with another txn in it counts as a write. */

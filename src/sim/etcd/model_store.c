@@ -422,6 +422,19 @@ static void renew_leases(struct model *model, const struct command_ids *ids)
     }
 }
 
+static void note_questions(struct model *model, const struct command_ids *ids)
+{
+    struct reader reader;
+
+    reader_init(&reader, ids->items.data, ids->items.size);
+    for (size_t i = 0; i < ids->id_count; i++) {
+        struct model_lease *lease = model_lease_at(model, command_read_id(&reader), model->step);
+
+        if (lease != NULL && !model_is_questioned(model, lease))
+            lease->question_step = model->step + 1;
+    }
+}
+
 static void note_remaining(struct model *model, const struct command_checkpoint *checkpoint)
 {
     struct reader reader;
@@ -491,6 +504,8 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         model->begun_step = model->step + 1;
         break;
     case COMMAND_LEASE_QUESTION:
+        note_questions(model, &command->u.lease_ids);
+        break;
     case COMMAND_ALARM:
     case COMMAND_MEMBER:
         break;

@@ -35,8 +35,11 @@ struct model_lease { /* from a grant to its end; its id may be granted again */
     uint64_t stamp;
     size_t first_step, end_step;          /* end_step 0: it exists */
     size_t renewed_step, checkpoint_step; /* the last ones in the log */
+    size_t question_step;                 /* of the first question since these */
     bool is_expired;
-    uint64_t promised_ns, touched_ns, inherited_ns; /* for check_leases.c */
+    uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns; /* for check_leases.c */
+    unsigned timing_node; /* for check_lessors.c: it has seen the time begin, */
+    uint64_t due_ms;      /* ... which is up when it has been awake for so long */
 };
 
 struct model {
@@ -86,6 +89,20 @@ const struct model_pair *model_find(const struct model *model, const char *name,
 
 /* Returns the lease that has this id after a step, or NULL. */
 struct model_lease *model_lease_at(const struct model *model, int64_t id, size_t step);
+
+/* What a new leader has to give the lease. */
+static inline int64_t model_seconds_of(const struct model_lease *lease)
+{
+    return lease->remaining > 0 ? lease->remaining : lease->granted;
+}
+
+/* Whether the log has had nothing about the lease since a question. */
+static inline bool model_is_questioned(const struct model *model, const struct model_lease *lease)
+{
+    return lease->question_step > lease->renewed_step &&
+           lease->question_step > lease->checkpoint_step &&
+           lease->question_step > model->begun_step;
+}
 
 /* The index of the first change of this revision or a later one. */
 size_t model_first_change(const struct model *model, int64_t revision);

@@ -241,6 +241,8 @@ static void run_add_clients(struct etcd_clients *clients, const struct sim_optio
         etcd_clients_add(clients, &etcd_session);
         etcd_clients_add(clients, &etcd_keeper);
     }
+    if (options->sessions > 1)
+        etcd_clients_add(clients, &etcd_observer);
 }
 
 void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,

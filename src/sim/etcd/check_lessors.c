@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: MIT */
+/* check_lessors.c -- more of the checker "leases": what lessors ask of their backends; see etcd_checks.h.
+ *
+ * A mistake in a proof or in the clock ends a lease early only together with a rare change of leader. The rules that
+ * prevent that are checked here, so the mistake shows when it is made.
+ *
+ * PROOFS. A renewal without the log needs a read that began at most 50 ms before it, and took at most 250 ms. The
+ * answer that a lease is missing needs a read that began after the request.
+ *
+ * PAUSES. A member proposes an expiry only after it has been awake for the lease's time. Of a pause between two of its
+ * turns, half a second counts.
+ */
+#include "etcd_checks.h"
+
+#include <inttypes.h>
+
+#define PROOF_SHARED_MS 50
+#define PROOF_MS_MAX 250u
+#define PAUSE_MS_MAX 500u
+
+void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock_ms)
+{
+    struct check_lessor *lessor = &checks->lessors[node];
+    uint64_t passed_ms = clock_ms - lessor->clock_ms;
+
+    lessor->clock_ms = clock_ms;
+    lessor->awake_ms += passed_ms < PAUSE_MS_MAX ? passed_ms : PAUSE_MS_MAX;
+}
+
+/* ---- pauses ---- */
+
+void check_lessor_step(struct etcd_checks *checks, unsigned node)
+{
+    const struct model *model = &checks->model;
+
+    for (size_t i = 0; i < model->lease_count; i++) {
+        struct model_lease *lease = &model->leases[i];
+
+        if (lease->renewed_step != model->step && model->begun_step != model->step)
+            continue;
+        lease->timing_node = node;
+        lease->due_ms = checks->lessors[node].awake_ms + 1000 * (uint64_t)model_seconds_of(lease);
+    }
+}
+
+int64_t check_lessor_find_due(const struct etcd_checks *checks, unsigned node)
+{
+    for (size_t i = 0; i < checks->model.lease_count; i++) {
+        const struct model_lease *lease = &checks->model.leases[i];
+
+        if (lease->end_step == 0 && lease->timing_node == node &&
+            lease->due_ms <= checks->lessors[node].awake_ms)
+            return lease->id;
+    }
+    return 0;
+}
+
+void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id)
+{
+    const struct model_lease *lease = model_lease_at(&checks->model, id, checks->model.step);
+    uint64_t awake_ms = checks->lessors[node].awake_ms;
+
+    if (lease != NULL && lease->timing_node == node && awake_ms < lease->due_ms)
+        etcd_checks_fail(checks, "leases",
+                         "node %u proposes the end of lease %" PRId64
+                         "; expected that it first runs for %" PRIu64 " ms more",
+                         node, id, lease->due_ms - awake_ms);
+}
+
+/* ---- proofs ---- */
+
+void check_lessor_asks(struct etcd_checks *checks, unsigned node)
+{
+    struct check_lessor *lessor = &checks->lessors[node];
+
+    lessor->asked_ms = lessor->clock_ms;
+    lessor->asked_ns = checks->world->now_ns;
+}
+
+void check_lessor_is_proven(struct etcd_checks *checks, unsigned node)
+{
+    struct check_lessor *lessor = &checks->lessors[node];
+
+    lessor->proven_ns = lessor->asked_ns;
+    if (lessor->clock_ms - lessor->asked_ms <= PROOF_MS_MAX)
+        lessor->quickly_proven_ns = lessor->asked_ns;
+}
+
+void check_lessor_renews(struct etcd_checks *checks, const struct check_call *call,
+                         struct model_lease *lease)
+{
+    uint64_t due_ms = call->awake_ms + 1000 * (uint64_t)lease->granted;
+
+    if (lease->timing_node == call->node && checks->model.begun_step <= call->own_step &&
+        lease->due_ms < due_ms)
+        lease->due_ms = due_ms;
+    if (lease->renewed_step <= call->floor &&
+        checks->lessors[call->node].quickly_proven_ns +
+                check_at_most_ns(checks, PROOF_SHARED_MS + 2) <
+            call->sent_ns)
+        etcd_checks_fail(checks, "leases",
+                         "node %u renews lease %" PRId64
+                         " without the log; expected a recent and quick proof that it leads",
+                         call->node, lease->id);
+}
+
+void check_lessor_misses(struct etcd_checks *checks, const struct check_call *call, int64_t id)
+{
+    if (checks->lessors[call->node].proven_ns >= call->sent_ns)
+        return;
+    for (size_t at = call->floor + 1; at <= checks->model.step; at++) {
+        const struct model_step *step = &checks->model.steps[at];
+
+        if (step->op->kind == COMMAND_LEASE_RENEWALS &&
+            (step->node == call->node || step->node == 0))
+            return;
+    }
+    etcd_checks_fail(checks, "leases",
+                     "node %u finds no lease %" PRId64
+                     "; expected that it asks the log, or proves anew that it leads",
+                     call->node, id);
+}
