@@ -296,6 +296,27 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     assert lease_of(node.client, 7).TTL >= 2998 and Registers(node).get(b"missed") == (0, b"by n3")
 
 
+def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers, tmp_path):
+    node = servers.decree()
+    for value in b"red", b"blue":
+        Registers(node).set(b"color", value)
+        saved(node, tmp_path / value.decode())
+    node = servers.decree(tmp_path / "blue")
+    Registers(node).compact(b"color", 1)  # the journal has this record without the versions
+    assert node.terminate() == 0
+    run(DECREE, "snapshot", "restore", tmp_path / "red", "--data", tmp_path / "other")
+    own, other = os.path.join(node.data, "base.registers"), tmp_path / "other/base.registers"
+    os.rename(own, tmp_path / "own")
+    os.rename(other, own)
+    node.cluster.start()
+    assert node.wait() == 78
+    os.rename(tmp_path / "own", own)
+    assert "damaged" not in run(DECREE, "recover", "--data", node.data).stdout
+    node.client.close()
+    node.cluster.started()
+    assert Registers(node).history(b"color") == [(1, b"blue")]
+
+
 def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
     node = servers.decree()
     for value in b"1", b"2", b"3":

@@ -91,7 +91,7 @@ static void test_no_branch_has_a_single_child(void **state)
 
 static void test_entries_that_end_near_the_end_of_a_page(void **state)
 {
-    static const size_t ends[] = {2056, 4096, 8192, BOLT_LEAF_BYTES, 36864, 65536, 69632};
+    static const size_t ends[] = {2056, 4096, 8192, BOLT_LEAF_BYTES, 69632, 131072, 135168};
     size_t size;
 
     (void)state;
@@ -105,9 +105,9 @@ static void test_little_of_a_file_is_unused(void **state)
     size_t size;
 
     (void)state;
-    for (size_t bytes = 700; bytes < 40000; bytes += bytes / 4) {
+    for (size_t bytes = 700; bytes < 80000; bytes += bytes / 8) {
         (void)check_tree(100, 17, bytes, &size);
-        assert_in_range(size, 100 * bytes, 100 * (bytes + 33) * 5 / 4 + 6 * BOLT_PAGE_BYTES);
+        assert_in_range(size, 100 * bytes, 100 * (bytes + 33) * 8 / 7 + 6 * BOLT_PAGE_BYTES);
     }
 }
 
@@ -404,7 +404,7 @@ static int streams_take(void *context, enum annex_stream stream, struct kv_bytes
 
 static void test_the_annex_comes_back(void **state)
 {
-    static const size_t sizes[] = {0, 1, 32727, 32728, 32729, 2 * 32728, 600000, 0};
+    static const size_t sizes[] = {0, 1, 65495, 65496, 65497, 130992, 600000, 0};
     struct kv *kv = kv_new(NULL);
 
     (void)state;

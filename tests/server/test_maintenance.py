@@ -29,8 +29,8 @@ def alarm(client, action, member=0, kind=NONE):
     return [(one.memberID, one.alarm) for one in ask(client, "Maintenance/Alarm", request, messages.AlarmResponse).alarms]
 
 
-def hash_kv(client, revision=0):
-    return ask(client, "Maintenance/HashKV", messages.HashKVRequest(revision=revision), messages.HashKVResponse)
+def hash_kv(client, revision=0, **fields):
+    return ask(client, "Maintenance/HashKV", messages.HashKVRequest(revision=revision, **fields), messages.HashKVResponse)
 
 
 def compact(client, revision):
@@ -126,7 +126,7 @@ def test_hashes(client):
     now = hash_kv(client)
     assert (now.header.revision, now.compact_revision, now.hash_revision) == (6, -1, 6)
     assert hash_kv(client, 6).hash == now.hash != hash_kv(client, 5).hash
-    assert ask(client, "Maintenance/Hash", messages.HashRequest(), messages.HashResponse).hash == now.hash
+    assert ask(client, "Maintenance/Hash", messages.HashRequest(), messages.HashResponse).hash == hash_kv(client, native=True).hash
     before = hash_kv(client, 4).hash
     client.put(b"other", b"")
     assert hash_kv(client, 4).hash == before

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt_writer.h -- writes a file of bbolt (bolt.h) as a stream, with the same 200 KiB of memory for any size.
+/* bolt_writer.h -- writes a file of bbolt (bolt.h) as a stream, with the same 400 KiB of memory for any size.
  *
  * The file begins with its size and the number of its last page. So the caller passes all entries twice. The first pass only
  * measures them.
@@ -22,8 +22,8 @@
 #include "command.h"
 
 #define BOLT_PAGE_BYTES 4096u
-#define BOLT_LEAF_BYTES (8u * BOLT_PAGE_BYTES) /* a larger leaf has only one entry */
-#define BOLT_HEAD_BYTES 16u                    /* of a page, and of an element */
+#define BOLT_LEAF_BYTES (16u * BOLT_PAGE_BYTES) /* a larger leaf has only one entry */
+#define BOLT_HEAD_BYTES 16u                     /* of a page, and of an element */
 #define BOLT_WRITTEN_KEY_BYTES_MAX 256u
 #define BOLT_WRITTEN_BUCKETS_MAX 16u
 

@@ -12,7 +12,7 @@
 #define WORK_PER_CALL 512u /* entries */
 #define NUMBER_BYTES 8u    /* of the keys in all buckets but the small ones and `key` */
 #define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES) /* fills a leaf */
-#define CHUNK_WORK 128u
+#define CHUNK_WORK 256u
 
 /* The registers come last, because the member may wait for its peers to confirm them. */
 enum stage {
