@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
 # The tests and the mutants link these into a program of their own.
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
@@ -16,15 +16,17 @@ cmd_sources = cmd_sim_sources + files(
   'check/check_tally.c', 'check/cmd_check.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
+  'folder/base_file.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_members.c', 'folder/etcd_snapshot.c',
+  'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/takeover.c', 'folder/takeover_peers.c', 'folder/takeover_record.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
-  'maintenance/endpoint_health.c', 'maintenance/etcd_snapshot.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
+  'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
-  'maintenance/snapshot_annex.c',
+ 
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',
@@ -37,7 +39,7 @@ cmd_sources = cmd_sim_sources + files(
   'print/output_finish.c', 'print/progress.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
-  'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
+  'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
   'serve/shared_flags.c', 'serve/tls_flags.c',
   'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_get.c', 'synod/synod_json.c',
   'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',

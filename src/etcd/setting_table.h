@@ -55,6 +55,16 @@
       .help = "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(force_new_cluster, SWITCH, false, .etcd = "force-new-cluster", \
       .help = "Make a new cluster of this member alone, as `decree recover` does. Remove the flag before the next start") \
+    X(wal_dir, TEXT, NULL, .etcd = "wal-dir", .word = "DIR", \
+      .help = "Keep the journal in DIR/decree, for example on a faster disk; each later start needs the flag too. A takeover " \
+              "reads the log of etcd from DIR") \
+    X(lost_members, TEXT, NULL, .own = "lost-members", .variable = "DECREE_LOST_MEMBERS", .word = "NAME,...", \
+      .group = GROUP_MEMBER, \
+      .help = "On the folder of a stopped etcd: do not wait for these members, whose folders are lost. One member needs the " \
+              "option, and a majority must be left (variable DECREE_LOST_MEMBERS)") \
+    X(drops_writes, SWITCH, false, .own = "drop-unapplied-writes", .group = GROUP_MEMBER, \
+      .help = "On the folder of a stopped etcd: take it over although its log has writes that no database has, as after a " \
+              "crash. These writes are lost") \
     X(config_file, TEXT, NULL, .etcd = "config-file", .word = "FILE", \
       .help = "Read etcd's flags from this YAML file. etcd's flags on the command line, and the variables, then have no effect") \
     X(transport, TEXT, "tcp", .own = "transport", .word = "tcp|http|grpc", .choices = "tcp, http or grpc", \

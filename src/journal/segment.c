@@ -15,8 +15,6 @@
 #include "fs_direct.h"
 #include "fs_util.h"
 
-#define NEW_NAME "segment.new"
-
 void segment_name(char *name, uint64_t number)
 {
     fs_numbered_name(name, number, SEGMENT_ENDING);
@@ -31,7 +29,7 @@ void segment_remove_unfinished(struct fs *fs, const char *directory)
 {
     char path[FS_PATH_MAX];
 
-    fs_path(path, directory, NEW_NAME);
+    fs_path(path, directory, SEGMENT_NEW_NAME);
     fs->ops->unlink(fs, path);
 }
 
@@ -39,7 +37,7 @@ static int segment_fail(const struct segment_maker *maker, int result, const cha
                         struct store_error *error)
 {
     assert(result < 0);
-    return store_error_set(error, DECREE_IO, -result, "cannot %s %s/" NEW_NAME ": %s", what,
+    return store_error_set(error, DECREE_IO, -result, "cannot %s %s/" SEGMENT_NEW_NAME ": %s", what,
                            maker->order.directory, strerror(-result));
 }
 
@@ -63,7 +61,7 @@ static int segment_begin(struct segment_maker *maker, struct store_error *error)
 
     assert(order->bytes > SEGMENT_FRAMES_AT);
     assert(order->bytes <= SEGMENT_BYTES_MAX);
-    fs_path(path, order->directory, NEW_NAME);
+    fs_path(path, order->directory, SEGMENT_NEW_NAME);
     if ((result = fs->ops->open(fs, path, FS_OPEN_CREATE, &maker->file)) != 0)
         return segment_fail(maker, result, "make", error);
     maker->is_open = true;
@@ -116,7 +114,7 @@ static int segment_complete(struct segment_maker *maker, struct store_error *err
     maker->is_open = false;
     segment_name(name, order->number);
     fs_path(path, order->directory, name);
-    fs_path(new_path, order->directory, NEW_NAME);
+    fs_path(new_path, order->directory, SEGMENT_NEW_NAME);
     if ((result = fs->ops->rename(fs, new_path, path)) != 0)
         return fs_fail(error, result, "rename to", path);
     result = fs->ops->sync_directory(fs, order->directory);

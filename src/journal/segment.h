@@ -9,6 +9,7 @@
 #include "store_error.h"
 
 #define SEGMENT_ENDING ".journal"
+#define SEGMENT_NEW_NAME "segment.new" /* while it is prepared */
 #define SEGMENT_STEP_BYTES (UINT64_C(1) << 20)
 
 struct segment_order {

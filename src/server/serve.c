@@ -37,6 +37,7 @@
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
+#include "serve_learners.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "services.h"
@@ -62,6 +63,7 @@ struct member {
     struct annex_source annex;
     struct machines machines;
     struct store_checks checks;
+    struct serve_learners learners;
     struct host *host;
     struct etcd_front *front;
     struct log_service *log_service; /* NULL: not served here */
@@ -262,6 +264,7 @@ static void after_node_turn(void *context)
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
+    serve_learners_turn(&member->learners, member->host);
     member_notice_auth(member);
 }
 
@@ -331,6 +334,12 @@ static struct host_member_options member_roster_options(struct member *member)
 
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members.public_ids[i] = backend_member_id(member->token, options->cluster.members[i].name);
+    if (options->etcd_members != NULL) {
+        struct cluster_spec founders;
+
+        takeover_founders(options->etcd_members, &founders, members.public_ids);
+        members.public_id = options->cluster_id;
+    }
     return members;
 }
 
@@ -354,6 +363,7 @@ static int member_open_node(struct member *member, char *error_text)
         .members = member_roster_options(member),
         .cluster_token = member->token,
         .data_dir = options->data_dir,
+        .fs = options->fs,
         .listen_host = options->peers.count > 0 ? options->peers.list[0].host : NULL,
         .listen_port = options->peers.list[0].port,
         .value_bytes_max = value_bytes_max(options),
@@ -501,9 +511,10 @@ static void member_print_ready(const struct member *member)
 {
     const struct serve_options *options = member->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    char *path = realpath(options->data_dir, NULL);
+    char *path = realpath(options->given_dir, NULL);
 
-    printf("ready name=%s clients=", self->name);
+    printf("ready name=%s clients=",
+           options->public_name != NULL ? options->public_name : self->name);
     for (size_t i = 0; i < options->clients.count; i++) {
         const struct serve_address *address = &options->clients.list[i];
 
@@ -515,13 +526,13 @@ static void member_print_ready(const struct member *member)
                    (unsigned)member->ports[i]);
     }
     printf(" peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
-           self->host, (unsigned)self->port, options->data_dir);
+           self->host, (unsigned)self->port, options->given_dir);
     if (member->failpoint_port != NULL)
         printf(" failpoints=%s:%u", options->failpoints_host,
                (unsigned)failpoint_port_number(member->failpoint_port));
     if (member->log_service != NULL)
         printf(" log=%s:%u", options->log_host, (unsigned)member->log_port);
-    printf(" path=%s\n", path != NULL ? path : options->data_dir);
+    printf(" path=%s\n", path != NULL ? path : options->given_dir);
     fflush(stdout);
     free(path);
 }
@@ -544,7 +555,9 @@ static int open_all(struct member *member, char *error_text)
     if (error != 0)
         return error;
     error = etcd_serve(etcd_front_services(member->front),
-                       cluster_spec_name(&member->options->cluster, member->options->self),
+                       member->options->public_name != NULL
+                           ? member->options->public_name
+                           : cluster_spec_name(&member->options->cluster, member->options->self),
                        member->store.backend.client_urls, member->store.backend.client_url_count);
     return sentence_explain(error_text, error);
 }
@@ -658,6 +671,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     signal(SIGPIPE, SIG_IGN);
     (void)etcd_front_raise_descriptors();
     member->options = options;
+    member->learners.view = options->etcd_members;
     error = init_loop(member, error_text);
     if (error != 0)
         goto out;
@@ -701,6 +715,7 @@ int serve_run(const struct serve_options *options, char *error_text)
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         present.settings.force_new_cluster =
             false; /* the new cluster may have other members by now */
+        present.etcd_members = NULL;
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

@@ -11,7 +11,9 @@
 
 #define SERVE_ADDRESSES_MAX 8u
 
+struct fs;
 struct page;
+struct takeover_view;
 
 struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
@@ -30,6 +32,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct settings settings;
     struct cluster_spec cluster;
     decree_node_id self;
+    const char *public_name; /* that clients see; NULL: the name in cluster */
     const char *cluster_token;
     const char *data_dir;
     bool join, join_exactly;        /* see host_members.h */
@@ -49,6 +52,11 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL: it is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
+    const char *given_dir; /* as the user has named it; data_dir may be within it */
+    struct fs *fs;         /* of the journal; NULL: the usual one */
+    /* For the first start of a founder that takes over etcd: its members, and the id of the new cluster. NULL otherwise. */
+    const struct takeover_view *etcd_members;
+    uint64_t cluster_id;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
 };

@@ -36,3 +36,8 @@ foreach name, prefix : {'etcdctl_scripts': [], 'finding_servers': files('sandbox
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     args: [prefix, pytest, files('test_' + name + '.py')])
 endforeach
+
+foreach name, prefix : {'takeover': [], 'folders': files('sandbox.py')}
+  test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
+    args: [prefix, pytest, files('test_' + name + '.py')])
+endforeach

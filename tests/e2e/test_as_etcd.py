@@ -210,8 +210,9 @@ def test_a_configuration_file(etcd, start, tmp_path):
 
 def test_the_data_of_an_etcd_are_not_passed_over(etcd, start, tmp_path):
     (tmp_path / "was" / "member" / "wal").mkdir(parents=True)
+    (tmp_path / "was" / "member" / "wal" / "0.wal").touch()
     done = subprocess.run([etcd, "--data-dir", str(tmp_path / "was")], capture_output=True, text=True, timeout=TIMEOUT)
-    assert done.returncode == 78 and "was contains data of etcd, which decree cannot read" in done.stderr, done.stderr
+    assert done.returncode == 78 and "has a log of etcd, but the database" in done.stderr, done.stderr
     assert os.listdir(tmp_path / "was") == ["member"]
 
 

@@ -142,9 +142,6 @@ def test_doubtful_settings_cause_warnings(servers):
     for words in ("config_key_repeated key=name line=2", "value_not_expanded flag=--data-dir", "ready name=b ",
                   "flag_adjusted flag=--max-txn-ops", "flag_adjusted flag=--listen-peer-urls"):
         assert words in log
-    servers.stop()
-    os.makedirs("${DATA}/member/wal")
-    assert "etcd_data_found" in servers.start("./etcd", "--config-file", "c")
 
 
 def test_data_made_under_quoted_variables_stay_in_use(servers):

@@ -233,7 +233,8 @@ def test_a_refused_start_writes_nothing(tmp_path):
         assert missing in refusal(*(flag + missing).split())
         assert not (tmp_path / "data").exists() and not (tmp_path / "audit").exists(), flag
     (tmp_path / "data/member/wal").mkdir(parents=True)
-    assert "data of etcd" in refusal()
+    (tmp_path / "data/member/wal/0.wal").touch()
+    assert "log of etcd" in refusal()
     assert os.listdir(tmp_path / "data") == ["member"]
 
 

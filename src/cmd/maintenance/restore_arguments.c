@@ -57,6 +57,9 @@ static const char help[] =
     "\n"
     " For a snapshot of etcd:\n"
     "      --skip-hash-check      Restore it although its SHA-256 is wrong\n"
+    "      --drop-unapplied-writes\n"
+    "                             Restore member/snap/db although the log in\n"
+    "                             member/wal has writes that it lacks\n"
     "\n"
     " Accepted without effect, like the options for servers and TLS:\n"
     "      --wal-dir=DIR, --initial-memory-map-size=N\n"
@@ -70,7 +73,8 @@ static const char help[] =
     "  decree serve --name n1 --cluster $C --data ./n1 --listen 127.0.0.1:2379\n"
     "\n"
     "Exit status: 0 success; 64 wrong command line, or FILE is not a snapshot;\n"
-    "74 the disk failed, or the directory is not empty; 78 FILE is damaged.\n";
+    "74 the disk failed, or the directory is not empty; 78 FILE is damaged, or lacks\n"
+    "writes of its log.\n";
 
 static error_t restore_parse_option(int key, char *argument, struct argp_state *state)
 {

@@ -8,25 +8,22 @@
  * The base is named last of what it takes, so that a restore that was cut off is known as such. The
  * options are those of `decree serve`, for the directory is of the cluster that serve is told of.
  */
-#include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base_file.h"
 #include "commands.h"
 #include "data_folder.h"
 #include "disk_journal.h"
-#include "etcd_snapshot.h"
+#include "etcd_folder.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
 #include "fs_util.h"
-#include "host_store.h"
 #include "kv_build.h"
 #include "output_finish.h"
-#include "progress.h"
 #include "restore_arguments.h"
 #include "serve_settings.h"
 #include "sha256.h"
@@ -40,14 +37,11 @@
 struct restoring {
     const char *file;
     int64_t bump;
-    bool is_of_etcd, skips_sum;
+    bool is_of_etcd;
+    struct etcd_snapshot etcd;
     bool names_cluster; /* otherwise the first start does */
     struct serve_settings settings;
     struct fs *fs;
-    int out;
-    uint64_t written;
-    struct progress progress;
-    struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
     char sentence[SENTENCE_BYTES];
 };
@@ -57,140 +51,90 @@ static const char *data_dir(const struct restoring *restoring)
     return restoring->settings.options.data_dir;
 }
 
-static int fail_disk(struct restoring *restoring, const char *what, int error)
-{
-    return sentence_fail(restoring->sentence, DECREE_IO, "cannot %s in '%.300s': %s", what,
-                         data_dir(restoring), strerror(-error));
-}
-
 /* ---- writing the base ---- */
-
-static int append(struct restoring *restoring, const uint8_t *data, size_t size)
-{
-    int error = fs_write_all(restoring->fs, restoring->out, data, size, restoring->written);
-
-    restoring->written += size;
-    progress_add(&restoring->progress, size);
-    return error == 0 ? 0 : fail_disk(restoring, "write " SNAPSHOT_BASE_NAME, error);
-}
-
-static int append_summed(struct restoring *restoring, const uint8_t *data, size_t size)
-{
-    sha256_add(restoring->sha256, data, size);
-    return append(restoring, data, size);
-}
-
-/* The store as it is by now. */
-static int write_store(struct restoring *restoring, const struct kv *kv, uint8_t *portion)
-{
-    struct snapshot_writer *writer = snapshot_writer_new(kv);
-    int error = writer == NULL ? DECREE_NOMEM : 0;
-
-    while (error == 0 && snapshot_writer_measure(writer)) {}
-    if (error == 0)
-        restoring->progress = progress_begin("writing the store", snapshot_writer_left(writer));
-    while (error == 0 && snapshot_writer_left(writer) > 0) {
-        size_t size;
-
-        error = snapshot_writer_read(writer, portion, PORTION_BYTES, &size)
-                    ? append_summed(restoring, portion, size)
-                    : DECREE_NOMEM;
-    }
-    snapshot_writer_free(writer);
-    sha256_end(restoring->sha256, restoring->sum);
-    return error == 0 ? append(restoring, restoring->sum, SHA256_BYTES) : error;
-}
 
 /* The file as it is: it was read before, and must be what it was. */
 static int copy_file(struct restoring *restoring, const struct snapshot_summary *summary,
-                     uint8_t *portion)
+                     struct base_file *base)
 {
-    uint64_t data_size = summary->file_bytes - SHA256_BYTES, at = 0;
-    int file, error = restoring->fs->ops->open(restoring->fs, restoring->file, FS_OPEN_READ, &file);
+    uint64_t data_size = summary->file_bytes - SHA256_BYTES;
+    struct etcd_file file;
+    int error = etcd_file_open(&file, restoring->file, restoring->sentence);
 
-    if (error != 0)
-        return sentence_fail(restoring->sentence, DECREE_IO, "cannot open '%.500s': %s",
-                             restoring->file, strerror(-error));
-    restoring->progress = progress_begin("writing the store", data_size);
-    while (error == 0 && at < data_size) {
+    base_file_expect(base, "writing the store", data_size);
+    for (uint64_t at = 0; error == 0 && at < data_size; at += PORTION_BYTES) {
         size_t size = data_size - at < PORTION_BYTES ? (size_t)(data_size - at) : PORTION_BYTES;
+        const uint8_t *data;
 
-        if (fs_read_all(restoring->fs, file, portion, size, at) != (ssize_t)size)
-            error = sentence_fail(restoring->sentence, DECREE_IO, "cannot read '%.500s' again",
-                                  restoring->file);
-        else
-            error = append_summed(restoring, portion, size);
-        at += size;
+        error = etcd_file_see(&file, at, size, &data);
+        if (error == 0)
+            error = base_file_add(base, data, size);
     }
-    restoring->fs->ops->close(restoring->fs, file);
-    if (error != 0)
-        return error;
-    sha256_end(restoring->sha256, restoring->sum);
-    if (memcmp(restoring->sum, summary->sum, SHA256_BYTES) != 0)
-        return sentence_fail(restoring->sentence, DECREE_IO,
-                             "'%.500s' changed during the restore; restore again", restoring->file);
-    return append(restoring, restoring->sum, SHA256_BYTES);
+    etcd_file_close(&file);
+    return error;
 }
 
 static int write_base(struct restoring *restoring, const struct kv *kv,
-                      const struct snapshot_summary *summary, const char *path)
+                      const struct snapshot_summary *summary)
 {
-    uint8_t *portion = malloc(PORTION_BYTES);
-    int error;
+    bool is_copy = restoring->bump == 0 && !restoring->is_of_etcd;
+    struct base_file *base;
+    int error = base_file_open(&base, data_dir(restoring), NULL, restoring->sentence);
 
-    restoring->sha256 = sha256_new();
-    if (portion == NULL || restoring->sha256 == NULL) {
-        error = DECREE_NOMEM;
-        goto out;
-    }
-    error = restoring->fs->ops->open(restoring->fs, path, FS_OPEN_CREATE, &restoring->out);
-    if (error != 0) {
-        error = fail_disk(restoring, "make " SNAPSHOT_BASE_NAME, error);
-        goto out;
-    }
-    error = restoring->bump > 0 || restoring->is_of_etcd ? write_store(restoring, kv, portion)
-                                                         : copy_file(restoring, summary, portion);
-    if (error == 0 && (error = restoring->fs->ops->sync(restoring->fs, restoring->out)) != 0)
-        error = fail_disk(restoring, "sync " SNAPSHOT_BASE_NAME, error);
-    restoring->fs->ops->close(restoring->fs, restoring->out);
-out:
-    sha256_free(restoring->sha256);
-    free(portion);
+    if (error == 0)
+        error = is_copy ? copy_file(restoring, summary, base)
+                        : base_file_add_store(base, kv,
+                                              restoring->is_of_etcd ? &restoring->etcd : NULL);
+    if (error == 0)
+        error = base_file_end(base, restoring->sum, NULL);
+    base_file_close(base);
+    if (error == 0 && is_copy && memcmp(restoring->sum, summary->sum, SHA256_BYTES) != 0)
+        return sentence_fail(restoring->sentence, DECREE_IO,
+                             "'%.500s' changed during the restore; restore again", restoring->file);
     return error;
 }
 
 /* ---- the directory ---- */
 
-static int note_entry(void *context, const char *name)
+static int stop_at_other_name(void *context, const char *name)
 {
-    bool *any = context;
+    static const char *const harmless[] = {".", "..", "lost+found", BASE_PART_NAME};
 
-    *any = *any ||
-           (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0);
+    for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
+        if (strcmp(name, harmless[i]) == 0)
+            return 0;
+    return context == NULL || strcmp(name, context) != 0;
+}
+
+/* What an interrupted restore has left is overwritten. */
+static int check_empty(struct restoring *restoring)
+{
+    const struct folder_layout *layout = &restoring->settings.layout;
+    struct fs *fs = restoring->fs;
+    char member[] = "member";
+
+    if (strlen(data_dir(restoring)) + FS_NAME_MAX >= FS_PATH_MAX)
+        return sentence_fail(restoring->sentence, DECREE_INVALID,
+                             "the name of the data directory is too long");
+    if (fs->ops->list(fs, layout->given, stop_at_other_name, member) > 0 ||
+        fs->ops->list(fs, layout->member, stop_at_other_name, NULL) > 0)
+        return sentence_fail(restoring->sentence, DECREE_IO,
+                             "'%.500s' is not empty; choose a new data directory with --data",
+                             layout->given);
     return 0;
 }
 
 static int make_directory(struct restoring *restoring)
 {
-    bool any = false;
-    int error;
+    int error = check_empty(restoring);
 
-    if (strlen(data_dir(restoring)) + FS_NAME_MAX >= FS_PATH_MAX)
-        return sentence_fail(restoring->sentence, DECREE_INVALID,
-                             "the name of the data directory is too long");
+    if (error != 0)
+        return error;
     error = fs_make_directories(restoring->fs, data_dir(restoring));
-    if (error != 0)
-        return sentence_fail(restoring->sentence, DECREE_IO,
-                             "cannot make the directory '%.500s': %s", data_dir(restoring),
-                             strerror(-error));
-    error = restoring->fs->ops->list(restoring->fs, data_dir(restoring), note_entry, &any);
-    if (error != 0)
-        return fail_disk(restoring, "look", error);
-    if (any)
-        return sentence_fail(restoring->sentence, DECREE_IO,
-                             "'%.500s' is not empty; choose a new data directory with --data",
-                             data_dir(restoring));
-    return 0;
+    return error == 0 ? 0
+                      : sentence_fail(restoring->sentence, DECREE_IO,
+                                      "cannot make the directory '%.500s': %s", data_dir(restoring),
+                                      strerror(-error));
 }
 
 /* An empty journal, of the member and the cluster that this base makes. */
@@ -224,39 +168,23 @@ static int make_journal(struct restoring *restoring)
 static int make_data(struct restoring *restoring, const struct kv *kv,
                      const struct snapshot_summary *summary)
 {
-    char part[FS_PATH_MAX], path[FS_PATH_MAX];
     int error = make_directory(restoring);
 
-    if (error != 0)
-        return error;
-    fs_path(part, data_dir(restoring), SNAPSHOT_BASE_NAME ".part");
-    fs_path(path, data_dir(restoring), SNAPSHOT_BASE_NAME);
-    error = write_base(restoring, kv, summary, part);
+    if (error == 0)
+        error = write_base(restoring, kv, summary);
     if (error == 0 && restoring->is_of_etcd)
         error = snapshot_annex_restore(restoring->file, data_dir(restoring), restoring->sentence);
     if (error == 0)
         error = base_annex_mix(data_dir(restoring), restoring->sum, restoring->sentence);
     if (error == 0 && restoring->names_cluster)
         error = make_journal(restoring);
-    if (error != 0)
-        return error;
-    error = restoring->fs->ops->rename(restoring->fs, part, path);
     if (error == 0)
-        error = restoring->fs->ops->sync_directory(restoring->fs, data_dir(restoring));
-    return error == 0 ? 0 : fail_disk(restoring, "name " SNAPSHOT_BASE_NAME, error);
+        error = base_file_name(data_dir(restoring), restoring->sentence);
+    return error != 0 ? error
+                      : folder_layout_mark(&restoring->settings.layout, restoring->sentence);
 }
 
 /* ---- the whole ---- */
-
-static void out_of_memory(void *context, size_t size)
-{
-    (void)context;
-    fprintf(stderr,
-            "decree snapshot restore: out of memory, of %zu bytes more; raise the limit of memory, "
-            "or free space on the disk\n",
-            size);
-    _Exit(exit_status(DECREE_NOMEM));
-}
 
 /* The data directory is made only for a snapshot that is whole, so the store's files are beside it. */
 static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
@@ -268,11 +196,11 @@ static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
         *slash = '\0';
 }
 
-static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv)
+static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv, bool has_log)
 {
     size_t alarm_count;
 
-    if (!snapshot->has_sum)
+    if (!snapshot->has_sum && !has_log)
         fprintf(
             stderr,
             "warning: this is a bare database of etcd. It has no checksum, and unless etcd has stopped cleanly, it lacks the last writes\n");
@@ -288,22 +216,82 @@ static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv)
             "warning: the file has an alarm, so the cluster refuses puts until `decree alarm disarm`\n");
 }
 
+static int count_missing_writes(struct restoring *restoring, struct etcd_folder *folder,
+                                const struct kv *kv)
+{
+    struct etcd_tail tail;
+    uint64_t count;
+    int error = etcd_folder_open(folder);
+
+    if (error == 0 && strcmp(strrchr(folder->database.path, '/'), "/db") != 0)
+        return sentence_fail(restoring->sentence, DECREE_IDENTITY,
+                             "etcd was about to replace '%.500s' by '%.500s'; restore that file",
+                             restoring->file, folder->database.path);
+    if (error == 0)
+        error = etcd_folder_count_missing(folder, kv, &restoring->etcd, &tail);
+    if (error != 0)
+        return error;
+    count = folder->was_closed ? tail.committed : tail.count;
+    if (count == 0)
+        return 0;
+    return sentence_fail(
+        restoring->sentence, DECREE_IDENTITY,
+        "the log in '%.400s' has %" PRIu64
+        " writes that '%.400s' lacks. Start etcd once, stop it with SIGTERM, and try again; or "
+        "accept the loss with --drop-unapplied-writes",
+        folder->log, count, restoring->file);
+}
+
+/* The file member/snap/db has its log in member/wal. */
+static int check_log(struct restoring *restoring, const struct kv *kv, bool *ret_has_log)
+{
+    static const char ending[] = "/snap/db";
+    char snap[FS_PATH_MAX], log[FS_PATH_MAX], taken[FS_PATH_MAX + FS_NAME_MAX];
+    struct etcd_folder folder = {
+        .snap = snap,
+        .log = log,
+        .advice = "--drop-unapplied-writes restores the database without its log",
+        .sentence = restoring->sentence};
+    int size = realpath(restoring->file, snap) == NULL ? 0
+                                                       : (int)strlen(snap) - (int)strlen(ending);
+    int error;
+
+    *ret_has_log = false;
+    if (size <= 0 || strcmp(snap + size, ending) != 0)
+        return 0;
+    (void)snprintf(log, sizeof(log), "%.*s/wal", size, snap);
+    (void)snprintf(taken, sizeof(taken), "%.*s/decree/identity", size, snap);
+    *strrchr(snap, '/') = '\0';
+    if (access(taken, F_OK) == 0)
+        fprintf(
+            stderr,
+            "warning: decree has taken over the folder of this database, which lacks all writes since then\n");
+    if (restoring->settings.options.settings.drops_writes || !folder_has_ending(log, ".wal"))
+        return 0;
+    *ret_has_log = true;
+    error = count_missing_writes(restoring, &folder, kv);
+    etcd_folder_close(&folder);
+    return error;
+}
+
 static int load_etcd(struct restoring *restoring, const struct kv_options *options,
                      struct kv **ret_kv)
 {
-    struct etcd_snapshot snapshot = {.path = restoring->file, .skips_sum = restoring->skips_sum};
     struct kv *kv = kv_new(options);
-    int error = kv != NULL ? etcd_snapshot_read(&snapshot, kv, restoring->sentence)
+    int error = kv != NULL ? etcd_snapshot_read(&restoring->etcd, kv, restoring->sentence)
                            : sentence_explain(restoring->sentence, DECREE_NOMEM);
     struct snapshot_annex annex;
+    bool has_log = false;
 
+    if (error == 0)
+        error = check_log(restoring, kv, &has_log);
     if (error == 0)
         error = snapshot_annex_read(restoring->file, kv, &annex, restoring->sentence);
     if (error != 0) {
         kv_free(kv);
         return error;
     }
-    warn_of(&snapshot, kv);
+    warn_of(&restoring->etcd, kv, has_log);
     snapshot_annex_warn(&annex);
     restoring->is_of_etcd = true;
     restoring->sentence[0] = '\0';
@@ -311,20 +299,16 @@ static int load_etcd(struct restoring *restoring, const struct kv_options *optio
     return 0;
 }
 
-static int restore_with(struct restoring *restoring, struct host_store *store,
+static int restore_with(struct restoring *restoring, const struct kv_options *options,
                         int64_t *ret_revision)
 {
-    struct kv_slab_file_port files;
-    struct kv_options options;
     struct snapshot_summary summary = {0};
     struct kv *kv;
     int error;
 
-    host_store_options(store, &files, &options);
-    options.out_of_memory = out_of_memory;
-    error = snapshot_file_load(restoring->file, &options, &kv, &summary, restoring->sentence);
+    error = snapshot_file_load(restoring->file, options, &kv, &summary, restoring->sentence);
     if (error == DECREE_INVALID)
-        error = load_etcd(restoring, &options, &kv);
+        error = load_etcd(restoring, options, &kv);
     if (error != 0)
         return error;
     if (kv_revision(kv) > REVISION_MAX - restoring->bump)
@@ -342,24 +326,21 @@ static int restore_with(struct restoring *restoring, struct host_store *store,
     return error;
 }
 
-/* The snapshot is loaded as a member would load it, within the same budget of memory. */
 static int restore(struct restoring *restoring, int64_t *ret_revision)
 {
     const struct memory_limit *limit = &restoring->settings.options.memory_limit;
-    struct member_memory memory;
-    struct host_store store = {0};
+    struct base_store store;
     char folder[FS_PATH_MAX];
     int error;
 
     find_existing_folder(data_dir(restoring), folder);
     member_memory_prepare_process(limit);
-    error = member_memory_init(&memory, limit, 0, folder, NULL);
+    base_file_mind_signals(true);
+    error = base_store_init(&store, limit, folder);
     if (error == 0)
-        error = host_store_init(&store, folder, &memory);
-    if (error == 0)
-        error = restore_with(restoring, &store, ret_revision);
-    kv_backend_release(&store.backend);
-    member_memory_release(&memory);
+        error = restore_with(restoring, &store.options, ret_revision);
+    etcd_file_close(&restoring->etcd.file);
+    base_store_release(&store);
     return error;
 }
 
@@ -370,7 +351,8 @@ static int restore_read_settings(struct restoring *restoring,
 
     restoring->file = serve->snapshot;
     restoring->bump = arguments->bump;
-    restoring->skips_sum = arguments->skips_sum;
+    restoring->etcd = (struct etcd_snapshot){
+        .path = serve->snapshot, .skips_sum = arguments->skips_sum, .leaves_values = true};
     restoring->fs = fs_system();
     restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
                                setting_has_own(serve, SETTING(token));
@@ -394,7 +376,7 @@ int snapshot_restore(int argc, char **argv)
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
     fprintf(arguments.client.native ? stdout : stderr,
-            "Restored '%s' to '%s' at revision %" PRId64 "\n", restoring.file, data_dir(&restoring),
-            revision);
+            "Restored '%s' to '%s' at revision %" PRId64 "\n", restoring.file,
+            restoring.settings.layout.given, revision);
     return output_finish();
 }

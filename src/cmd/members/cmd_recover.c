@@ -9,6 +9,7 @@
 #include "cluster_spec.h"
 #include "command_line.h"
 #include "commands.h"
+#include "folder_layout.h"
 #include "host_members.h"
 #include "identity.h"
 #include "log_member.h"
@@ -233,6 +234,22 @@ static void recover_print_steps(const struct recover *recover)
     printf("- Grow the cluster again:\n    %s\n", recover->grow_command);
 }
 
+static int recover_folder(struct recover *recover, const struct logger *logger, char *error_text)
+{
+    static struct folder_layout layout;
+
+    folder_layout_find(&layout, recover->data, NULL, false);
+    if (layout.second != NULL)
+        return folder_layout_check(&layout, error_text);
+    if (layout.awaits_takeover || folder_layout_is_split(&layout))
+        return sentence_fail(
+            error_text, DECREE_INVALID,
+            "%.1000s %s; start the member once with its own flags and --force-new-cluster",
+            recover->data,
+            layout.awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
+    return host_recover(layout.home, backend_member_id, logger, &recover->result, error_text);
+}
+
 int cmd_recover(int argc, char **argv)
 {
     static const struct argp argp = {options, recover_parse_option, "--data DIR", doc, NULL, NULL,
@@ -244,8 +261,7 @@ int cmd_recover(int argc, char **argv)
 
     command_line_parse(&argp, "decree recover", argc, argv, &recover);
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
-    error = host_recover(recover.data, backend_member_id, &logger.logger, &recover.result,
-                         error_text);
+    error = recover_folder(&recover, &logger.logger, error_text);
     if (error != 0) {
         fprintf(stderr, "decree recover: %s\n", error_text);
         if (error == DECREE_LOCKED)

@@ -26,5 +26,9 @@ void progress_add(struct progress *progress, uint64_t bytes)
     progress->next_ns = uv_hrtime() + INTERVAL_NS;
     short_text_size(done, sizeof(done), (double)progress->done);
     short_text_size(total, sizeof(total), (double)progress->total);
-    fprintf(stderr, "%s: %s of %s\n", progress->work, done, total);
+    if (progress->logger != NULL)
+        log_info(progress->logger, "loading", "progress=\"%s: %s of %s\"", progress->work, done,
+                 total);
+    else
+        fprintf(stderr, "%s: %s of %s\n", progress->work, done, total);
 }

@@ -5,10 +5,13 @@
 
 #include <stdint.h>
 
+#include "logger.h"
+
 struct progress {
     const char *work; /* borrowed; NULL: nothing is printed */
     uint64_t done, total;
     uint64_t next_ns;
+    const struct logger *logger; /* a member sets it, and then gets events instead of lines */
 };
 
 struct progress progress_begin(const char *work, uint64_t total);

@@ -14,6 +14,7 @@
 #include "failpoint_port.h"
 #include "member_memory.h"
 #include "serve_arguments.h"
+#include "serve_folder.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
 #include "system_ports.h"
@@ -51,6 +52,11 @@ static void log_settings(const struct serve_settings *settings, const struct ser
         log_info(logger, "peer_url_unused",
                  "used=%s:%u reason=\"decree listens for members on one address\"",
                  options->peers.list[0].host, (unsigned)options->peers.list[0].port);
+    if (settings->restored_serves_alone)
+        log_warn(
+            logger, "flag_adjusted",
+            "flag=%s reason=\"the folder was restored without a list of members, so this member serves alone, as in etcd\"",
+            setting_label(flags, SETTING(cluster)).text);
     serve_security_warn(options, flags);
     data_folder_log_other(options);
 }
@@ -94,20 +100,23 @@ static int serve_with(const struct serve_flags *flags, const char *command)
         !failpoint_host_is_safe(settings.options.failpoints_host, sentence))
         error = DECREE_INVALID;
     if (error == 0)
-        error = data_folder_check(settings.options.data_dir, sentence);
+        error = folder_layout_check(&settings.layout, sentence);
     if (error == 0)
         error = system_ports_check(&settings.options.settings, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
-    if (!setting_has_own(flags, SETTING(cluster)))
-        serve_settings_fall_back(&settings);
     logger_stderr_init(&logger, settings.level, settings.format);
     settings.options.logger = &logger.logger;
+    member_memory_prepare_process(&settings.options.memory_limit);
+    error = serve_folder_take_over(&settings, flags, sentence);
+    if (error != 0)
+        return serve_complain(command, error, sentence);
+    if (!setting_has_own(flags, SETTING(cluster)))
+        serve_settings_fall_back(&settings);
     shared_flags_write(&settings.options, flags, shared_flags);
     settings.options.shared_flags = shared_flags;
     log_settings(&settings, flags, &logger.logger);
-    member_memory_prepare_process(&settings.options.memory_limit);
-    error = serve_run(&settings.options, sentence);
+    error = serve_folder_run(&settings, serve_run, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);

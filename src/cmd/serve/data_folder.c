@@ -4,17 +4,15 @@
 
 #include <assert.h>
 #include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "directory.h"
+#include "folder_layout.h"
 #include "logger.h"
 #include "start.h"
 
@@ -47,7 +45,10 @@ bool data_folder_awaits_members(const char *folder)
 
 bool data_folder_has_data(const char *folder)
 {
-    return has_file(folder, "identity") || has_file(folder, SNAPSHOT_BASE_NAME);
+    struct folder_layout layout;
+
+    folder_layout_find(&layout, folder, NULL, false);
+    return has_file(layout.home, "identity") || has_file(layout.home, SNAPSHOT_BASE_NAME);
 }
 
 bool data_folder_has_token(const char *folder, const char *token)
@@ -60,30 +61,6 @@ bool data_folder_has_token(const char *folder, const char *token)
         return false;
     cluster_identity_write(token, cluster_identity_read(identity.cluster_token, found), expected);
     return strcmp(identity.cluster_token, expected) == 0;
-}
-
-int data_folder_check(const char *folder, char *error_text)
-{
-    struct start_refusal refusal = {.folder = folder};
-    struct start_place place = {.has_identity = has_file(folder, "identity"),
-                                .has_base = has_file(folder, SNAPSHOT_BASE_NAME),
-                                .has_partial_base = has_file(folder, SNAPSHOT_BASE_NAME ".part"),
-                                .has_etcd_data = has_file(folder, "member/wal"),
-                                .user = geteuid()};
-    struct stat status;
-
-    if (stat(folder, &status) == 0) {
-        place.is_file = !S_ISDIR(status.st_mode);
-        place.is_forbidden = faccessat(AT_FDCWD, folder, R_OK | W_OK | X_OK, AT_EACCESS) != 0 &&
-                             errno == EACCES;
-        place.owner = status.st_uid;
-        place.mode = status.st_mode & 0777u;
-    } else {
-        place.is_dangling = errno == ENOENT && lstat(folder, &status) == 0;
-    }
-    if (start_check_place(&refusal, &place) == 0)
-        return 0;
-    return start_refusal_write(&refusal, REFUSAL_IN_SERVER, error_text);
 }
 
 static void folder_members_add(struct folder_members *members, const struct roster_contact *contact)
@@ -143,10 +120,14 @@ static bool try_folder(struct search *search, const char *parent, const char *na
 {
     int size = snprintf(search->found, sizeof(search->found), "%s/%s",
                         strcmp(parent, "/") == 0 ? "" : parent, name);
+    char nested[PATH_MAX + sizeof("/member")];
+    const char *home;
 
-    return size > 0 && (size_t)size < sizeof(search->found) &&
-           has_file(search->found, "identity") &&
-           data_folder_is_own(search->found, search->options);
+    if (size <= 0 || (size_t)size + 2 * (size_t)FS_NAME_MAX >= sizeof(search->found))
+        return false;
+    (void)snprintf(nested, sizeof(nested), "%s/member", search->found);
+    home = has_file(nested, "identity") ? nested : search->found;
+    return has_file(home, "identity") && data_folder_is_own(home, search->options);
 }
 
 static bool search_beside(struct search *search)
@@ -200,12 +181,7 @@ void data_folder_log_other(const struct serve_options *options)
 {
     struct search search = {.options = options};
 
-    if (has_file(options->data_dir, "member/wal"))
-        log_warn(
-            options->logger, "etcd_data_found",
-            "found=\"%s/member\" hint=\"etcd has run in this folder too; decree does not serve the keys that etcd has stored\"",
-            options->data_dir);
-    if (has_file(options->data_dir, "identity") || !begin_search(&search, options->data_dir))
+    if (has_file(options->data_dir, "identity") || !begin_search(&search, options->given_dir))
         return;
     if (search_beside(&search) || search_above(&search))
         log_warn(options->logger, "other_data_found",

@@ -17,9 +17,6 @@
 #include "serve_options.h"
 #include "snapshot_file.h"
 
-/* Errors, with a text of SENTENCE_BYTES: as start_check_place(). A folder that does not exist is fine. */
-int data_folder_check(const char *folder, char *error_text);
-
 /* Returns true for the folder of a member, or of a restore. */
 bool data_folder_has_data(const char *folder);
 

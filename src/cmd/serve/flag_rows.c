@@ -52,7 +52,6 @@ const struct flag_row flag_rows[FLAG_ROWS] = {
     {IDLE("client-key-file", TEXT, NO_GATEWAY_CLIENT), .client_key = "client-key-file"},
     {IDLE("peer-skip-client-san-verification", SWITCH, "decree does not compare a certificate with the address that it comes from"),
      .older = "experimental-peer-skip-client-san-verification", .peer_key = "skip-client-san-verification"},
-    {IDLE("wal-dir", TEXT, "the journal in --data-dir is the only data on disk")},
     {IDLE("snapshot-count", NUMBER, "decree cuts the journal by its size, see --journal-bytes")},
     {IDLE("snapshot-catchup-entries", NUMBER, JOURNAL_KEPT), .older = "experimental-snapshot-catchup-entries"},
     {IDLE("max-snapshots", NUMBER, JOURNAL_KEPT)},

@@ -95,7 +95,7 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
                         const struct serve_flags *flags, char *error_text)
 {
     const struct tls_flags sides = {
-        .given = flags, .settings = &options->settings, .data_dir = options->data_dir};
+        .given = flags, .settings = &options->settings, .data_dir = security->fixtures_dir};
     struct serve_tls_options *tls = &options->tls;
     int error = tls_flags_read(&sides, TLS_SIDE_CLIENTS, &security->client_paths, &tls->clients,
                                error_text);

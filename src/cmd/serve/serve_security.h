@@ -8,7 +8,8 @@
 
 #define SECURITY_HOSTS_BYTES ((3 * SERVE_ADDRESSES_MAX + 2) * CLUSTER_HOST_BYTES)
 
-struct serve_security { /* the texts that the options borrow */
+struct serve_security {       /* the texts that the options borrow */
+    const char *fixtures_dir; /* self-signed certificates are below it; the owner sets it */
     struct tls_paths client_paths, peer_paths;
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };

@@ -35,6 +35,7 @@ struct reading {
     struct serve_options *options;
     struct settings *values;
     char *sentence;
+    bool has_taken_over;     /* in this process */
     bool prefers_advertised; /* the list may have an earlier address of this member */
 };
 
@@ -119,7 +120,25 @@ static int read_listed_members(struct reading *reading)
     return error == 0 ? find_self(reading) : error;
 }
 
-/* The host compares the name with that of the folder. */
+static bool has_own_founder_flags(const struct serve_flags *flags)
+{
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
+            return true;
+    return false;
+}
+
+/* As in etcd, a folder starts under a new name. The name of another member rather shows a start with the wrong folder. */
+static bool is_renamed(const struct reading *reading, const struct folder_members *known)
+{
+    const char *name = setting_text(reading->flags, SETTING(name));
+    decree_node_id namesake = name != NULL ? cluster_spec_find(&known->cluster, name) : known->self;
+
+    return namesake != known->self && (reading->values->force_new_cluster ||
+                                       (namesake == 0 && !has_own_founder_flags(reading->flags)));
+}
+
+/* Only clients see a new name. The host compares any other with that of the folder. */
 static void use_folder_members(struct reading *reading, const struct folder_members *known)
 {
     const char *name = setting_text(reading->flags, SETTING(name));
@@ -127,7 +146,9 @@ static void use_folder_members(struct reading *reading, const struct folder_memb
 
     reading->options->cluster = known->cluster;
     reading->options->self = known->self;
-    if (name != NULL)
+    if (is_renamed(reading, known))
+        reading->options->public_name = name;
+    else if (name != NULL)
         (void)snprintf(self->name, sizeof(self->name), "%s", name);
     if (self->host[0] == '\0')
         (void)snprintf(self->host, sizeof(self->host), "localhost");
@@ -135,12 +156,30 @@ static void use_folder_members(struct reading *reading, const struct folder_memb
 
 /* etcd's flags count only at the first start. decree's own options must fit the folder until the members
  * change, which exposes a start with the wrong folder. */
-static bool folder_is_trusted(const struct serve_flags *flags, const struct folder_members *known)
+static bool folder_is_trusted(const struct reading *reading, const struct folder_members *known)
 {
-    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
-        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
-            return known->have_changed;
-    return known->have_changed || known->have_identity;
+    if (has_own_founder_flags(reading->flags))
+        return known->have_changed ||
+               (reading->values->force_new_cluster && is_renamed(reading, known));
+    return known->have_changed || known->have_identity ||
+           (known->cluster.count == 1 && reading->settings->layout.kind == LAYOUT_NESTED);
+}
+
+/* A restore that was told of no members makes a cluster of one in etcd. A member that once joined still has the flags of that day. */
+static int serve_restored_alone(struct reading *reading, int list_error)
+{
+    struct serve_options *options = reading->options;
+
+    if (list_error == 0 && options->cluster.count == 1)
+        options->join = false; /* it has nobody to join */
+    if (!options->join || reading->values->join || HAS_OWN(reading, cluster))
+        return list_error;
+    options->join = options->join_exactly = false;
+    reading->settings->restored_serves_alone = true;
+    if (list_error == 0)
+        options->cluster.members[0] = options->cluster.members[options->self - 1];
+    options->cluster.count = options->self = 1;
+    return list_error == 0 ? 0 : read_alone(reading);
 }
 
 /* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
@@ -148,9 +187,8 @@ static int read_restored_members(struct reading *reading, int list_error)
 {
     struct folder_members founders;
 
-    if (reading->options->cluster.count == 1 &&
-        data_folder_awaits_members(reading->options->data_dir))
-        reading->options->join = false; /* it has nobody to join */
+    if (data_folder_awaits_members(reading->options->data_dir))
+        list_error = serve_restored_alone(reading, list_error);
     if (HAS_OWN(reading, cluster) || HAS_OWN(reading, token) ||
         !founders_file_read(reading->options->data_dir, &founders,
                             reading->settings->restored_token))
@@ -159,6 +197,7 @@ static int read_restored_members(struct reading *reading, int list_error)
         cluster_spec_id(&reading->options->cluster, "", 1, 1) !=
             cluster_spec_id(&founders.cluster, "", 1, 1))
         use_folder_members(reading, &founders);
+    reading->prefers_advertised = founders.cluster.count == 1;
     return 0;
 }
 
@@ -170,13 +209,72 @@ static int read_members(struct reading *reading)
     int error = read_listed_members(reading);
 
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
-        !folder_is_trusted(reading->flags, &known))
+        !folder_is_trusted(reading, &known))
         return read_restored_members(reading, error);
     reading->options->join = true;
-    if (error != 0 || !has_list(reading))
+    if (error != 0 || !has_list(reading) || is_renamed(reading, &known))
         use_folder_members(reading, &known);
-    reading->prefers_advertised = known.have_changed || !has_list(reading);
+    reading->prefers_advertised = known.have_changed || !has_list(reading) ||
+                                  reading->options->public_name != NULL;
     return 0;
+}
+
+/* The members that the takeover has agreed on, for the first start. */
+static int read_takeover(struct reading *reading, struct folder_members *known)
+{
+    struct serve_options *options = reading->options;
+    struct takeover_record *record = &reading->settings->takeover;
+    uint64_t ids[DECREE_MEMBERS_MAX];
+    int error = takeover_record_read(record, options->data_dir, reading->sentence);
+
+    if (error != 0)
+        return error;
+    *known = (struct folder_members){.self = 0};
+    takeover_founders(&record->view, &known->cluster, ids);
+    for (uint32_t i = 0; i < known->cluster.count; i++)
+        known->self = ids[i] == record->self_id ? i + 1 : known->self;
+    if (known->self == 0)
+        return sentence_fail(
+            reading->sentence, DECREE_CORRUPT,
+            "the takeover in %.1000s is incomplete; remove that folder, and start again",
+            options->data_dir);
+    takeover_token(record->claim.cluster_id, reading->settings->restored_token);
+    options->join = record->role == TAKEOVER_NEWCOMER;
+    options->etcd_members = options->join ? NULL : &record->view;
+    options->cluster_id = takeover_cluster_id(record->claim.cluster_id);
+    return 0;
+}
+
+/* etcd ignores its flags for members once it has data, so they may have been wrong for years. */
+static int read_inherited_members(struct reading *reading)
+{
+    struct serve_options *options = reading->options;
+    struct folder_members known;
+    int error = 0;
+
+    options->join = true;
+    options->self = 1;
+    if (reading->settings->layout.awaits_takeover && !reading->has_taken_over)
+        return read_alone(reading);
+    if (!data_folder_read_members(options->data_dir, &known))
+        error = read_takeover(reading, &known);
+    if (error != 0)
+        return error;
+    use_folder_members(reading, &known);
+    if (cluster_spec_find(&options->cluster, known.cluster.members[known.self - 1].name) !=
+        known.self) {
+        options->cluster = known.cluster; /* etcd allows two members of one name */
+        options->public_name = reading->values->name;
+    }
+    reading->prefers_advertised = known.cluster.count == 1;
+    return 0;
+}
+
+static int read_any_members(struct reading *reading)
+{
+    return reading->settings->layout.kind == LAYOUT_TAKEN_OVER && !reading->flags->is_offline
+               ? read_inherited_members(reading)
+               : read_members(reading);
 }
 
 /* Adds the URLs that a flag of etcd has, if it is given. */
@@ -222,7 +320,8 @@ static int check_repeated_names(struct reading *reading)
     struct serve_addresses advertised = {0};
     int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
-    if (error != 0 || list == NULL || HAS_OWN(reading, cluster))
+    if (error != 0 || list == NULL || HAS_OWN(reading, cluster) ||
+        reading->settings->layout.kind == LAYOUT_TAKEN_OVER)
         return error;
     for (uint32_t i = 0; i < options->cluster.count; i++) {
         const char *name = options->cluster.members[i].name;
@@ -376,15 +475,23 @@ static int read_token(struct reading *reading)
     return 0;
 }
 
+/* Self-signed certificates are where etcd has them, but those of an etcd stay as they are. */
 static int read_data(struct reading *reading)
 {
     struct serve_settings *settings = reading->settings;
+    struct folder_layout *layout = &settings->layout;
+    bool is_given = setting_text(reading->flags, SETTING(data)) != NULL;
+    const char *given = reading->values->data;
 
-    reading->options->data_dir = reading->values->data;
-    if (reading->flags->as_etcd && setting_text(reading->flags, SETTING(data)) == NULL) {
+    if (reading->flags->as_etcd && !is_given) {
         snprintf(settings->data_dir, sizeof(settings->data_dir), "%s.etcd", reading->values->name);
-        reading->options->data_dir = settings->data_dir;
+        given = settings->data_dir;
     }
+    folder_layout_find(layout, given, reading->flags->is_offline ? NULL : reading->values->wal_dir,
+                       !HAS_OWN(reading, data) && (reading->flags->as_etcd || is_given));
+    reading->options->given_dir = given;
+    reading->options->data_dir = layout->home;
+    settings->security.fixtures_dir = layout->kind == LAYOUT_TAKEN_OVER ? layout->home : given;
     return 0;
 }
 
@@ -578,7 +685,7 @@ static int (*const STEPS[])(struct reading *) = {read_level,
                                                  check_name,
                                                  read_data,
                                                  read_state,
-                                                 read_members,
+                                                 read_any_members,
                                                  read_clients,
                                                  read_metrics,
                                                  read_advertised_peers,
@@ -592,14 +699,15 @@ static int (*const STEPS[])(struct reading *) = {read_level,
                                                  read_memory_limit,
                                                  read_spin};
 
-int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
-                        char *sentence)
+static int read_settings(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                         bool has_taken_over, char *sentence)
 {
     struct serve_options *options = &ret_settings->options;
     struct reading reading = {.flags = flags,
                               .settings = ret_settings,
                               .options = options,
                               .values = &options->settings,
+                              .has_taken_over = has_taken_over,
                               .sentence = sentence};
     int error;
 
@@ -612,4 +720,16 @@ int serve_settings_read(struct serve_settings *ret_settings, const struct serve_
     if (error != 0 || flags->is_offline)
         return error;
     return serve_security_read(&ret_settings->security, options, flags, sentence);
+}
+
+int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                        char *sentence)
+{
+    return read_settings(ret_settings, flags, false, sentence);
+}
+
+int serve_settings_read_taken_over(struct serve_settings *ret_settings,
+                                   const struct serve_flags *flags, char *sentence)
+{
+    return read_settings(ret_settings, flags, true, sentence);
 }

@@ -21,6 +21,7 @@
 #define PAGE_BYTES_MIN 1024u
 #define PAGE_BYTES_MAX (16u << 20)
 #define KEY_BYTES_MAX 32768u
+#define NEAR_PAGES 64u
 #define DEPTH_MAX 48u /* a branch has two children or more */
 
 enum { KIND_BRANCH = 1, KIND_LEAF = 2 };
@@ -176,6 +177,7 @@ static bool count_elements(struct kv_bytes page, unsigned kind, size_t *ret_coun
 static int walk_leaf(struct walk *walk, struct tree *tree, struct kv_bytes page)
 {
     uint64_t page_at = walk->bolt->at, end;
+    const uint8_t *copy = walk->bolt->page;
     size_t count;
     int error = 0;
 
@@ -189,6 +191,7 @@ static int walk_leaf(struct walk *walk, struct tree *tree, struct kv_bytes page)
                  value_size = number_at(page.data, at + 12, 4);
 
         walk->bolt->at = page_at;
+        walk->bolt->page = copy;
         if (key_at < end || key_at + key_size + value_size > page.size)
             return damaged(walk->bolt, "an entry lies outside of its place in the page");
         end = key_at + key_size + value_size;
@@ -245,6 +248,20 @@ static int read_page(struct walk *walk, uint64_t number, uint8_t **data, size_t 
                            larger + bolt->page_bytes, *ret_size - bolt->page_bytes);
 }
 
+/* The pages of an old file are scattered. A disk fetches many of them at once much faster than one after the other. */
+static void announce_children(const struct bolt *bolt, const uint8_t *branch, size_t count)
+{
+    uint64_t before = 0;
+
+    for (size_t i = 0; bolt->expect != NULL && i < count; i++) {
+        uint64_t child = number_at(branch, HEAD_BYTES + i * ELEMENT_BYTES + 8, 8);
+
+        if (child < bolt->page_count && child - before > NEAR_PAGES)
+            bolt->expect(bolt->file.context, child * bolt->page_bytes);
+        before = child;
+    }
+}
+
 static int walk_page(struct walk *walk, struct tree *tree, uint64_t number, unsigned depth)
 {
     uint8_t *data = NULL;
@@ -253,12 +270,14 @@ static int walk_page(struct walk *walk, struct tree *tree, uint64_t number, unsi
                                   : damaged(walk->bolt, "a tree is too deep");
 
     if (error == 0 && count_elements((struct kv_bytes){data, size}, KIND_BRANCH, &count)) {
+        announce_children(walk->bolt, data, count);
         for (size_t i = 0; error == 0 && i < count; i++) {
             walk->bolt->at = number * walk->bolt->page_bytes;
             error = walk_page(walk, tree, number_at(data, HEAD_BYTES + i * ELEMENT_BYTES + 8, 8),
                               depth + 1);
         }
     } else if (error == 0) {
+        walk->bolt->page = data;
         error = walk_leaf(walk, tree, (struct kv_bytes){data, size});
     }
     free(data);

@@ -2,11 +2,41 @@
 /* crc32c.c -- see crc32c.h. */
 #include "crc32c.h"
 
+#include <string.h>
+
 #define POLYNOMIAL 0x82F63B78u /* lowest bit first */
+
+#if defined(__x86_64__)
+#define SSE_4_2 (1u << 20)
+
+static bool processor_has_crc(void)
+{
+    uint32_t leaf = 1, features = 0;
+
+    __asm__("cpuid" : "+a"(leaf), "+c"(features) : : "ebx", "edx");
+    return (features & SSE_4_2) != 0;
+}
+
+__attribute__((target("sse4.2"))) static uint32_t crc_of_words(uint32_t rest, const uint8_t *data,
+                                                               size_t count)
+{
+    uint64_t wide = rest, word;
+
+    for (size_t i = 0; i < count; i++) {
+        memcpy(&word, data + 8 * i, 8);
+        wide = __builtin_ia32_crc32di(wide, word);
+    }
+    return (uint32_t)wide;
+}
+#endif
 
 void crc32c_init(struct crc32c *crc)
 {
     crc->sum = 0;
+    crc->has_instruction = false;
+#if defined(__x86_64__)
+    crc->has_instruction = processor_has_crc();
+#endif
     for (uint32_t byte = 0; byte < 256; byte++) {
         uint32_t rest = byte;
 
@@ -23,6 +53,13 @@ void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size)
     uint32_t(*tables)[256] = crc->tables;
     uint32_t rest = ~crc->sum;
 
+#if defined(__x86_64__)
+    if (crc->has_instruction && size >= 8) {
+        rest = crc_of_words(rest, data, size / 8);
+        data += size / 8 * 8;
+        size %= 8;
+    }
+#endif
     for (; size >= 8; data += 8, size -= 8)
         rest = tables[7][(rest ^ data[0]) & 0xFF] ^ tables[6][(rest >> 8 ^ data[1]) & 0xFF] ^
                tables[5][(rest >> 16 ^ data[2]) & 0xFF] ^ tables[4][rest >> 24 ^ data[3]] ^

@@ -3,11 +3,13 @@
 #ifndef DECREE_ETCD_CRC32C_H
 #define DECREE_ETCD_CRC32C_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct crc32c {
     uint32_t sum;            /* of the bytes so far */
+    bool has_instruction;    /* the processor computes it */
     uint32_t tables[8][256]; /* [n][byte]: the remainder of the byte with n zeros behind it */
 };
 

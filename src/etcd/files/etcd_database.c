@@ -30,10 +30,12 @@ struct key_set {
     uint64_t *places; /* 0: free; the lowest bit says that the key exists */
     size_t place_count, used;
     uint64_t existing;
+    const struct etcd_database_options *options;
 };
 
 struct reading {
     struct bolt bolt;
+    const struct etcd_database_options *options;
     struct etcd_database *database;
     struct kv *kv; /* NULL: the file is only checked */
     int (*take)(struct reading *reading, struct kv_bytes key,
@@ -76,20 +78,29 @@ static uint64_t *key_set_place(uint64_t *places, size_t count, uint64_t hash)
     return &places[at];
 }
 
+static void *key_set_resize(const struct key_set *set, void *places, size_t count)
+{
+    if (set->options->resize != NULL)
+        return set->options->resize(set->options->heap, places, count * sizeof(uint64_t));
+    free(places);
+    return count > 0 ? malloc(count * sizeof(uint64_t)) : NULL;
+}
+
 static int key_set_note(struct key_set *set, struct kv_bytes key, bool exists)
 {
     uint64_t hash = (checksum(key.data, key.size, 0) | 2) & ~UINT64_C(1), *place;
 
     if (set->used >= set->place_count / 4 * 3) {
         size_t count = set->place_count > 0 ? 2 * set->place_count : 1024;
-        uint64_t *places = calloc(count, sizeof(*places));
+        uint64_t *places = key_set_resize(set, NULL, count);
 
         if (places == NULL)
             return DECREE_NOMEM;
+        memset(places, 0, count * sizeof(*places));
         for (size_t i = 0; i < set->place_count; i++)
             if (set->places[i] != 0)
                 *key_set_place(places, count, set->places[i]) = set->places[i];
-        free(set->places);
+        (void)key_set_resize(set, set->places, 0);
         set->places = places;
         set->place_count = count;
     }
@@ -118,6 +129,17 @@ static bool pair_is_possible(const struct kv_pair *pair, int64_t revision)
            (pair->version > 1 || pair->create_revision == revision);
 }
 
+static struct kv_bytes place_of(const struct bolt *bolt, struct kv_bytes value,
+                                uint8_t place[static ETCD_PLACE_BYTES])
+{
+    struct writer writer;
+
+    writer_init(&writer, place, ETCD_PLACE_BYTES);
+    write_u64(&writer, bolt->at + (uint64_t)(value.data - bolt->page));
+    write_u32(&writer, (uint32_t)value.size);
+    return (struct kv_bytes){place, ETCD_PLACE_BYTES};
+}
+
 static int take_change(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
 {
     static const struct wire_field fields[] = {
@@ -130,6 +152,7 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
     struct etcd_database *database = reading->database;
     struct kv_change change = {0};
     struct kv_pair pair = {0};
+    uint8_t place[ETCD_PLACE_BYTES];
     const char *reason;
 
     if (!read_revision(key, &change) || change.pair.mod_revision < 2 ||
@@ -149,6 +172,8 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
         return database->version[0] != '\0'
                    ? key_set_note(&reading->keys, pair.key, !change.deleted)
                    : 0;
+    if (reading->options->leaves_values && pair.value.size >= ETCD_PLACE_BYTES)
+        pair.value = place_of(&reading->bolt, pair.value, place);
     if (change.deleted)
         change.pair.key = pair.key;
     else
@@ -407,17 +432,23 @@ static int read_buckets(struct reading *reading)
     return error;
 }
 
-static int read_database(struct bolt_file file, struct etcd_database *database, struct kv *kv)
+int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
+                       struct etcd_database *database, struct kv *kv)
 {
-    struct reading reading = {.database = database, .kv = kv, .auth_revision = 1};
+    struct reading reading = {.options = options,
+                              .keys.options = options,
+                              .database = database,
+                              .kv = kv,
+                              .auth_revision = 1};
     int error = bolt_open(&reading.bolt, file);
 
     *database = (struct etcd_database){.compacted = -1,
                                        .bytes = reading.bolt.page_count * reading.bolt.page_bytes};
+    reading.bolt.expect = options->expect;
     crc32c_init(&reading.crc);
     if (error == 0)
         error = read_buckets(&reading);
-    free(reading.keys.places);
+    (void)key_set_resize(&reading.keys, reading.keys.places, 0);
     if (reading.bolt.reason != NULL)
         (void)snprintf(database->reason, ETCD_DATABASE_REASON_BYTES, "%s", reading.bolt.reason);
     database->reason_at = reading.bolt.at;
@@ -436,10 +467,10 @@ static int read_database(struct bolt_file file, struct etcd_database *database, 
 
 int etcd_database_check(struct bolt_file file, struct etcd_database *database)
 {
-    return read_database(file, database, NULL);
+    return etcd_database_read(file, &(struct etcd_database_options){0}, database, NULL);
 }
 
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv)
 {
-    return read_database(file, database, kv);
+    return etcd_database_read(file, &(struct etcd_database_options){0}, database, kv);
 }

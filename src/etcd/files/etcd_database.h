@@ -55,4 +55,20 @@ int etcd_database_check(struct bolt_file file, struct etcd_database *database);
 /* The same, and fills a new store. After an error the store can only be freed. */
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
 
+#define ETCD_PLACE_BYTES 12u
+
+struct etcd_database_options { /* all may be zero */
+    /* For a store that is only written to another file. Each value of ETCD_PLACE_BYTES or more stays in the database, and the
+     * store gets its place instead: 8 bytes where it begins, and 4 bytes of its size, both little-endian. */
+    bool leaves_values;
+    void (*expect)(void *context, uint64_t at); /* see struct bolt */
+    /* Acts as realloc(), or as free() if size is 0; for the table that counts the keys of a check. */
+    void *(*resize)(void *heap, void *block, size_t size);
+    void *heap;
+};
+
+/* etcd_database_load(), or etcd_database_check() if kv is NULL. */
+int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
+                       struct etcd_database *database, struct kv *kv);
+
 #endif

@@ -83,7 +83,8 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     row->is_heard = progress.heard;
     row->is_in_doubt = progress.in_doubt;
     message->id = member->public_id;
-    message->name = (char *)(uintptr_t)member->contact.name;
+    message->name = published != NULL ? (char *)(uintptr_t)published->name.data
+                                      : (char *)(uintptr_t)member->contact.name;
     message->address = row->address;
     message->role = (char *)(uintptr_t)report_role(member->flags);
     message->state = (char *)(uintptr_t)report_state(member, progress);

@@ -86,6 +86,13 @@ void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 /* Before the first measure: leaves the keyless change out, so that releases before 0.3.0 can read the snapshot. */
 void snapshot_writer_stay_released(struct snapshot_writer *writer);
 
+/* For a store that has only stand-ins for its values; before the first measuring. map returns the value of one, with its data only
+ * if needs_data. A value that lacks them then counts as a lack of memory. */
+void snapshot_writer_map_values(struct snapshot_writer *writer,
+                                struct kv_bytes (*map)(void *context, struct kv_bytes stored,
+                                                       bool needs_data),
+                                void *context);
+
 /* A bit of the work of finding out how large it will be, a millisecond or so. True: there is more
  * to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);

@@ -2,5 +2,6 @@
 # The start of a member, for the host and for the simulator. It reaches files only through the journal.
 start_needs = [engine_dep, journal_dep]
 start_lib = static_library('start', 'start.c', 'start_plan.c', 'start_refusal.c',
+  'takeover_plan.c',
   dependencies: start_needs, kwargs: library_rules)
 start_dep = declare_dependency(link_with: start_lib, include_directories: include_directories('.'), dependencies: start_needs)

@@ -21,13 +21,18 @@ static int refuse_counts(struct start_refusal *refusal, enum refusal_kind kind, 
     return start_refuse(refusal, kind);
 }
 
-/* The user of an etcd's folder has changed the program alone, and must not meet an empty store. */
 int start_check_place(struct start_refusal *refusal, const struct start_place *place)
 {
+    if (place->has_two_states)
+        return start_refuse(refusal, REFUSAL_TWO_STATES);
     if (place->has_partial_base && !place->has_identity && !place->has_base)
         return start_refuse(refusal, REFUSAL_RESTORE_INCOMPLETE);
-    if (place->has_etcd_data && !place->has_identity)
-        return start_refuse(refusal, REFUSAL_ETCD_DATA);
+    if (place->is_half_removed)
+        return start_refuse(refusal, REFUSAL_HALF_REMOVED);
+    if (place->lacks_journal)
+        return start_refuse(refusal, REFUSAL_JOURNAL_ELSEWHERE);
+    if (place->has_stray_journal)
+        return start_refuse(refusal, REFUSAL_STRAY_JOURNAL);
     if (place->is_dangling)
         return start_refuse(refusal, REFUSAL_DANGLING_LINK);
     if (place->is_file)

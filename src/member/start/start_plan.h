@@ -93,7 +93,8 @@ const struct cluster_member *start_override(const struct cluster_spec *cluster,
                                             const struct roster_member *member);
 
 struct start_place { /* facts that the server checks before it opens any file or port */
-    bool has_identity, has_base, has_partial_base, has_etcd_data;
+    bool has_identity, has_base, has_partial_base;
+    bool has_two_states, is_half_removed, lacks_journal, has_stray_journal;
     bool is_dangling, is_file, is_forbidden;
     unsigned user, owner, mode;
 };

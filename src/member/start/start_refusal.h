@@ -22,12 +22,29 @@
       "sum must be larger than the number of members, and neither may be larger alone") \
     /* The place of the folder */ \
     X(RESTORE_INCOMPLETE, DECREE_IDENTITY, "the restore of {folder} is incomplete: empty the folder, and restore again") \
-    X(ETCD_DATA, DECREE_IDENTITY, "{folder} contains data of etcd, which decree cannot read: move it, or choose " \
-      "another --data-dir. `decree snapshot restore` takes over a snapshot of etcd") \
+    X(TWO_STATES, DECREE_IDENTITY, "{folder} has two states, one in {detail} and one in {other}; move the files of " \
+      "the unwanted one away") \
+    X(HALF_REMOVED, DECREE_IDENTITY, "snap and wal were removed from {detail}, but decree keeps its data beside " \
+      "them; remove all of that folder to begin anew, or make an empty wal in it to go on") \
+    X(JOURNAL_ELSEWHERE, DECREE_IDENTITY, "the journal of {folder} is in a folder that was not given, or is gone; " \
+      "{detail}/journal-dir has its path. Give the member its --wal-dir, and mount that disk") \
+    X(STRAY_JOURNAL, DECREE_IDENTITY, "{detail} has a journal that is not that of {folder}; remove it if its member " \
+      "is gone, or choose another --wal-dir") \
     X(DANGLING_LINK, DECREE_IO, "the data folder '{folder}' is a link to nothing; mount or make its target") \
     X(NOT_A_FOLDER, DECREE_IO, "'{folder}' is not a folder; choose another one with --data") \
     X(FOLDER_FORBIDDEN, DECREE_IO, "user {0} may not use the data folder '{folder}', which has owner {1} and mode " \
       "{mode}; change that with chown -R or chmod, or choose another folder with --data") \
+    /* The folder of an etcd */ \
+    X(ETCD_WRITES_MISSING, DECREE_IDENTITY, "the log of etcd has {0} writes that the database in {folder} lacks, " \
+      "and no other folder that was heard of has applied them. Start all members of etcd once, stop them with " \
+      "SIGTERM, and try again; or accept the loss with --drop-unapplied-writes") \
+    X(ETCD_MINORITY, DECREE_INVALID, "--lost-members leaves {0} of etcd's {1} voters, which is no majority, so " \
+      "acknowledged writes may be missing. Start the member with the latest data with --force-new-cluster instead") \
+    X(ETCD_REMOVED, DECREE_IDENTITY, "{folder} is of a member that was removed from the cluster of etcd; empty " \
+      "the folder, and add the member again") \
+    X(ETCD_RAN_AGAIN, DECREE_IDENTITY, "etcd has run on {folder} since decree took it over, so the folder has two " \
+      "states. To take over etcd's again, remove {detail}/decree on all members; to go on with decree's, move " \
+      "{detail}/snap and etcd's .wal files away") \
     /* Its files; the journal's text is the detail */ \
     X(LOCKED, DECREE_LOCKED, "{detail}") \
     X(NEWER_FORMAT, DECREE_VERSION, "{detail}") \

@@ -18,6 +18,7 @@
 #include "members_file.h"
 #include "segment.h"
 #include "start.h"
+#include "takeover_plan.h"
 
 #define FOLDER "/data"
 #define FOUNDERS "n1=10.0.0.1:2380,n2=10.0.0.2:2380,n3=10.0.0.3:2380"
@@ -268,12 +269,74 @@ static int restore_incomplete(void)
     return start_check_place(refusal, &(struct start_place){.has_partial_base = true});
 }
 
-static int etcd_data(void)
+static int two_states(void)
 {
-    assert_int_equal(start_check_place(refusal, &(struct start_place){.has_etcd_data = true,
-                                                                      .has_identity = true}),
-                     0);
-    return start_check_place(refusal, &(struct start_place){.has_etcd_data = true});
+    refusal->detail = FOLDER;
+    refusal->other = FOLDER "/member";
+    return start_check_place(refusal, &(struct start_place){.has_two_states = true});
+}
+
+static int half_removed(void)
+{
+    refusal->detail = FOLDER "/member";
+    return start_check_place(refusal, &(struct start_place){.is_half_removed = true});
+}
+
+static int journal_elsewhere(void)
+{
+    refusal->detail = FOLDER "/member";
+    return start_check_place(refusal, &(struct start_place){.lacks_journal = true});
+}
+
+static int stray_journal(void)
+{
+    refusal->detail = "/wal/decree";
+    return start_check_place(refusal, &(struct start_place){.has_stray_journal = true});
+}
+
+/* The claims are of the members 1 and 2. */
+static int take_over(const struct takeover_claim *own, const struct takeover_claim *other)
+{
+    const struct takeover_claim *claims[] = {own, other};
+    struct takeover_plan plan;
+    int error = takeover_decide(claims, other != NULL ? 2 : 1, false, &plan);
+
+    *refusal = plan.refusal;
+    refusal->folder = FOLDER;
+    return error;
+}
+
+static int etcd_writes_missing(void)
+{
+    static const struct takeover_claim own = {
+        .member_id = 1, .last_index = 3, .missing = {1, 3, 3, 0}, .view = {1, {{.id = 1}}}};
+
+    return take_over(&own, NULL);
+}
+
+static int etcd_minority(void)
+{
+    static const struct takeover_claim own = {.member_id = 1,
+                                              .lost_count = 2,
+                                              .lost = {2, 3},
+                                              .view = {3, {{.id = 1}, {.id = 2}, {.id = 3}}}};
+
+    return take_over(&own, NULL);
+}
+
+static int etcd_removed(void)
+{
+    static const struct takeover_claim own = {.member_id = 1, .view = {2, {{.id = 1}, {.id = 2}}}};
+    static const struct takeover_claim other = {
+        .member_id = 2, .covered = 9, .view = {1, {{.id = 2}}}};
+
+    return take_over(&own, &other);
+}
+
+static int etcd_ran_again(void)
+{
+    refusal->detail = FOLDER "/member";
+    return start_refuse(refusal, REFUSAL_ETCD_RAN_AGAIN);
 }
 
 static int dangling_link(void)
@@ -636,7 +699,14 @@ static const struct row {
     {REFUSAL_NOT_LISTED, not_listed, NULL},
     {REFUSAL_UNSAFE_QUORUMS, unsafe_quorums, NULL},
     {REFUSAL_RESTORE_INCOMPLETE, restore_incomplete, NULL},
-    {REFUSAL_ETCD_DATA, etcd_data, NULL},
+    {REFUSAL_TWO_STATES, two_states, NULL},
+    {REFUSAL_HALF_REMOVED, half_removed, NULL},
+    {REFUSAL_JOURNAL_ELSEWHERE, journal_elsewhere, NULL},
+    {REFUSAL_STRAY_JOURNAL, stray_journal, NULL},
+    {REFUSAL_ETCD_WRITES_MISSING, etcd_writes_missing, NULL},
+    {REFUSAL_ETCD_MINORITY, etcd_minority, NULL},
+    {REFUSAL_ETCD_REMOVED, etcd_removed, NULL},
+    {REFUSAL_ETCD_RAN_AGAIN, etcd_ran_again, NULL},
     {REFUSAL_DANGLING_LINK, dangling_link, NULL},
     {REFUSAL_NOT_A_FOLDER, not_a_folder, NULL},
     {REFUSAL_FOLDER_FORBIDDEN, folder_forbidden, NULL},
@@ -782,9 +852,9 @@ static void long_data_are_cut(void **state)
     (void)state;
     memset(path, 'p', sizeof(path) - 1);
     refusal->name = refusal->other = refusal->folder = refusal->detail = path;
-    (void)start_refuse(refusal, REFUSAL_ETCD_DATA);
+    (void)start_refuse(refusal, REFUSAL_ETCD_WRITES_MISSING);
     (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
-    assert_non_null(strstr(sentence, "a snapshot of etcd"));
+    assert_non_null(strstr(sentence, "--drop-unapplied-writes"));
     (void)start_refuse(refusal, REFUSAL_OTHER_NAME);
     (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
     assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_file.c -- see etcd_file.h. */
+#include "etcd_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <decree/error.h>
+
+#include "array.h"
+#include "sentence.h"
+
+#define AHEAD_BYTES_MIN ((size_t)4 << 10)
+#define AHEAD_BYTES_MAX ((size_t)128 << 10)
+#define EXPECTED_BYTES ((off_t)32 << 10)
+
+static int fail_on_file(const struct etcd_file *file, const char *what, int number)
+{
+    return sentence_fail(file->sentence, DECREE_IO, "cannot %s '%.500s': %s", what, file->path,
+                         strerror(number));
+}
+
+int etcd_file_open(struct etcd_file *file, const char *path, char *sentence)
+{
+    struct stat status;
+
+    *file = (struct etcd_file){.descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+    file->sentence = sentence;
+    file->is_open = file->descriptor >= 0;
+    if (!file->is_open || fstat(file->descriptor, &status) != 0) {
+        int number = errno;
+
+        (void)snprintf(file->path, sizeof(file->path), "%s", path);
+        return fail_on_file(file, "open", number);
+    }
+    (void)snprintf(file->path, sizeof(file->path), "%s", path);
+    file->size = (uint64_t)status.st_size;
+    file->changed = status.st_mtim;
+    return 0;
+}
+
+void etcd_file_close(struct etcd_file *file)
+{
+    if (file->is_open)
+        (void)close(file->descriptor);
+    free(file->window);
+    file->is_open = false;
+    file->window = NULL;
+    file->window_size = file->window_room = 0;
+}
+
+bool etcd_file_lock(const struct etcd_file *file)
+{
+    return flock(file->descriptor, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+}
+
+static int fill_window(struct etcd_file *file, uint64_t at, size_t size)
+{
+    bool is_in_order = at - file->window_at <= file->window_size + AHEAD_BYTES_MAX;
+    size_t wanted;
+    ssize_t got;
+
+    if (!is_in_order || file->ahead == 0)
+        file->ahead = AHEAD_BYTES_MIN;
+    else if (file->ahead < AHEAD_BYTES_MAX)
+        file->ahead *= 2;
+    wanted = size > file->ahead ? size : file->ahead;
+    file->window_size = 0;
+    if (!ARRAY_RESERVE(file->window, file->window_room, wanted, AHEAD_BYTES_MAX))
+        return sentence_explain(file->sentence, DECREE_NOMEM);
+    got = fs_read_all(fs_system(), file->descriptor, file->window, wanted, at);
+    if (got < 0)
+        return fail_on_file(file, "read", (int)-got);
+    if ((size_t)got < size)
+        return sentence_fail(file->sentence, DECREE_IO, "'%.500s' became shorter while it was read",
+                             file->path);
+    file->window_at = at;
+    file->window_size = (size_t)got;
+    return 0;
+}
+
+int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_t **ret_data)
+{
+    bool is_there = file->window != NULL && at >= file->window_at &&
+                    at - file->window_at + size <= file->window_size;
+    int error = is_there ? 0 : fill_window(file, at, size);
+
+    if (error == 0)
+        *ret_data = file->window + (at - file->window_at);
+    return error;
+}
+
+static int read_through_window(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    struct etcd_file *file = context;
+
+    for (size_t done = 0; done < size; done += AHEAD_BYTES_MAX) {
+        size_t part = size - done < AHEAD_BYTES_MAX ? size - done : AHEAD_BYTES_MAX;
+        const uint8_t *seen;
+        int error = etcd_file_see(file, at + done, part, &seen);
+
+        if (error != 0)
+            return error;
+        memcpy(data + done, seen, part);
+    }
+    progress_add(&file->progress, size);
+    return 0;
+}
+
+struct bolt_file etcd_file_port(struct etcd_file *file)
+{
+    return (struct bolt_file){file, file->size, read_through_window};
+}
+
+void etcd_file_expect(void *context, uint64_t at)
+{
+    const struct etcd_file *file = context;
+
+    (void)posix_fadvise(file->descriptor, (off_t)at, EXPECTED_BYTES, POSIX_FADV_WILLNEED);
+}
+
+int etcd_file_check_unchanged(const struct etcd_file *file)
+{
+    struct stat status;
+
+    if (fstat(file->descriptor, &status) != 0)
+        return fail_on_file(file, "read", errno);
+    if (status.st_mtim.tv_sec == file->changed.tv_sec &&
+        status.st_mtim.tv_nsec == file->changed.tv_nsec)
+        return 0;
+    return sentence_fail(file->sentence, DECREE_IO, "'%.500s' changed while it was read; try again",
+                         file->path);
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_file.h -- an open file of etcd, for the readers of src/etcd/files/. It reads ahead while they read in order. */
+#ifndef DECREE_CMD_ETCD_FILE_H
+#define DECREE_CMD_ETCD_FILE_H
+
+#include <time.h>
+
+#include "bolt.h"
+#include "fs_util.h"
+#include "progress.h"
+
+struct etcd_file { /* all zero: closed */
+    char path[FS_PATH_MAX];
+    bool is_open;
+    int descriptor;
+    uint64_t size;
+    struct timespec changed;
+    struct progress progress; /* counts what the port reads */
+    char *sentence;           /* of SENTENCE_BYTES, for all errors; borrowed */
+    uint8_t *window;
+    uint64_t window_at;
+    size_t window_size, window_room, ahead;
+};
+
+/* Errors: IO. */
+int etcd_file_open(struct etcd_file *file, const char *path, char *sentence);
+void etcd_file_close(struct etcd_file *file);
+
+/* Returns false if etcd runs on this database. Otherwise none can start on it until the file is closed. */
+bool etcd_file_lock(const struct etcd_file *file);
+
+struct bolt_file etcd_file_port(struct etcd_file *file);
+
+/* For struct bolt; context is the file. */
+void etcd_file_expect(void *context, uint64_t at);
+
+/* The bytes are valid until the next read. Errors: IO, NOMEM. */
+int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_t **ret_data);
+
+/* Errors: IO, if somebody has written to the file since it was opened. */
+int etcd_file_check_unchanged(const struct etcd_file *file);
+
+#endif

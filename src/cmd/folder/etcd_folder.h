@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_folder.h -- reads the folder of a stopped etcd, and changes nothing in it.
+ *
+ *     member/snap/db                 the database (etcd_database.h)
+ *     member/snap/INDEX.snap.db      a database from the leader that has not replaced db yet
+ *     member/snap/TERM-INDEX.snap    the members, before 3.6 (etcd_members.h)
+ *     member/wal/SEQUENCE-INDEX.wal  the log (etcd_wal.h), unless --wal-dir names another folder
+ *     member/wal/N.tmp               the next file of the log. A clean stop removes it
+ *
+ * Numbers in names have 16 hexadecimal digits. All errors have a sentence of SENTENCE_BYTES.
+ */
+#ifndef DECREE_CMD_ETCD_FOLDER_H
+#define DECREE_CMD_ETCD_FOLDER_H
+
+#include "etcd_snapshot.h"
+#include "etcd_tail.h"
+
+#define ETCD_NAME_BYTES 48u
+
+struct etcd_names { /* sorted */
+    char (*items)[ETCD_NAME_BYTES];
+    size_t count, room;
+};
+
+struct etcd_folder {        /* the owner sets the first half, and zeroes the rest */
+    const char *snap, *log; /* the two folders */
+    const char *advice;     /* after damage */
+    bool drops_writes;      /* a log that ends before the database is no error */
+    char *sentence;
+
+    struct etcd_file database; /* locked; db, or the file that replaces it */
+    struct etcd_position position;
+    struct etcd_wal wal;
+    bool was_closed;
+    struct etcd_names log_names;
+    struct etcd_file log_file;
+    size_t log_file_number;
+};
+
+/* Errors: LOCKED (etcd runs), CORRUPT, VERSION, IDENTITY (log or database is missing), IO, NOMEM. Close it after an error too. */
+int etcd_folder_open(struct etcd_folder *folder);
+void etcd_folder_close(struct etcd_folder *folder);
+
+struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
+
+/* kv was filled from snapshot, which is the folder's database. Errors: IO, NOMEM. */
+int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
+                              struct etcd_snapshot *snapshot, struct etcd_tail *ret_tail);
+
+/* Finds the names NUMBER-NUMBER with this ending. The caller frees the items, after an error too. Errors: IO, NOMEM. */
+int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
+                     char *sentence);
+
+/* Explains the error of a reader, and returns it. */
+int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
+                        const char *reason, uint64_t at);
+
+/* Shows cheaply whether etcd has worked on a folder. 0 stands for a file that is missing or cannot be read. */
+struct etcd_stamp {
+    uint64_t log_end;  /* in its last file */
+    uint64_t log;      /* a checksum of that file's name, and of the bytes around the end */
+    uint64_t database; /* the position of db, plus 1 */
+};
+
+/* log_end is given. */
+void etcd_stamp_take(const char *snap, const char *log, struct etcd_stamp *stamp);
+
+/* Opens and locks db. Errors: LOCKED, IO. Close the file after an error too. */
+int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence);
+
+#endif

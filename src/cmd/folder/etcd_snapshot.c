@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_snapshot.c -- see etcd_snapshot.h. A thread checks the SHA-256 while the caller's thread walks through the trees. */
+#include "etcd_snapshot.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <decree/error.h>
+#include <uv.h>
+
+#include "folder_layout.h"
+#include "memory_limit.h"
+#include "sentence.h"
+#include "sha256.h"
+#include "spill_heap.h"
+#include "thread_util.h"
+
+#define PORTION_BYTES ((size_t)256 << 10)
+#define SECTOR_BYTES 512u
+#define POLL_MS 2u
+
+/* ---- the SHA-256 ---- */
+
+struct sum_check {
+    int descriptor;
+    uint64_t size; /* without the sum */
+    pthread_t thread;
+    bool has_thread;
+    atomic_uint_fast64_t done;
+    atomic_bool is_called_off, has_ended;
+    int failure; /* an errno */
+    bool is_right;
+};
+
+static void sum_read(struct sum_check *check, uint8_t *portion, size_t size, uint64_t at)
+{
+    ssize_t got = fs_read_all(fs_system(), check->descriptor, portion, size, at);
+
+    if (got != (ssize_t)size)
+        check->failure = got < 0 ? (int)-got : EIO;
+}
+
+static void *sum_run(void *argument)
+{
+    struct sum_check *check = argument;
+    struct sha256 *sha256 = sha256_new();
+    uint8_t *portion = malloc(PORTION_BYTES), sum[SHA256_BYTES];
+
+    if (sha256 == NULL || portion == NULL) {
+        check->failure = ENOMEM;
+        goto out;
+    }
+    for (uint64_t at = 0; check->failure == 0 && at < check->size && !check->is_called_off;
+         at += PORTION_BYTES) {
+        size_t part = check->size - at < PORTION_BYTES ? (size_t)(check->size - at) : PORTION_BYTES;
+
+        sum_read(check, portion, part, at);
+        sha256_add(sha256, portion, part);
+        check->done = at + part;
+    }
+    sha256_end(sha256, sum);
+    sum_read(check, portion, SHA256_BYTES, check->size);
+    check->is_right = check->failure == 0 && memcmp(sum, portion, SHA256_BYTES) == 0;
+out:
+    sha256_free(sha256);
+    free(portion);
+    check->has_ended = true;
+    return NULL;
+}
+
+static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapshot)
+{
+    struct progress progress = progress_begin("checking the SHA-256", check->size);
+    const struct etcd_file *file = &snapshot->file;
+
+    progress.logger = snapshot->logger;
+    if (!check->has_thread)
+        (void)sum_run(check);
+    while (!check->has_ended) {
+        uv_sleep(POLL_MS);
+        progress_add(&progress, check->done - progress.done);
+    }
+    if (check->failure != 0)
+        return sentence_fail(file->sentence, DECREE_IO, "cannot read '%.500s': %s", file->path,
+                             strerror(check->failure));
+    if (check->is_right)
+        return 0;
+    return sentence_fail(
+        file->sentence, DECREE_CORRUPT,
+        "'%.500s' is damaged: the SHA-256 checksum at its end is wrong; use another snapshot. Without one, "
+        "`snapshot restore --skip-hash-check` takes the contents as they are",
+        file->path);
+}
+
+/* ---- the database ---- */
+
+static int explain(const struct etcd_snapshot *snapshot, int error)
+{
+    const struct etcd_database *database = &snapshot->database;
+    const struct etcd_file *file = &snapshot->file;
+    bool is_in_folder = snapshot->logger != NULL;
+
+    if (error == DECREE_INVALID && folder_is_placeholder(file->path))
+        return sentence_fail(
+            file->sentence, error,
+            "'%.500s' holds no data: decree keeps such a file only for scripts that look for it. "
+            "`snapshot save` makes a backup of a running member",
+            file->path);
+    if (error == DECREE_INVALID)
+        return sentence_fail(file->sentence, error,
+                             "'%.500s' is not a snapshot of decree or of etcd", file->path);
+    if (error == DECREE_CORRUPT)
+        return sentence_fail(file->sentence, error,
+                             "'%.500s' is damaged: %s, at byte %" PRIu64 "; %s", file->path,
+                             database->reason, database->reason_at,
+                             is_in_folder ? ETCD_DAMAGE_ADVICE : "use another snapshot");
+    if (error == DECREE_VERSION)
+        return sentence_fail(file->sentence, error,
+                             "'%.500s' is a file of etcd that decree cannot read: %s", file->path,
+                             database->reason);
+    if (error == DECREE_TOO_LARGE)
+        return sentence_fail(
+            file->sentence, error,
+            "'%.500s' exceeds a limit of decree with %s. Change that in etcd, and %s", file->path,
+            database->reason, is_in_folder ? "stop it again" : "save a new snapshot");
+    return error == DECREE_NOMEM ? sentence_explain(file->sentence, error) : error;
+}
+
+static void *resize_in_heap(void *heap, void *block, size_t size)
+{
+    return spill_heap_resize(heap, block, size);
+}
+
+/* A check needs memory only to count the keys. Beyond a quarter of the limit, it continues in temporary files. */
+static int read_database(struct etcd_snapshot *snapshot, struct bolt_file port, struct kv *kv)
+{
+    const char *temporary = getenv("TMPDIR");
+    struct etcd_database_options options = {.leaves_values = snapshot->leaves_values,
+                                            .expect = etcd_file_expect,
+                                            .resize = resize_in_heap};
+    int error;
+
+    if (kv == NULL)
+        options.heap = spill_heap_new(temporary != NULL ? temporary : "/var/tmp",
+                                      memory_limit_find("", 0).bytes / 4, SPILL_TAKES_MEMORY);
+    error = etcd_database_read(port, &options, &snapshot->database, kv);
+    spill_heap_free(options.heap);
+    return explain(snapshot, error);
+}
+
+static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
+{
+    struct etcd_file *file = &snapshot->file;
+    struct bolt_file port = etcd_file_port(file);
+    struct sum_check check = {.descriptor = file->descriptor};
+    struct bolt bolt;
+    bool checks_sum;
+    int error;
+
+    /* A running etcd holds an exclusive lock, and changes pages under a reader. */
+    if (!etcd_file_lock(file))
+        return sentence_fail(
+            file->sentence, DECREE_IO,
+            "'%.500s' is in use by a running etcd; stop it, or use `snapshot save`", file->path);
+    snapshot->has_sum = file->size % SECTOR_BYTES == SHA256_BYTES;
+    checks_sum = snapshot->has_sum && !snapshot->skips_sum;
+    check.size = port.size -= snapshot->has_sum ? SHA256_BYTES : 0;
+    if (bolt_open(&bolt, port) == DECREE_INVALID)
+        return explain(snapshot, DECREE_INVALID);
+    file->progress = progress_begin("reading the database", bolt.page_count * bolt.page_bytes);
+    file->progress.logger = snapshot->logger;
+    check.has_thread = checks_sum && thread_start(&check.thread, "sha256", sum_run, &check) == 0;
+    error = read_database(snapshot, port, kv);
+    /* The structure comes first, because only it can show the place of a damage. */
+    if (error == 0 && checks_sum)
+        error = sum_await(&check, snapshot);
+    check.is_called_off = true;
+    if (check.has_thread)
+        (void)pthread_join(check.thread, NULL);
+    return error;
+}
+
+int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence)
+{
+    int error = etcd_file_open(&snapshot->file, snapshot->path, sentence);
+
+    if (error == 0)
+        error = read_open_file(snapshot, kv);
+    if (!snapshot->leaves_values)
+        etcd_file_close(&snapshot->file);
+    return error;
+}
+
+struct kv_bytes etcd_snapshot_value(void *context, struct kv_bytes stored, bool needs_data)
+{
+    struct etcd_snapshot *snapshot = context;
+    struct kv_bytes value = {NULL, 0};
+    struct reader reader;
+    uint64_t at;
+
+    if (stored.size != ETCD_PLACE_BYTES)
+        return stored;
+    reader_init(&reader, stored.data, stored.size);
+    at = read_u64(&reader);
+    value.size = read_u32(&reader);
+    if (needs_data && snapshot->value_error == 0)
+        snapshot->value_error = etcd_file_see(&snapshot->file, at, value.size, &value.data);
+    return value;
+}

@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_layout.c -- see folder_layout.h. */
+#include "folder_layout.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "checkpoint.h"
+#include "directory.h"
+#include "etcd_file.h"
+#include "etcd_position.h"
+#include "segment.h"
+#include "snapshot_file.h"
+
+#define JOURNAL_DIR_NAME "journal-dir"
+#define PLACEHOLDER_HEAD "This folder belongs to decree"
+#define PLACEHOLDER                                                                              \
+    PLACEHOLDER_HEAD ", which keeps its data beside the folder snap.\n"                          \
+                     "This file has no data, so a copy of it is no backup. It is only here for " \
+                     "scripts that look for it.\n"
+
+struct path {
+    char text[LAYOUT_PATH_BYTES + FS_NAME_MAX];
+};
+
+static struct path path_in(const char *folder, const char *name)
+{
+    struct path path;
+
+    (void)snprintf(path.text, sizeof(path.text), "%s/%s", folder, name);
+    return path;
+}
+
+/* ---- looking ---- */
+
+static bool folder_has(const char *folder, const char *name)
+{
+    struct stat status;
+
+    return stat(path_in(folder, name).text, &status) == 0;
+}
+
+static int stop_at_ending(void *context, const char *name)
+{
+    const char *ending = *(const char **)context;
+
+    return strlen(name) > strlen(ending) &&
+           strcmp(name + strlen(name) - strlen(ending), ending) == 0;
+}
+
+bool folder_has_ending(const char *folder, const char *ending)
+{
+    return fs_system()->ops->list(fs_system(), folder, stop_at_ending, (void *)&ending) > 0;
+}
+
+bool folder_is_placeholder(const char *path)
+{
+    char head[sizeof(PLACEHOLDER_HEAD) - 1];
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    bool is_it = file >= 0 && read(file, head, sizeof(head)) == (ssize_t)sizeof(head) &&
+                 memcmp(head, PLACEHOLDER_HEAD, sizeof(head)) == 0;
+
+    if (file >= 0)
+        (void)close(file);
+    return is_it;
+}
+
+/* The files of a member that may have voted. */
+static bool has_started(const char *folder)
+{
+    return folder_has(folder, IDENTITY_NAME) || folder_has(folder, MEMBERS_NAME) ||
+           folder_has_ending(folder, CHECKPOINT_ENDING);
+}
+
+static bool has_state(const char *folder)
+{
+    return has_started(folder) || folder_has(folder, SNAPSHOT_BASE_NAME) ||
+           folder_has(folder, SNAPSHOT_BASE_NAME ".part") ||
+           folder_has_ending(folder, SEGMENT_ENDING);
+}
+
+/* An etcd whose first start has failed leaves a blank database. One that cannot be read may have data. */
+static bool has_etcd_database(const char *member)
+{
+    struct path path = path_in(member, "snap/db");
+    struct etcd_position position = {.is_blank = false};
+    char ignored[SENTENCE_BYTES];
+    struct etcd_file file;
+    struct bolt bolt;
+
+    if (!folder_has(member, "snap/db") || folder_is_placeholder(path.text))
+        return false;
+    if (etcd_file_open(&file, path.text, ignored) == 0 && etcd_file_lock(&file) &&
+        bolt_open(&bolt, etcd_file_port(&file)) == 0)
+        (void)etcd_position_read(&bolt, &position);
+    etcd_file_close(&file);
+    return !position.is_blank;
+}
+
+/* Returns true for the first state. */
+static bool note_state(struct folder_layout *layout, const char *path)
+{
+    bool is_first = layout->first == NULL;
+
+    if (is_first)
+        layout->first = path;
+    else if (layout->second == NULL)
+        layout->second = path;
+    return is_first;
+}
+
+static void name_paths(struct folder_layout *layout)
+{
+    const int most = (int)FS_PATH_MAX;
+    int size = (int)strnlen(layout->given, FS_PATH_MAX);
+
+    while (size > 0 && layout->given[size - 1] == '/')
+        size--;
+    (void)snprintf(layout->member, LAYOUT_PATH_BYTES, "%.*s/member", size, layout->given);
+    (void)snprintf(layout->taken, LAYOUT_PATH_BYTES, "%.*s/member/decree", size, layout->given);
+    (void)snprintf(layout->etcd_state, LAYOUT_PATH_BYTES, "%.*s/member/snap", size, layout->given);
+    if (layout->wal_dir == NULL) {
+        (void)snprintf(layout->etcd_log, LAYOUT_PATH_BYTES, "%.*s/member/wal", size, layout->given);
+        return;
+    }
+    (void)snprintf(layout->etcd_log, LAYOUT_PATH_BYTES, "%.*s", most, layout->wal_dir);
+    (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
+}
+
+void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
+                        bool nests)
+{
+    bool is_taken, is_named = given[0] != '\0';
+
+    memset(layout, 0, sizeof(*layout));
+    layout->given = given;
+    layout->wal_dir = wal_dir;
+    layout->kind = nests && is_named ? LAYOUT_NESTED : LAYOUT_FLAT;
+    if (!is_named)
+        return;
+    name_paths(layout);
+    is_taken = has_state(layout->taken);
+    layout->has_etcd = has_etcd_database(layout->member) ||
+                       folder_has_ending(path_in(layout->member, "wal").text, ".wal");
+    if (has_state(given) && note_state(layout, given))
+        layout->kind = LAYOUT_FLAT;
+    if (has_state(layout->member) && note_state(layout, layout->member))
+        layout->kind = LAYOUT_NESTED;
+    /* Earlier releases have ignored --wal-dir, so a log that is left there is no second state. */
+    layout->has_etcd |= layout->first == NULL && folder_has_ending(layout->etcd_log, ".wal");
+    if ((is_taken || layout->has_etcd) &&
+        note_state(layout, is_taken ? layout->taken : layout->etcd_state))
+        layout->kind = LAYOUT_TAKEN_OVER;
+    layout->awaits_takeover = layout->kind == LAYOUT_TAKEN_OVER && !has_started(layout->taken);
+    (void)snprintf(layout->home, LAYOUT_PATH_BYTES, "%s",
+                   layout->kind == LAYOUT_FLAT     ? given
+                   : layout->kind == LAYOUT_NESTED ? layout->member
+                                                   : layout->taken);
+}
+
+bool folder_layout_is_split(const struct folder_layout *layout)
+{
+    return folder_has(layout->home, JOURNAL_DIR_NAME);
+}
+
+static void look_at_access(const char *folder, struct start_place *place)
+{
+    struct stat status;
+
+    if (stat(folder, &status) != 0) {
+        place->is_dangling = errno == ENOENT && lstat(folder, &status) == 0;
+        return;
+    }
+    place->is_file = !S_ISDIR(status.st_mode);
+    place->is_forbidden = faccessat(AT_FDCWD, folder, R_OK | W_OK | X_OK, AT_EACCESS) != 0 &&
+                          errno == EACCES;
+    place->owner = status.st_uid;
+    place->mode = status.st_mode & 0777u;
+}
+
+int folder_layout_check(const struct folder_layout *layout, char *sentence)
+{
+    const char *home = layout->home;
+    const char *const folders[] = {layout->given, layout->member, layout->taken};
+    bool is_taken = layout->kind == LAYOUT_TAKEN_OVER;
+    struct start_refusal refusal = {.folder = layout->given,
+                                    .detail = layout->second != NULL ? layout->first : home,
+                                    .other = layout->second};
+    struct start_place place = {
+        .has_identity = folder_has(home, IDENTITY_NAME),
+        .has_base = !is_taken && folder_has(home, SNAPSHOT_BASE_NAME),
+        .has_partial_base = is_taken ? layout->awaits_takeover && !layout->has_etcd
+                                     : folder_has(home, SNAPSHOT_BASE_NAME ".part"),
+        .has_two_states = layout->second != NULL,
+        .is_half_removed = layout->kind == LAYOUT_NESTED && folder_has(home, MEMBERS_NAME) &&
+                           !folder_has(home, "snap") && !folder_has(home, "wal"),
+        .lacks_journal = folder_layout_is_split(layout) && has_started(home) &&
+                         (layout->wal_dir == NULL || !folder_has(layout->journal, "."))};
+    int error = start_check_place(&refusal, &place);
+
+    for (size_t i = 0; error == 0 && i < (size_t)layout->kind; i++) {
+        place = (struct start_place){.user = geteuid()};
+        look_at_access(refusal.folder = folders[i], &place);
+        error = start_check_place(&refusal, &place);
+    }
+    return error == 0 ? 0 : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
+}
+
+/* ---- making ---- */
+
+static int make_folder(const char *path, char *sentence)
+{
+    int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? fs_make_directories(fs_system(), path)
+                                                          : -ENAMETOOLONG;
+
+    return result == 0 ? 0
+                       : sentence_fail(sentence, DECREE_IO, "cannot make directory %.1000s: %s",
+                                       path, strerror(-result));
+}
+
+static int make_file(const char *folder, const char *name, const char *text, char *sentence)
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), folder, &failure};
+    int error = make_folder(folder, sentence);
+
+    if (error != 0)
+        return error;
+    error = directory_replace(&directory, name, text, strlen(text));
+    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+}
+
+/* A folder that was taken over gets them when the files of etcd are gone. */
+int folder_layout_mark(struct folder_layout *layout, char *sentence)
+{
+    int error;
+
+    if (layout->kind == LAYOUT_FLAT || layout->has_etcd ||
+        folder_is_placeholder(path_in(layout->member, "snap/db").text))
+        return 0;
+    layout->has_made_given = !folder_has(layout->given, ".");
+    error = make_folder(layout->given, sentence);
+    if (error == 0)
+        error = make_folder(path_in(layout->member, "wal").text, sentence);
+    return error != 0 ? error : make_file(layout->etcd_state, "db", PLACEHOLDER, sentence);
+}
+
+void folder_layout_unmark(const struct folder_layout *layout)
+{
+    if (layout->kind != LAYOUT_NESTED || has_state(layout->home))
+        return;
+    if (folder_is_placeholder(path_in(layout->member, "snap/db").text))
+        (void)unlink(path_in(layout->member, "snap/db").text);
+    (void)unlink(path_in(layout->member, JOURNAL_DIR_NAME).text);
+    (void)rmdir(layout->etcd_state);
+    (void)rmdir(path_in(layout->member, "wal").text);
+    if (rmdir(layout->member) == 0 && layout->has_made_given)
+        (void)rmdir(layout->given);
+}
+
+static int lock_journal(struct folder_layout *layout, char *sentence)
+{
+    struct path path = path_in(layout->journal, LOCK_NAME);
+    int result = fs_system()->ops->lock(fs_system(), path.text, &layout->journal_lock);
+
+    if (result == -EWOULDBLOCK)
+        return sentence_fail(sentence, DECREE_LOCKED,
+                             "another process uses %.600s: %.600s is locked", layout->journal,
+                             path.text);
+    return result == 0 ? 0
+                       : sentence_fail(sentence, DECREE_IO, "cannot lock %.1000s: %s", path.text,
+                                       strerror(-result));
+}
+
+/* The lock lasts as long as the process. A copy of the folder must not write to the same journal. */
+int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
+{
+    struct start_refusal refusal = {.folder = layout->given, .detail = layout->journal};
+    int error;
+
+    *ret_fs = NULL;
+    if (layout->wal_dir == NULL && !has_started(layout->home))
+        (void)unlink(path_in(layout->home, JOURNAL_DIR_NAME).text);
+    if (layout->wal_dir == NULL || (layout->kind == LAYOUT_FLAT && !folder_layout_is_split(layout)))
+        return 0;
+    error = make_folder(layout->journal, sentence);
+    if (error == 0)
+        error = lock_journal(layout, sentence);
+    if (error == 0 && !folder_layout_is_split(layout)) {
+        const struct start_place place = {
+            .has_stray_journal = folder_has_ending(layout->journal, SEGMENT_ENDING)};
+        char line[LAYOUT_PATH_BYTES + 1];
+
+        if (start_check_place(&refusal, &place) != 0)
+            return start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
+        (void)snprintf(line, sizeof(line), "%s\n", layout->journal);
+        error = make_file(layout->home, JOURNAL_DIR_NAME, line, sentence);
+    }
+    if (error == 0)
+        *ret_fs = fs_split_init(&layout->split, fs_system(), layout->home, layout->journal);
+    return error;
+}

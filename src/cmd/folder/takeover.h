@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover.h -- makes the folder of a stopped etcd one that a member of decree starts from; takeover_plan.h has the protocol.
+ *
+ * All that it writes is in DATA/member/decree: the base, and the record of takeover_record.h. The takeover is over when the
+ * member's start has added an identity. Until then each start continues it, or begins it again if etcd has run meanwhile.
+ *
+ * All errors have a sentence of SENTENCE_BYTES.
+ */
+#ifndef DECREE_CMD_TAKEOVER_H
+#define DECREE_CMD_TAKEOVER_H
+
+#include "folder_layout.h"
+#include "serve_options.h"
+#include "takeover_record.h"
+
+/* Waits for the other members as long as it takes. options->cluster has this member alone, as its flags describe it. On success
+ * the record has a role. */
+int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
+                 char *sentence);
+
+/* For each start of a folder that was taken over. Refuses it if etcd runs on it, or has run on it since. Otherwise keeps etcd
+ * from starting on it, as long as the file is open. The caller closes the file, after an error too. */
+int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence);
+
+#endif

@@ -1,0 +1,524 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_peers.c -- see takeover_peers.h. */
+#include "takeover_peers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "arithmetic.h"
+#include "http1.h"
+#include "http1_client.h"
+#include "listen_address.h"
+
+#define TICK_MS 200u
+#define CALL_MS 5000u
+#define CLAIM_MS 10000u /* so long a claim counts */
+#define FAREWELL_MS 2000u
+#define STALL_MS 60000u
+#define PIECE_BYTES ((size_t)1 << 20)
+#define PIECES_UNDER_WAY 4u
+#define REASON_BYTES 200u
+#define BUSY_WORD "takeover"
+#define BINARY "application/octet-stream"
+
+struct takeover_peer {
+    struct takeover_peers *peers;
+    uint64_t id;
+    struct roster_contact contact; /* port 0: it has only called */
+    struct http1_client *client;   /* NULL: no call is under way */
+    uint64_t called_ms, heard_ms;  /* heard_ms 0: it has no claim */
+    bool has_answered;             /* the present call */
+    uint64_t telling, told;        /* own->ready, as it is on its way and as the peer has it */
+    char reason[REASON_BYTES];
+    struct takeover_claim claim;
+};
+
+struct takeover_peers {
+    struct takeover_peers_options options;
+    uv_loop_t loop;
+    uv_timer_t timer;
+    struct http1_server *server;
+    uint64_t announced; /* own->ready at the last round of calls */
+    struct roster successor, roster;
+    uint64_t successor_ms; /* 0: none */
+    uint32_t count;
+    struct takeover_peer *all[TAKEOVER_PEERS_MAX];
+    struct takeover_claim incoming;
+    uint8_t bytes[PIECE_BYTES];
+};
+
+_Static_assert(PIECE_BYTES >= TAKEOVER_CLAIM_BYTES_MAX, "a claim fits");
+
+static struct takeover_peer *peer_find(const struct takeover_peers *peers, uint64_t id)
+{
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (peers->all[i]->id == id)
+            return peers->all[i];
+    return NULL;
+}
+
+/* NULL: it is this member, or there is no room. */
+static struct takeover_peer *peer_meet(struct takeover_peers *peers, uint64_t id)
+{
+    struct takeover_peer *peer = peer_find(peers, id);
+
+    if (peer != NULL || id == peers->options.own->member_id || peers->count == TAKEOVER_PEERS_MAX)
+        return peer;
+    peer = calloc(1, sizeof(*peer));
+    if (peer != NULL) {
+        peer->peers = peers;
+        peer->id = id;
+        peers->all[peers->count++] = peer;
+    }
+    return peer;
+}
+
+static bool is_fresh(const struct takeover_peers *peers, uint64_t heard_ms)
+{
+    return heard_ms != 0 && uv_now(&peers->loop) - heard_ms < CLAIM_MS;
+}
+
+/* ---- claims ---- */
+
+static size_t encode_own(struct takeover_peers *peers)
+{
+    struct writer writer;
+
+    writer_init(&writer, peers->bytes, sizeof(peers->bytes));
+    takeover_claim_write(peers->options.own, &writer);
+    return (size_t)(writer.at - peers->bytes);
+}
+
+/* Returns the sender, or NULL with a reason. */
+static struct takeover_peer *take_claim(struct takeover_peers *peers, const uint8_t *data,
+                                        size_t size, const char **ret_reason)
+{
+    struct takeover_claim *claim = &peers->incoming;
+    struct takeover_peer *peer;
+    struct reader reader;
+
+    reader_init(&reader, data, size);
+    *ret_reason = "it runs a release of decree that takes over in another way";
+    if (!takeover_claim_read(&reader, claim))
+        return NULL;
+    *ret_reason = "its folder is of another cluster of etcd";
+    if (claim->cluster_id != peers->options.own->cluster_id)
+        return NULL;
+    *ret_reason = "it has the folder of another member";
+    peer = peer_meet(peers, claim->member_id);
+    if (peer != NULL) {
+        peer->claim = *claim;
+        peer->heard_ms = uv_now(&peers->loop);
+    }
+    return peer;
+}
+
+/* ---- answering ---- */
+
+static void answer_roster(struct http_call *call)
+{
+    http_call_answer(call, 503, "text/plain", BUSY_WORD, strlen(BUSY_WORD));
+}
+
+static void answer_claim(struct http_call *call)
+{
+    struct takeover_peers *peers = http_call_context(call);
+    const struct http_request *request = http_call_request(call);
+    const char *ignored;
+    struct takeover_peer *peer = take_claim(peers, request->body, request->body_size, &ignored);
+
+    if (peer != NULL)
+        peer->told = peers->options.own->ready;
+    http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
+}
+
+/* Returns the number of bytes, or a negative errno; 0 if the base is another one. */
+static ssize_t read_piece(struct takeover_peers *peers, int file, const uint8_t *sum, uint64_t at)
+{
+    struct fs *fs = fs_system();
+    uint64_t size;
+
+    if (fs->ops->size(fs, file, &size) != 0 || size < SHA256_BYTES || at >= size - SHA256_BYTES ||
+        fs_read_all(fs, file, peers->bytes, SHA256_BYTES, size - SHA256_BYTES) != SHA256_BYTES ||
+        memcmp(peers->bytes, sum, SHA256_BYTES) != 0)
+        return 0;
+    return fs_read_all(fs, file, peers->bytes,
+                       (size_t)min_u64(size - SHA256_BYTES - at, PIECE_BYTES), at);
+}
+
+static void answer_base(struct http_call *call)
+{
+    struct takeover_peers *peers = http_call_context(call);
+    const struct http_request *request = http_call_request(call);
+    char path[FS_PATH_MAX];
+    struct reader reader;
+    const uint8_t *sum;
+    ssize_t size = 0;
+    uint64_t at;
+    int file;
+
+    reader_init(&reader, request->body, request->body_size);
+    sum = read_bytes(&reader, SHA256_BYTES);
+    at = read_u64(&reader);
+    fs_path(path, peers->options.folder, SNAPSHOT_BASE_NAME);
+    if (reader_done(&reader) &&
+        fs_system()->ops->open(fs_system(), path, FS_OPEN_READ, &file) == 0) {
+        size = read_piece(peers, file, sum, at);
+        fs_system()->ops->close(fs_system(), file);
+    }
+    if (size > 0)
+        http_call_answer(call, 200, BINARY, peers->bytes, (size_t)size);
+    else
+        http_call_fail(call, 404, size < 0 ? strerror((int)-size) : "it does not have this base");
+}
+
+/* ---- calling ---- */
+
+static struct http1_client *connect_to(struct takeover_peer *peer, void *context,
+                                       void (*closed)(void *context, const char *reason))
+{
+    struct takeover_peers *peers = peer->peers;
+    const struct tls_policy *tls = &peers->options.tls;
+    const struct http1_client_sink sink = {.context = context, .closed = closed};
+    const struct roster_contact *contact = &peer->contact;
+    struct endpoint endpoint = {
+        .tls = roster_contact_is_https(contact) || !tls->allows_plain ? tls->context : NULL};
+
+    (void)snprintf(endpoint.host, sizeof(endpoint.host), "%s", contact->host);
+    (void)snprintf(endpoint.port, sizeof(endpoint.port), "%u", (unsigned)contact->port);
+    (void)snprintf(endpoint.name, sizeof(endpoint.name),
+                   strchr(contact->host, ':') != NULL ? "[%s]:%u" : "%s:%u", contact->host,
+                   (unsigned)contact->port);
+    return http1_client_open(&peers->loop, &endpoint, NULL, &sink);
+}
+
+/* A reason means that the peer has no claim any more. */
+static void end_call(struct takeover_peer *peer, const char *reason)
+{
+    peer->has_answered = true;
+    (void)snprintf(peer->reason, sizeof(peer->reason), "%s", reason);
+    if (reason[0] != '\0')
+        peer->heard_ms = 0;
+    http1_client_close(peer->client, "answered");
+}
+
+static void ask(struct takeover_peer *peer, const char *path, size_t body_size,
+                http1_client_done *done)
+{
+    const struct http1_client_request request = {.method = body_size > 0 ? "POST" : "GET",
+                                                 .path = path,
+                                                 .content_type = body_size > 0 ? BINARY : NULL,
+                                                 .body = peer->peers->bytes,
+                                                 .body_size = body_size,
+                                                 .done = done,
+                                                 .context = peer};
+
+    if (http1_client_send(peer->client, &request) != 0)
+        http1_client_close(peer->client, "not sent");
+}
+
+static void on_claim(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    struct takeover_peer *peer = context;
+    const char *reason;
+
+    if (status != 200)
+        return;
+    peer->told = peer->telling;
+    end_call(peer, take_claim(peer->peers, body, size, &reason) == peer ? "" : reason);
+}
+
+static void on_version(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    if (status != 0)
+        end_call(context, size > 0 && memmem(body, size, "etcdserver", strlen("etcdserver")) != NULL
+                              ? "etcd still runs there; stop it, and start decree on its folder"
+                              : "another program answers there");
+}
+
+static void take_roster(struct takeover_peer *peer, const uint8_t *body, size_t size)
+{
+    struct takeover_peers *peers = peer->peers;
+
+    if (!roster_decode(body, size, &peers->roster) ||
+        peers->roster.public_id != takeover_cluster_id(peers->options.own->cluster_id)) {
+        end_call(peer, "decree runs there without the folder of etcd, in another cluster");
+        return;
+    }
+    if (!is_fresh(peers, peers->successor_ms) || peers->roster.epoch >= peers->successor.epoch) {
+        roster_copy(&peers->successor, &peers->roster);
+        peers->successor_ms = uv_now(&peers->loop);
+    }
+    end_call(peer, "it has started");
+}
+
+static void on_roster(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    struct takeover_peer *peer = context;
+
+    if (status == 503 && size == strlen(BUSY_WORD) && memcmp(body, BUSY_WORD, size) == 0) {
+        peer->telling = peer->peers->options.own->ready;
+        ask(peer, "/takeover/claim", encode_own(peer->peers), on_claim);
+    } else if (status == 200) {
+        take_roster(peer, body, size);
+    } else if (status == 503) {
+        end_call(peer, "it is starting");
+    } else if (status != 0) {
+        ask(peer, "/version", 0, on_version);
+    }
+}
+
+static void on_call_closed(void *context, const char *reason)
+{
+    struct takeover_peer *peer = context;
+
+    peer->client = NULL;
+    if (!peer->has_answered)
+        (void)snprintf(peer->reason, sizeof(peer->reason), "it does not answer: %s", reason);
+}
+
+static void call_all(struct takeover_peers *peers)
+{
+    uint64_t now_ms = uv_now(&peers->loop);
+
+    peers->announced = peers->options.own->ready;
+    for (uint32_t i = 0; i < peers->count; i++) {
+        struct takeover_peer *peer = peers->all[i];
+
+        if (peer->client != NULL && now_ms - peer->called_ms > CALL_MS)
+            http1_client_close(peer->client, "no answer in time");
+        if (peer->client != NULL || peer->contact.port == 0)
+            continue;
+        peer->called_ms = now_ms;
+        peer->has_answered = false;
+        peer->client = connect_to(peer, peer, on_call_closed);
+        if (peer->client != NULL)
+            ask(peer, "/roster", 0, on_roster);
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    call_all(timer->data);
+    uv_stop(timer->loop);
+}
+
+/* ---- fetching a base ---- */
+
+struct fetching {
+    struct http1_client *client;
+    struct base_file *file;
+    uint8_t sum[SHA256_BYTES];
+    uint64_t size, asked, received, moved_ms;
+    const uv_loop_t *loop;
+    int error;
+    char *sentence;
+};
+
+static void on_piece(void *context, unsigned status, const uint8_t *body, size_t size);
+
+static void ask_for_pieces(struct fetching *fetching)
+{
+    uint8_t body[SHA256_BYTES + 8];
+    const struct http1_client_request request = {"POST",       "/takeover/base", BINARY,  body,
+                                                 sizeof(body), on_piece,         fetching};
+
+    while (fetching->asked < fetching->size &&
+           fetching->asked - fetching->received < PIECES_UNDER_WAY * PIECE_BYTES) {
+        struct writer writer;
+
+        writer_init(&writer, body, sizeof(body));
+        write_bytes(&writer, fetching->sum, SHA256_BYTES);
+        write_u64(&writer, fetching->asked);
+        if (http1_client_send(fetching->client, &request) != 0)
+            return;
+        fetching->asked += PIECE_BYTES;
+    }
+}
+
+static void on_piece(void *context, unsigned status, const uint8_t *body, size_t size)
+{
+    struct fetching *fetching = context;
+
+    if (status == 0 || fetching->error != 0)
+        return;
+    fetching->moved_ms = uv_now(fetching->loop);
+    fetching->error = status == 200 &&
+                              size == min_u64(fetching->size - fetching->received, PIECE_BYTES)
+                          ? base_file_add(fetching->file, body, size)
+                          : sentence_fail(fetching->sentence, DECREE_LOST,
+                                          "it answers with the status %u", status);
+    fetching->received += size;
+    if (fetching->error != 0 || fetching->received == fetching->size)
+        http1_client_close(fetching->client, "answered");
+    else
+        ask_for_pieces(fetching);
+}
+
+static void on_fetch_closed(void *context, const char *reason)
+{
+    struct fetching *fetching = context;
+
+    fetching->client = NULL;
+    if (fetching->error == 0 && fetching->received < fetching->size)
+        fetching->error = sentence_fail(fetching->sentence, DECREE_LOST, "%s", reason);
+}
+
+int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
+                         struct base_file *file, char *sentence)
+{
+    struct takeover_peer *peer = peer_find(peers, source->member_id);
+    struct fetching fetching = {
+        .file = file, .size = source->base_bytes - SHA256_BYTES, .loop = &peers->loop};
+
+    fetching.sentence = sentence;
+    memcpy(fetching.sum, source->sum, SHA256_BYTES);
+    uv_update_time(&peers->loop);
+    fetching.moved_ms = uv_now(&peers->loop);
+    if (peer == NULL || peer->contact.port == 0)
+        return sentence_fail(sentence, DECREE_LOST, "it has no address");
+    fetching.client = connect_to(peer, &fetching, on_fetch_closed);
+    if (fetching.client == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    base_file_expect(file, "receiving the latest store", fetching.size);
+    ask_for_pieces(&fetching);
+    while (fetching.client != NULL) {
+        if (uv_now(&peers->loop) - fetching.moved_ms > STALL_MS)
+            http1_client_close(fetching.client, "nothing has come for a minute");
+        (void)uv_run(&peers->loop, UV_RUN_ONCE);
+    }
+    return fetching.error;
+}
+
+/* ---- the owner ---- */
+
+static int listen_for_peers(struct takeover_peers *peers, char *sentence)
+{
+    static const struct http_route routes[] = {{"GET", "/roster", answer_roster},
+                                               {"POST", "/takeover/claim", answer_claim},
+                                               {"POST", "/takeover/base", answer_base},
+                                               {0}};
+    static const struct http1_limits limits = {.connections_max = 512,
+                                               .body_bytes_max = TAKEOVER_CLAIM_BYTES_MAX,
+                                               .request_bytes_max = (size_t)16 << 20};
+    const struct takeover_peers_options *options = &peers->options;
+    const struct http1_options site = {
+        .context = peers, .routes = routes, .limits = &limits, .logger = options->logger};
+    struct sockaddr_storage address;
+    char host[INET6_ADDRSTRLEN];
+    uint16_t port;
+    int error = http1_open(&peers->server, &peers->loop, &site);
+
+    if (error != 0)
+        return sentence_explain(sentence, error);
+    error = listen_address_find(&peers->loop, options->host, options->port, &address);
+    if (error == 0)
+        error = uv_ip_name((const struct sockaddr *)&address, host, sizeof(host));
+    if (error == 0)
+        error = http1_listen(peers->server, host, options->port, &options->tls, &port);
+    return error == 0 ? 0
+                      : sentence_fail(sentence, DECREE_IO, "cannot listen on %s, port %u: %s",
+                                      options->host, (unsigned)options->port, uv_strerror(error));
+}
+
+int takeover_peers_open(struct takeover_peers **ret_peers,
+                        const struct takeover_peers_options *options, char *sentence)
+{
+    struct takeover_peers *peers = calloc(1, sizeof(*peers));
+
+    *ret_peers = NULL;
+    if (peers == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    if (uv_loop_init(&peers->loop) != 0) {
+        free(peers);
+        return sentence_fail(sentence, DECREE_IO, "cannot set up an event loop");
+    }
+    *ret_peers = peers;
+    peers->options = *options;
+    (void)uv_timer_init(&peers->loop, &peers->timer);
+    peers->timer.data = peers;
+    (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
+    return listen_for_peers(peers, sentence);
+}
+
+void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view)
+{
+    for (uint32_t i = 0; i < view->count; i++) {
+        struct takeover_peer *peer = peer_meet(peers, view->members[i].id);
+
+        if (peer != NULL)
+            peer->contact = view->members[i].contact;
+    }
+}
+
+void takeover_peers_turn(struct takeover_peers *peers)
+{
+    uv_update_time(&peers->loop);
+    if (peers->announced != peers->options.own->ready)
+        call_all(peers);
+    (void)uv_run(&peers->loop, UV_RUN_ONCE);
+}
+
+uint32_t takeover_peers_claims(const struct takeover_peers *peers,
+                               const struct takeover_claim **ret_claims)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (is_fresh(peers, peers->all[i]->heard_ms))
+            ret_claims[count++] = &peers->all[i]->claim;
+    return count;
+}
+
+const struct roster *takeover_peers_successor(const struct takeover_peers *peers)
+{
+    return is_fresh(peers, peers->successor_ms) ? &peers->successor : NULL;
+}
+
+const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t id)
+{
+    const struct takeover_peer *peer = peer_find(peers, id);
+
+    if (peer != NULL && peer->contact.port == 0)
+        return "decree cannot call its URL";
+    return peer != NULL ? peer->reason : "";
+}
+
+static bool all_are_told(const struct takeover_peers *peers)
+{
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (is_fresh(peers, peers->all[i]->heard_ms) &&
+            peers->all[i]->told != peers->options.own->ready)
+            return false;
+    return true;
+}
+
+static void on_port_closed(void *context)
+{
+    (void)context; /* the loop ends by itself */
+}
+
+void takeover_peers_close(struct takeover_peers *peers)
+{
+    uint64_t began_ms;
+
+    if (peers == NULL)
+        return;
+    uv_update_time(&peers->loop);
+    began_ms = uv_now(&peers->loop);
+    while (!all_are_told(peers) && uv_now(&peers->loop) - began_ms < FAREWELL_MS)
+        takeover_peers_turn(peers);
+    uv_close((uv_handle_t *)&peers->timer, NULL);
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (peers->all[i]->client != NULL)
+            http1_client_close(peers->all[i]->client, "the takeover has ended");
+    if (peers->server != NULL)
+        http1_close(peers->server, TICK_MS, on_port_closed, NULL);
+    while (uv_run(&peers->loop, UV_RUN_DEFAULT) != 0) {}
+    if (peers->server != NULL)
+        http1_free(peers->server);
+    (void)uv_loop_close(&peers->loop);
+    for (uint32_t i = 0; i < peers->count; i++)
+        free(peers->all[i]);
+    free(peers);
+}

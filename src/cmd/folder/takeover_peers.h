@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_peers.h -- how members talk while they take over the folders of etcd: by HTTP on their peer addresses, with the
+ * members' TLS.
+ *
+ *     GET  /roster           503 "takeover". A running member answers with its roster, and etcd with 404
+ *     GET  /version          only etcd answers this
+ *     POST /takeover/claim   the caller's claim (takeover_plan.h); the answer is the callee's
+ *     POST /takeover/base    the 32 bytes sum of a base, and 8 bytes offset, little-endian; the answer is up to 1 MiB of it
+ *
+ * A member calls the others a few times in a second, and forgets a claim that is not repeated.
+ */
+#ifndef DECREE_CMD_TAKEOVER_PEERS_H
+#define DECREE_CMD_TAKEOVER_PEERS_H
+
+#include "base_file.h"
+#include "takeover_plan.h"
+#include "tls_context.h"
+
+#define TAKEOVER_PEERS_MAX (2 * DECREE_MEMBERS_MAX)
+
+struct takeover_peers;
+
+struct takeover_peers_options {       /* all borrowed */
+    const struct takeover_claim *own; /* the owner changes only its field ready */
+    const char *folder;               /* of this member's base */
+    const char *host;                 /* to listen on */
+    uint16_t port;
+    struct tls_policy tls;
+    const struct logger *logger;
+};
+
+/* Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM. Close it after an error too. */
+int takeover_peers_open(struct takeover_peers **ret_peers,
+                        const struct takeover_peers_options *options, char *sentence);
+
+/* Waits a moment until the others have this member's last claim. NULL is fine. */
+void takeover_peers_close(struct takeover_peers *peers);
+
+/* The members of this view are called from now on too. */
+void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view);
+
+/* Waits until something has happened, but only for a fraction of a second. */
+void takeover_peers_turn(struct takeover_peers *peers);
+
+/* Writes the claims of the others, at most TAKEOVER_PEERS_MAX, and returns their number. They are valid until the next turn. */
+uint32_t takeover_peers_claims(const struct takeover_peers *peers,
+                               const struct takeover_claim **ret_claims);
+
+/* The roster of the running cluster that has taken over this cluster of etcd; NULL: no peer has such a one. */
+const struct roster *takeover_peers_successor(const struct takeover_peers *peers);
+
+/* Why a member has no claim, such as "etcd still runs there"; empty before the first call has ended. */
+const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t id);
+
+/* Adds the base of this claim to the file, without its sum, and answers the others meanwhile. Errors: LOST, with a reason in the
+ * sentence; those of the file. */
+int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
+                         struct base_file *file, char *sentence);
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_record.h -- the file DATA/member/decree/takeover: what a member has found in the folder of etcd, and what the members
+ * have agreed on. Numbers are varints; CLAIM and VIEW are those of takeover_plan.h.
+ *
+ *     "decreeT\n"; version: 1; log_end, log and database of the stamp; role; self_id; 32 bytes sum; CLAIM; VIEW;
+ *     8 bytes checksum of all before it: XXH3, seed 0, little-endian
+ */
+#ifndef DECREE_CMD_TAKEOVER_RECORD_H
+#define DECREE_CMD_TAKEOVER_RECORD_H
+
+#include "etcd_folder.h"
+#include "takeover_plan.h"
+
+#define TAKEOVER_TOKEN_BYTES 32u
+
+enum takeover_role {
+    TAKEOVER_UNDECIDED = 1,
+    TAKEOVER_FOUNDER, /* of the cluster of the view's voters, which begins with the base of this sum */
+    TAKEOVER_NEWCOMER /* the view has the members of the running cluster, with ids that mean nothing */
+};
+
+struct takeover_record {
+    struct etcd_stamp stamp;
+    enum takeover_role role;
+    uint64_t self_id; /* in the view */
+    uint8_t sum[TAKEOVER_SUM_BYTES];
+    struct takeover_claim claim;
+    struct takeover_view view;
+};
+
+/* Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM; of reading also NOT_FOUND, CORRUPT and VERSION. */
+int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence);
+int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence);
+
+/* The token of the cluster that takes over this cluster of etcd. etcd ignores its own flag for a folder with data. */
+void takeover_token(uint64_t etcd_cluster_id, char ret_token[static TAKEOVER_TOKEN_BYTES]);
+
+#endif

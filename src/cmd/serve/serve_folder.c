@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_folder.c -- see serve_folder.h. */
+#include "serve_folder.h"
+
+#include "takeover.h"
+
+int serve_folder_take_over(struct serve_settings *settings, const struct serve_flags *flags,
+                           char *sentence)
+{
+    struct serve_options *options = &settings->options;
+    const struct logger *logger = options->logger;
+    int error;
+
+    if (!settings->layout.awaits_takeover)
+        return 0;
+    error = takeover_run(options, &settings->layout, sentence);
+    if (error == 0)
+        error = serve_settings_read_taken_over(settings, flags, sentence);
+    options->logger = logger;
+    options->settings.force_new_cluster = false; /* the takeover has made the new cluster */
+    return error;
+}
+
+int serve_folder_run(struct serve_settings *settings,
+                     int (*run)(const struct serve_options *options, char *sentence),
+                     char *sentence)
+{
+    struct serve_options *options = &settings->options;
+    struct folder_layout *layout = &settings->layout;
+    struct etcd_file lock = {.is_open = false};
+    int error = takeover_guard(layout, &lock, sentence);
+
+    if (error == 0 && options->failpoints_host != NULL && layout->wal_dir != NULL)
+        error = sentence_fail(sentence, DECREE_INVALID, "--failpoints does not go with --wal-dir");
+    if (error == 0)
+        error = folder_layout_mark(layout, sentence);
+    if (error == 0)
+        error = folder_layout_open_journal(layout, &options->fs, sentence);
+    if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
+        log_info(
+            options->logger, "flag_without_effect",
+            "flag=--wal-dir reason=\"earlier releases can open this folder, so its journal stays in it\"");
+    if (error == 0)
+        error = run(options, sentence);
+    folder_layout_unmark(layout);
+    etcd_file_close(&lock);
+    return error;
+}

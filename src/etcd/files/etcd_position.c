@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_position.c -- see etcd_position.h. */
+#include "etcd_position.h"
+
+#include <decree/error.h>
+
+struct search {
+    struct bolt *bolt;
+    struct etcd_position position;
+    bool has_term, is_old_cluster;
+};
+
+static bool begins_with(struct kv_bytes bytes, const char *text)
+{
+    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
+}
+
+static bool is_named(struct kv_bytes bytes, const char *name)
+{
+    return bytes.size == strlen(name) && begins_with(bytes, name);
+}
+
+static bool enters_marks(void *context, struct kv_bytes bucket)
+{
+    (void)context;
+    return is_named(bucket, "meta") || is_named(bucket, "cluster");
+}
+
+static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
+{
+    struct search *search = context;
+
+    search->has_term |= is_named(key, "term");
+    search->position.knows_members |= is_named(key, "storageVersion");
+    search->is_old_cluster |= is_named(key, "clusterVersion") && begins_with(value, "3.4.");
+    if (!is_named(key, "consistent_index"))
+        return 0;
+    if (value.size != 8 || value.data[0] != 0) {
+        search->bolt->reason = "the position in the log makes no sense";
+        return DECREE_CORRUPT;
+    }
+    for (size_t i = 0; i < 8; i++)
+        search->position.index = search->position.index << 8 | value.data[i];
+    return 0;
+}
+
+static bool enters_data(void *context, struct kv_bytes bucket)
+{
+    (void)context;
+    return is_named(bucket, "key") || is_named(bucket, "lease") || is_named(bucket, "authUsers");
+}
+
+static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes value)
+{
+    (void)context, (void)key, (void)value;
+    return DECREE_FULL;
+}
+
+/* A database keeps its "term" after a return to 3.4, so the version of the cluster counts too. */
+int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position)
+{
+    struct search search = {.bolt = bolt};
+    int error = bolt_walk(bolt, &(struct bolt_visitor){&search, enters_marks, visit_mark});
+
+    if (error == 0 && search.position.index == 0) {
+        error = bolt_walk(bolt, &(struct bolt_visitor){NULL, enters_data, stop_at_entry});
+        search.position.is_blank = error == 0;
+    }
+    if (error != 0 && error != DECREE_FULL)
+        return error;
+    search.position.is_exact = search.has_term && !search.is_old_cluster;
+    *ret_position = search.position;
+    return 0;
+}

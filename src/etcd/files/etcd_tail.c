@@ -1,0 +1,481 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_tail.c -- see etcd_tail.h. The numbers of fields are those of etcd's rpc.proto and raft_internal.proto. */
+#include "etcd_tail.h"
+
+#include <stdlib.h>
+
+#include <decree/error.h>
+
+#include "array.h"
+#include "index_leaf.h"
+#include "kv_auth.h"
+#include "protobuf_wire.h"
+
+#define LEASE_SECONDS_MAX INT64_C(9000000000)
+
+enum request_field {
+    REQUEST_PUT = 4,
+    REQUEST_DELETE,
+    REQUEST_TXN,
+    REQUEST_COMPACTION,
+    REQUEST_GRANT,
+    REQUEST_REVOKE,
+    REQUEST_ALARM,
+    REQUEST_HEADER = 100,
+    REQUEST_AUTH_ENABLE = 1000,
+    REQUEST_USER_ADD = 1100,
+    REQUEST_ROLE_ADD = 1200
+};
+
+enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE, OP_TXN };
+enum txn_field { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
+
+/* What a request would do to the store. Of the parts of a txn, the highest counts. */
+enum outcome { OUTCOME_NOTHING = 1, OUTCOME_CHANGE, OUTCOME_UNKNOWN, OUTCOME_FAILURE };
+
+struct lease_event {
+    int64_t id;
+    uint64_t index;
+    bool is_grant;
+};
+
+struct trial {
+    const struct etcd_tail_options *options;
+    const struct kv *kv;
+    uint64_t index; /* of the request */
+    bool has_alarms;
+    /* The grants and revocations that the database may have or not; by id, then by index. */
+    struct lease_event *events;
+    size_t event_count, event_room;
+};
+
+/* The one field of a request that is not its header; field 0 for a request that never writes. */
+static struct wire_item request_body(struct kv_bytes payload)
+{
+    static const uint32_t harmless[] = {1,    2,    3,    11,   REQUEST_HEADER, 1012, 1013, 1102,
+                                        1106, 1107, 1202, 1300, 1301,           1302, 9900};
+    struct wire_item item;
+    struct reader reader;
+
+    reader_init(&reader, payload.data, payload.size);
+    while (wire_next(&reader, &item)) {
+        bool writes = item.is_bytes &&
+                      (item.field != REQUEST_ALARM || etcd_field_number(item.bytes, 1) != 0);
+
+        for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
+            writes = writes && item.field != harmless[i];
+        if (writes)
+            return item;
+    }
+    return (struct wire_item){0};
+}
+
+/* ---- leases ---- */
+
+static int compare_events(const void *left, const void *right)
+{
+    const struct lease_event *one = left, *other = right;
+
+    if (one->id != other->id)
+        return one->id < other->id ? -1 : 1;
+    return (one->index > other->index) - (one->index < other->index);
+}
+
+/* The nearest event of a lease before or behind the request; NULL: there is none. */
+static const struct lease_event *find_event(const struct trial *trial, int64_t id, bool is_behind)
+{
+    const struct lease_event wanted = {id, trial->index + is_behind, false};
+    size_t low = 0, high = trial->event_count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (compare_events(&trial->events[middle], &wanted) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    low -= !is_behind;
+    return low < trial->event_count && trial->events[low].id == id ? &trial->events[low] : NULL;
+}
+
+static enum outcome try_attaching(const struct trial *trial, int64_t id)
+{
+    const struct lease_event *before = find_event(trial, id, false);
+    const struct lease_event *behind = find_event(trial, id, true);
+    struct kv_lease lease;
+
+    if (before != NULL && before->is_grant)
+        return OUTCOME_CHANGE;
+    if (before != NULL) /* etcd may have denied the revocation */
+        return kv_auth_is_enabled(trial->kv) ? OUTCOME_UNKNOWN : OUTCOME_FAILURE;
+    if (!kv_lease(trial->kv, id, &lease))
+        return OUTCOME_FAILURE;
+    /* The longest time is that of a lease that only its keys name. */
+    return (behind != NULL && behind->is_grant) || lease.granted == LEASE_SECONDS_MAX
+               ? OUTCOME_UNKNOWN
+               : OUTCOME_CHANGE;
+}
+
+static bool grant_is_possible(struct kv_bytes grant)
+{
+    return (int64_t)etcd_field_number(grant, 1) <= LEASE_SECONDS_MAX;
+}
+
+/* Of the events of a lease, only the last one must show in the database. */
+static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
+{
+    int64_t id = (int64_t)etcd_field_number(grant, 2);
+    struct kv_lease lease;
+
+    return grant_is_possible(grant) && find_event(trial, id, true) == NULL &&
+                   !kv_lease(trial->kv, id, &lease)
+               ? OUTCOME_CHANGE
+               : OUTCOME_NOTHING;
+}
+
+static void note_key(void *context, struct kv_bytes key)
+{
+    (void)key;
+    *(bool *)context = true;
+}
+
+static enum outcome try_revoke(const struct trial *trial, struct kv_bytes revoke)
+{
+    int64_t id = (int64_t)etcd_field_number(revoke, 1);
+    struct kv_lease lease;
+    bool has_keys = false;
+
+    if (!kv_lease(trial->kv, id, &lease))
+        return OUTCOME_NOTHING;
+    if (lease.granted == LEASE_SECONDS_MAX)
+        return OUTCOME_UNKNOWN;
+    kv_lease_keys(trial->kv, id, note_key, &has_keys);
+    return has_keys || find_event(trial, id, true) == NULL ? OUTCOME_CHANGE : OUTCOME_NOTHING;
+}
+
+/* ---- keys ---- */
+
+static uint64_t count_keys(const struct trial *trial, struct kv_bytes key, struct kv_bytes end)
+{
+    const struct kv_range_request request = {.key = key, .range_end = end, .count_only = true};
+    struct kv_range_result result = {0};
+
+    if (key.size > 0)
+        (void)kv_range(trial->kv, &request, NULL, NULL, &result);
+    return result.count;
+}
+
+static enum outcome try_put(const struct trial *trial, struct kv_bytes put)
+{
+    int64_t lease = (int64_t)etcd_field_number(put, 3);
+    bool needs_key = etcd_field_number(put, 5) != 0 || etcd_field_number(put, 6) != 0;
+
+    if (needs_key && count_keys(trial, etcd_field_bytes(put, 1), (struct kv_bytes){0}) == 0)
+        return OUTCOME_FAILURE;
+    return lease != 0 ? try_attaching(trial, lease) : OUTCOME_CHANGE;
+}
+
+static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
+{
+    return count_keys(trial, etcd_field_bytes(range, 1), etcd_field_bytes(range, 2)) > 0
+               ? OUTCOME_CHANGE
+               : OUTCOME_NOTHING;
+}
+
+/* The compaction may have come later than the read. */
+static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
+{
+    int64_t revision = (int64_t)etcd_field_number(range, 4);
+
+    if (revision > kv_revision(trial->kv))
+        return OUTCOME_FAILURE;
+    return revision != 0 && revision < kv_compacted(trial->kv) ? OUTCOME_UNKNOWN : OUTCOME_NOTHING;
+}
+
+struct comparison {
+    const struct etcd_tail_options *options;
+    struct kv_bytes compare;
+    bool holds, is_unknown;
+};
+
+static int order_of_values(struct comparison *comparison, struct kv_bytes value)
+{
+    const struct etcd_tail_options *options = comparison->options;
+    struct kv_bytes wanted = etcd_field_bytes(comparison->compare, 7);
+
+    if (options->value != NULL)
+        value = options->value(options->context, value, true);
+    comparison->is_unknown |= value.data == NULL && value.size > 0;
+    if (comparison->is_unknown || value.size == 0 || wanted.size == 0)
+        return (value.size > wanted.size) - (value.size < wanted.size);
+    return key_compare(value, wanted);
+}
+
+static void compare_pair(void *context, const struct kv_pair *pair)
+{
+    struct comparison *comparison = context;
+    const int64_t numbers[] = {pair->version, pair->create_revision, pair->mod_revision, 0,
+                               pair->lease};
+    uint64_t result = etcd_field_number(comparison->compare, 1);
+    uint64_t target = etcd_field_number(comparison->compare, 2);
+    int64_t wanted;
+    int order;
+
+    comparison->is_unknown |= target > COMPARE_LEASE || result > COMPARE_NOT_EQUAL;
+    if (comparison->is_unknown || !comparison->holds)
+        return;
+    wanted = (int64_t)etcd_field_number(comparison->compare, 4 + (uint32_t)target);
+    order = target == COMPARE_VALUE ? order_of_values(comparison, pair->value)
+                                    : (numbers[target] > wanted) - (numbers[target] < wanted);
+    comparison->holds = result == COMPARE_EQUAL     ? order == 0
+                        : result == COMPARE_GREATER ? order > 0
+                        : result == COMPARE_LESS    ? order < 0
+                                                    : order != 0;
+}
+
+static void try_compare(const struct trial *trial, struct comparison *comparison)
+{
+    const struct kv_range_request request = {
+        .key = etcd_field_bytes(comparison->compare, 3),
+        .range_end = etcd_field_bytes(comparison->compare, 64)};
+    struct kv_range_result result = {0};
+
+    if (request.key.size > 0)
+        (void)kv_range(trial->kv, &request, compare_pair, comparison, &result);
+    if (result.count == 0 && etcd_field_number(comparison->compare, 2) == COMPARE_VALUE)
+        comparison->holds = false;
+    else if (result.count == 0)
+        compare_pair(comparison, &(struct kv_pair){0});
+}
+
+static enum outcome try_txn(const struct trial *trial, struct kv_bytes txn, unsigned depth);
+
+static enum outcome try_op(const struct trial *trial, uint32_t field, struct kv_bytes op,
+                           unsigned depth)
+{
+    switch (field) {
+    case OP_RANGE:
+        return try_range(trial, op);
+    case OP_PUT:
+        return try_put(trial, op);
+    case OP_DELETE:
+        return try_delete(trial, op);
+    case OP_TXN:
+        return depth < COMMAND_DEPTH_MAX ? try_txn(trial, op, depth + 1) : OUTCOME_UNKNOWN;
+    default:
+        return OUTCOME_UNKNOWN;
+    }
+}
+
+/* Finds the next op in a branch of a txn; 0 stands for both branches. */
+static bool next_op(struct reader *txn, uint32_t branch, struct wire_item *ret_op)
+{
+    struct wire_item item;
+    struct reader op;
+
+    while (wire_next(txn, &item)) {
+        if (!item.is_bytes || item.field == TXN_COMPARE || (branch != 0 && item.field != branch))
+            continue;
+        reader_init(&op, item.bytes.data, item.bytes.size);
+        if (wire_next(&op, ret_op) && ret_op->is_bytes)
+            return true;
+    }
+    return false;
+}
+
+/* As in etcd, the compares of inner txns see the store as it was before the outer one. */
+static enum outcome try_txn(const struct trial *trial, struct kv_bytes txn, unsigned depth)
+{
+    struct comparison comparison = {.options = trial->options, .holds = true};
+    enum outcome outcome = OUTCOME_NOTHING;
+    struct wire_item item;
+    struct reader reader;
+
+    reader_init(&reader, txn.data, txn.size);
+    while (comparison.holds && wire_next(&reader, &item)) {
+        comparison.compare = item.bytes;
+        if (item.field == TXN_COMPARE && item.is_bytes)
+            try_compare(trial, &comparison);
+    }
+    if (comparison.is_unknown)
+        return OUTCOME_UNKNOWN;
+    reader_init(&reader, txn.data, txn.size);
+    while (next_op(&reader, comparison.holds ? TXN_SUCCESS : TXN_FAILURE, &item)) {
+        enum outcome part = try_op(trial, item.field, item.bytes, depth);
+
+        outcome = part > outcome ? part : outcome;
+    }
+    return outcome;
+}
+
+static bool txn_can_write(struct kv_bytes txn, unsigned depth)
+{
+    struct wire_item op;
+    struct reader reader;
+
+    reader_init(&reader, txn.data, txn.size);
+    while (next_op(&reader, 0, &op))
+        if (op.field == OP_TXN && depth < COMMAND_DEPTH_MAX ? txn_can_write(op.bytes, depth + 1)
+                                                            : op.field != OP_RANGE)
+            return true;
+    return false;
+}
+
+/* ---- requests ---- */
+
+static enum outcome try_alarm(const struct trial *trial, struct kv_bytes alarm)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(trial->kv, &count);
+    bool is_raised = false;
+
+    for (size_t i = 0; i < count; i++)
+        is_raised |= alarms[i].member == etcd_field_number(alarm, 2) &&
+                     alarms[i].type == etcd_field_number(alarm, 3);
+    return is_raised == (etcd_field_number(alarm, 1) == 1) ? OUTCOME_NOTHING : OUTCOME_UNKNOWN;
+}
+
+static enum outcome try_body(const struct trial *trial, struct wire_item body)
+{
+    int64_t revision = (int64_t)etcd_field_number(body.bytes, 1);
+    struct kv_bytes name = etcd_field_bytes(body.bytes, 1);
+    struct kv_user user;
+    struct kv_role role;
+
+    switch (body.field) {
+    case REQUEST_PUT:
+    case REQUEST_DELETE:
+    case REQUEST_TXN:
+        return try_op(trial, body.field - REQUEST_PUT + OP_PUT, body.bytes, 0);
+    case REQUEST_COMPACTION:
+        return revision > 0 && revision > kv_compacted(trial->kv) &&
+                       revision <= kv_revision(trial->kv)
+                   ? OUTCOME_CHANGE
+                   : OUTCOME_NOTHING;
+    case REQUEST_GRANT:
+        return try_grant(trial, body.bytes);
+    case REQUEST_REVOKE:
+        return try_revoke(trial, body.bytes);
+    case REQUEST_ALARM:
+        return try_alarm(trial, body.bytes);
+    case REQUEST_AUTH_ENABLE:
+        return kv_auth_is_enabled(trial->kv) ? OUTCOME_NOTHING : OUTCOME_UNKNOWN;
+    case REQUEST_USER_ADD:
+        return name.size == 0 || kv_user(trial->kv, name, &user) ? OUTCOME_NOTHING : OUTCOME_CHANGE;
+    case REQUEST_ROLE_ADD:
+        return name.size == 0 || kv_role(trial->kv, name, &role) ? OUTCOME_NOTHING : OUTCOME_CHANGE;
+    default:
+        return OUTCOME_UNKNOWN;
+    }
+}
+
+/* The versions of etcd demand different rights for txns and for keys with leases, so only the plain cases are sure. */
+static bool is_surely_permitted(const struct trial *trial, struct kv_bytes payload,
+                                struct wire_item body)
+{
+    struct kv_bytes header = etcd_field_bytes(payload, REQUEST_HEADER);
+    struct command_caller caller = {CALLER_USER, etcd_field_bytes(header, 2),
+                                    etcd_field_number(header, 3)};
+    struct kv_bytes key = etcd_field_bytes(body.bytes, 1);
+
+    if (!kv_auth_is_enabled(trial->kv))
+        return true;
+    if (caller.user.size == 0)
+        return false;
+    return kv_permits_root(trial->kv, &caller) == KV_OK ||
+           (body.field == REQUEST_PUT && key.size > 0 && etcd_field_number(body.bytes, 3) == 0 &&
+            kv_permits_keys(trial->kv, &caller, AUTH_READ_WRITE, key, (struct kv_bytes){0}) ==
+                KV_OK);
+}
+
+static bool is_missing(const struct trial *trial, struct kv_bytes payload, bool follows_missing)
+{
+    const struct etcd_tail_options *options = trial->options;
+    struct wire_item body = request_body(payload);
+    enum outcome outcome;
+
+    if (body.field == 0 || (body.field == REQUEST_TXN && !txn_can_write(body.bytes, 0)))
+        return false;
+    if (follows_missing)
+        return true;
+    outcome = try_body(trial, body);
+    if (outcome == OUTCOME_NOTHING || outcome == OUTCOME_FAILURE)
+        return false;
+    if (outcome == OUTCOME_CHANGE && !trial->has_alarms &&
+        is_surely_permitted(trial, payload, body))
+        return true;
+    return options->position.is_exact || !options->was_closed ||
+           trial->index > options->wal->commit;
+}
+
+static int note_event(struct trial *trial, struct kv_bytes payload)
+{
+    struct wire_item body = request_body(payload);
+    bool is_grant = body.field == REQUEST_GRANT && grant_is_possible(body.bytes);
+
+    trial->has_alarms |= body.field == REQUEST_ALARM;
+    if (!is_grant && body.field != REQUEST_REVOKE)
+        return 0;
+    if (!ARRAY_RESERVE(trial->events, trial->event_room, trial->event_count + 1, 64))
+        return DECREE_NOMEM;
+    trial->events[trial->event_count++] = (struct lease_event){
+        (int64_t)etcd_field_number(body.bytes, is_grant ? 2 : 1), trial->index, is_grant};
+    return 0;
+}
+
+/* Entries above commit have surely not been applied. */
+static int collect_events(struct trial *trial)
+{
+    const struct etcd_tail_options *options = trial->options;
+    struct kv_bytes payload;
+    int error = 0;
+
+    for (size_t i = 0; error == 0 && i < options->wal->entry_count; i++) {
+        const struct etcd_wal_entry *entry = &options->wal->entries[i];
+
+        trial->index = entry->index;
+        if (entry->kind != ETCD_ENTRY_REQUEST || entry->index <= options->position.index ||
+            entry->index > options->wal->commit)
+            continue;
+        error = options->payloads.read(options->payloads.context, entry, &payload);
+        if (error == 0)
+            error = note_event(trial, payload);
+    }
+    if (trial->event_count > 0)
+        qsort(trial->events, trial->event_count, sizeof(*trial->events), compare_events);
+    return error;
+}
+
+/* A committed change of members is not missing, because the members are read from the log. */
+int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail)
+{
+    struct trial trial = {.options = options, .kv = options->kv};
+    struct etcd_tail tail = {0};
+    size_t alarm_count;
+    int error = options->position.is_exact ? 0 : collect_events(&trial);
+
+    (void)kv_alarms(options->kv, &alarm_count);
+    trial.has_alarms |= alarm_count > 0;
+    for (size_t i = 0; error == 0 && i < options->wal->entry_count; i++) {
+        const struct etcd_wal_entry *entry = &options->wal->entries[i];
+        bool is_committed = entry->index <= options->wal->commit;
+        bool counts = entry->kind == ETCD_ENTRY_MEMBERS && !is_committed;
+        struct kv_bytes payload;
+
+        trial.index = entry->index;
+        if (entry->index <= options->position.index)
+            continue;
+        if (entry->kind == ETCD_ENTRY_REQUEST) {
+            error = options->payloads.read(options->payloads.context, entry, &payload);
+            counts = error == 0 && is_missing(&trial, payload, tail.count > 0);
+        }
+        if (counts)
+            tail = (struct etcd_tail){tail.count == 0 ? entry->index : tail.first, entry->index,
+                                      tail.count + 1, tail.committed + is_committed};
+    }
+    free(trial.events);
+    if (error == 0)
+        *ret_tail = tail;
+    return error;
+}

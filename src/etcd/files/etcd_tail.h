@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_tail.h -- counts the writes that the log of an etcd has and its database lacks.
+ *
+ * The log has requests, not results. Many of them change nothing: logins, txns whose compares fail, puts with a lease that has
+ * ended. And etcd 3.4 notes its position only with changes of keys and users. So after a clean stop, too, the log goes on behind
+ * that position.
+ *
+ * A database is the state after some entry. So the first write that it lacks is one that would change just this state, and each
+ * request is tried on the store, without an effect. From the first write on, the state is unknown, and all requests count that
+ * can write. Some outcomes depend on more than the store shows, such as the order of alarms. These requests count, unless etcd
+ * 3.4 has closed its log, which it does only when it has applied all committed entries.
+ */
+#ifndef DECREE_ETCD_ETCD_TAIL_H
+#define DECREE_ETCD_ETCD_TAIL_H
+
+#include "etcd_position.h"
+#include "etcd_wal.h"
+#include "kv.h"
+
+struct etcd_tail_options {
+    const struct etcd_wal *wal;
+    struct etcd_payloads payloads;
+    bool was_closed; /* the log, by a clean stop */
+    struct etcd_position position;
+    const struct kv *kv; /* with the contents of the database */
+    /* Turns a value of the store into that of the database; no data after an error. NULL: they are the same. */
+    struct kv_bytes (*value)(void *context, struct kv_bytes stored, bool needs_data);
+    void *context;
+};
+
+struct etcd_tail {
+    uint64_t first, last; /* indexes of the writes; 0: there is none */
+    uint64_t count;
+    uint64_t committed; /* of these, how many the member knew to be decided */
+};
+
+/* Errors: NOMEM, and those of the payloads. */
+int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail);
+
+#endif

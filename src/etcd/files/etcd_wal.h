@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_wal.h -- reads the Raft log of a member of etcd, the files member/wal/SEQUENCE-INDEX.wal. The bytes may be anything.
+ *
+ * A file is a run of frames. Braces are messages of Protocol Buffers.
+ *
+ * FRAME
+ *      0  7  size of the record, little-endian; 0: the file ends here
+ *      7  1  0x80 plus the number of zeros behind the record, or 0
+ *      8     the record {1 type, 2 CRC-32C of the data of all records so far, 3 data}
+ *
+ * DATA, by type
+ *      1  identity   {1 member, 2 cluster}
+ *      2  entry      {1 kind: 0 a request, else a change of members; 2 term, 3 index, 4 payload}
+ *      3  state      {1 term, 2 vote, 3 commit}; the last one counts
+ *      4  none. The record begins a file, and has the CRC of the files before it
+ *      5  snapshot   {1 index, 2 term}: the member has saved or received the state at this index
+ *
+ * An entry replaces the one with its index, and all later ones. A bad record of the last file is the end of the log if a crash
+ * can have torn it: it runs past the end of the file, or one of its sectors has only zeros.
+ *
+ * The reader keeps no payloads, only their places.
+ */
+#ifndef DECREE_ETCD_ETCD_WAL_H
+#define DECREE_ETCD_ETCD_WAL_H
+
+#include "bolt.h"
+#include "crc32c.h"
+
+enum etcd_entry_kind {
+    ETCD_ENTRY_REQUEST = 1, /* of the v3 API */
+    ETCD_ENTRY_MEMBERS, /* {2 type, 3 member, 4 JSON}; types from 0: add, remove, update, add a learner */
+    ETCD_ENTRY_NAME_V2, /* {3 "/0/members/ID/attributes", 4 JSON} */
+    ETCD_ENTRY_NAME     /* {1301 {1 member, 2 {1 name}}} */
+};
+
+struct etcd_wal_entry {
+    uint64_t index;
+    uint64_t at; /* of the payload */
+    uint32_t size;
+    uint32_t file; /* in the order of etcd_wal_add(), from 0 */
+    enum etcd_entry_kind kind;
+};
+
+struct etcd_wal_point {
+    uint64_t index, term;
+};
+
+struct etcd_wal_points { /* by index */
+    struct etcd_wal_point *items;
+    size_t count, room;
+};
+
+struct etcd_wal {
+    uint64_t member_id, cluster_id;
+    uint64_t commit;
+    uint64_t first_index; /* of the first entry; 0: the log has none */
+    struct etcd_wal_point last;
+    struct etcd_wal_points snapshots; /* those above commit do not count */
+    struct etcd_wal_points terms;     /* the first entry of each */
+    bool has_v2_keys;
+
+    /* By index. Requests up to applied are left out. */
+    uint64_t applied;
+    struct etcd_wal_entry *entries;
+    size_t entry_count, entry_room;
+
+    uint32_t file_count;
+    uint64_t at;        /* where the last file ends; after CORRUPT, where the bad frame begins */
+    const char *reason; /* of CORRUPT */
+    struct crc32c crc;
+    uint8_t *record;
+    size_t record_room;
+};
+
+void etcd_wal_init(struct etcd_wal *wal, uint64_t applied);
+void etcd_wal_release(struct etcd_wal *wal);
+
+/* Reads the next file. Errors: CORRUPT, NOMEM, and those of the file. */
+int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
+
+/* The highest index of a snapshot that counts; 0: there is none. */
+uint64_t etcd_wal_snapshot(const struct etcd_wal *wal);
+
+/* Returns 0 for an index before the log. */
+uint64_t etcd_wal_term(const struct etcd_wal *wal, uint64_t index);
+
+/* The owner of the files reads a payload again. Its bytes are valid until the next call. Returns 0 or an error. */
+struct etcd_payloads {
+    void *context;
+    int (*read)(void *context, const struct etcd_wal_entry *entry, struct kv_bytes *ret_payload);
+};
+
+/* The last field with this number in a message: its bytes, or its number. Both are empty if the message lacks it. */
+struct kv_bytes etcd_field_bytes(struct kv_bytes message, uint32_t field);
+uint64_t etcd_field_number(struct kv_bytes message, uint32_t field);
+
+#endif

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* fs_split.h -- a file system on which the segments of a data directory lie in a directory of their own, as on a faster disk.
+ * The journal still sees one directory.
+ *
+ * New segments are made in the second directory. Those that the data directory already has stay there until they are deleted. No
+ * file ever moves between the two, so each rename remains atomic.
+ */
+#ifndef DECREE_STORE_FS_SPLIT_H
+#define DECREE_STORE_FS_SPLIT_H
+
+#include "fs_direct.h"
+#include "fs_util.h"
+
+struct fs_split {
+    struct fs fs;
+    struct fs_ops ops;
+    struct fs_direct_ops direct;
+    struct fs *inner;
+    const char *directory, *segments;
+};
+
+/* The operations of inner must not look at the table that they are called through; those of fs_system() do not. All is borrowed.
+ * Both directories exist, and their paths leave room for FS_NAME_MAX. */
+struct fs *fs_split_init(struct fs_split *split, struct fs *inner, const char *directory,
+                         const char *segments);
+
+#endif

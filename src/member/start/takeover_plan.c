@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_plan.c -- see takeover_plan.h. */
+#include "takeover_plan.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "arithmetic.h"
+#include "checksum.h"
+
+#define CLAIM_VERSION 1u
+
+/* ---- members ---- */
+
+const struct takeover_member *takeover_find(const struct takeover_view *view, uint64_t id)
+{
+    for (uint32_t i = 0; i < view->count; i++)
+        if (view->members[i].id == id)
+            return &view->members[i];
+    return NULL;
+}
+
+static bool is_voter_in(const struct takeover_view *view, uint64_t id)
+{
+    const struct takeover_member *member = takeover_find(view, id);
+
+    return member != NULL && !member->is_learner;
+}
+
+void takeover_name(const struct takeover_view *view, const struct takeover_member *member,
+                   char ret_name[static CLUSTER_NAME_BYTES])
+{
+    bool is_usable = cluster_name_is_valid(member->contact.name);
+
+    for (uint32_t i = 0; i < view->count; i++)
+        if (&view->members[i] != member &&
+            strcmp(view->members[i].contact.name, member->contact.name) == 0)
+            is_usable = false;
+    if (is_usable)
+        memcpy(ret_name, member->contact.name, CLUSTER_NAME_BYTES);
+    else
+        (void)snprintf(ret_name, CLUSTER_NAME_BYTES, "%" PRIx64, member->id);
+}
+
+void takeover_founders(const struct takeover_view *view, struct cluster_spec *ret_cluster,
+                       uint64_t ret_ids[static DECREE_MEMBERS_MAX])
+{
+    memset(ret_cluster, 0, sizeof(*ret_cluster));
+    for (uint32_t i = 0; i < view->count; i++) {
+        const struct takeover_member *member = &view->members[i];
+        struct cluster_member *founder = &ret_cluster->members[ret_cluster->count];
+
+        if (member->is_learner)
+            continue;
+        takeover_name(view, member, founder->name);
+        memcpy(founder->host, member->contact.host, sizeof(founder->host));
+        founder->port = member->contact.port;
+        founder->is_https = roster_contact_is_https(&member->contact);
+        ret_ids[ret_cluster->count++] = member->id;
+    }
+}
+
+static uint64_t checksum_of_number(uint64_t number, uint64_t seed)
+{
+    uint8_t bytes[8];
+    struct writer writer;
+
+    writer_init(&writer, bytes, sizeof(bytes));
+    write_u64(&writer, number);
+    return checksum(bytes, sizeof(bytes), seed);
+}
+
+uint64_t takeover_cluster_id(uint64_t etcd_cluster_id)
+{
+    return checksum_of_number(etcd_cluster_id, 0) | 1;
+}
+
+/* ---- the plan ---- */
+
+struct hearing {
+    const struct takeover_claim *const *claims;
+    uint32_t count;
+};
+
+static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id)
+{
+    for (uint32_t i = 0; i < hearing.count; i++)
+        if (hearing.claims[i]->member_id == id)
+            return hearing.claims[i];
+    return NULL;
+}
+
+/* The operator tells one member, and all follow. */
+static bool is_lost(struct hearing hearing, uint64_t id)
+{
+    for (uint32_t i = 0; i < hearing.count; i++)
+        for (uint32_t k = 0; k < hearing.claims[i]->lost_count; k++)
+            if (hearing.claims[i]->lost[k] == id)
+                return true;
+    return false;
+}
+
+static bool drops_writes(struct hearing hearing)
+{
+    for (uint32_t i = 0; i < hearing.count; i++)
+        if (hearing.claims[i]->drops_writes)
+            return true;
+    return false;
+}
+
+/* Revisions and entries rise together. They only disagree between folders that were restored from different snapshots. */
+static bool is_later(const struct takeover_claim *one, const struct takeover_claim *other)
+{
+    const uint64_t pairs[][2] = {{one->revision, other->revision},
+                                 {one->covered, other->covered},
+                                 {one->commit, other->commit},
+                                 {one->last_term, other->last_term},
+                                 {one->last_index, other->last_index}};
+
+    for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+        if (pairs[i][0] != pairs[i][1])
+            return pairs[i][0] > pairs[i][1];
+    return one->member_id < other->member_id;
+}
+
+static const struct takeover_claim *find_source(struct hearing hearing)
+{
+    const struct takeover_claim *source = NULL;
+
+    for (uint32_t i = 0; i < hearing.count; i++) {
+        const struct takeover_claim *claim = hearing.claims[i];
+
+        if (is_voter_in(&claim->view, claim->member_id) && !is_lost(hearing, claim->member_id) &&
+            (source == NULL || is_later(claim, source)))
+            source = claim;
+    }
+    return source;
+}
+
+struct voters { /* of the source's view */
+    uint32_t count, lost;
+    uint32_t unheard; /* as a set */
+    uint32_t heard_count;
+    const struct takeover_claim *heard[DECREE_MEMBERS_MAX];
+};
+
+static void count_voters(struct hearing hearing, const struct takeover_view *view,
+                         struct voters *ret_voters)
+{
+    *ret_voters = (struct voters){0};
+    for (uint32_t i = 0; i < view->count; i++) {
+        const struct takeover_claim *claim = claim_of(hearing, view->members[i].id);
+
+        if (view->members[i].is_learner)
+            continue;
+        ret_voters->count++;
+        if (is_lost(hearing, view->members[i].id))
+            ret_voters->lost++;
+        else if (claim == NULL)
+            ret_voters->unheard |= 1u << i;
+        else
+            ret_voters->heard[ret_voters->heard_count++] = claim;
+    }
+}
+
+/* A log that ends in an earlier term than the source's entries has only overruled ones behind these. */
+static uint64_t live_end(const struct takeover_claim *claim, const struct takeover_claim *source)
+{
+    return claim->last_term < source->covered_term ? 0 : claim->last_index;
+}
+
+/* No entry behind this index has been acknowledged. */
+static uint64_t acknowledged_bound(const struct voters *voters, const struct takeover_claim *source)
+{
+    bool all_closed = voters->lost == 0;
+    uint64_t committed = 0, stored = 0;
+
+    for (uint32_t i = 0; i < voters->heard_count; i++) {
+        uint64_t end = live_end(voters->heard[i], source);
+        uint32_t holders = voters->lost;
+
+        for (uint32_t k = 0; k < voters->heard_count; k++)
+            holders += live_end(voters->heard[k], source) >= end;
+        if (holders > voters->count / 2)
+            stored = max_u64(stored, end);
+        committed = max_u64(committed, voters->heard[i]->commit);
+        all_closed = all_closed && voters->heard[i]->was_closed;
+    }
+    return all_closed ? committed : max_u64(committed, stored);
+}
+
+/* The number is exact if the source's own log has them all, and otherwise the most that are possible. */
+static uint64_t count_dropped(const struct voters *voters, const struct takeover_claim *source)
+{
+    uint64_t bound = acknowledged_bound(voters, source), dropped = 0;
+
+    for (uint32_t i = 0; i < voters->heard_count; i++) {
+        const struct takeover_claim *claim = voters->heard[i];
+        uint64_t first = max_u64(claim->missing.first, source->covered + 1);
+        uint64_t last = min_u64(min_u64(claim->missing.last, live_end(claim, source)), bound);
+        uint64_t count = bound <= claim->commit ? claim->missing.committed : claim->missing.count;
+
+        if (first <= last)
+            dropped = max_u64(dropped, min_u64(count, last - first + 1));
+    }
+    return dropped;
+}
+
+static uint64_t digest_of(const struct takeover_claim *source)
+{
+    uint64_t digest = checksum(source->sum, TAKEOVER_SUM_BYTES, 0);
+
+    for (uint32_t i = 0; i < source->view.count; i++) {
+        const struct takeover_member *member = &source->view.members[i];
+
+        digest = checksum(member->contact.name, strlen(member->contact.name),
+                          checksum_of_number(member->id, digest + member->is_learner));
+    }
+    return digest | 1;
+}
+
+static int refuse_takeover(struct takeover_plan *plan, enum refusal_kind kind, uint64_t first,
+                           uint64_t second)
+{
+    plan->refusal.numbers[0] = first;
+    plan->refusal.numbers[1] = second;
+    return start_refuse(&plan->refusal, kind);
+}
+
+static int plan_founding(struct hearing hearing, const struct voters *voters,
+                         struct takeover_plan *plan)
+{
+    const struct takeover_view *view = &plan->source->view;
+
+    plan->dropped = count_dropped(voters, plan->source);
+    if (plan->dropped > 0 && !drops_writes(hearing))
+        return refuse_takeover(plan, REFUSAL_ETCD_WRITES_MISSING, plan->dropped, 0);
+    plan->digest = digest_of(plan->source);
+    for (uint32_t i = 0; i < voters->heard_count; i++)
+        if (voters->heard[i]->ready != plan->digest)
+            plan->awaited |= 1u << (takeover_find(view, voters->heard[i]->member_id) -
+                                    view->members);
+    plan->step = hearing.claims[0]->ready != plan->digest ? TAKEOVER_PREPARE
+                 : plan->awaited != 0                     ? TAKEOVER_WAIT
+                                                          : TAKEOVER_FOUND;
+    return 0;
+}
+
+int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
+                    bool is_alone_for_long, struct takeover_plan *ret_plan)
+{
+    const struct hearing hearing = {claims, count};
+    const struct takeover_claim *own = claims[0], *source = find_source(hearing);
+    struct voters voters;
+
+    *ret_plan = (struct takeover_plan){.step = TAKEOVER_JOIN, .source = source};
+    if (source == NULL || is_lost(hearing, own->member_id))
+        return 0;
+    count_voters(hearing, &source->view, &voters);
+    if (voters.count - voters.lost <= voters.count / 2 && own->lost_count > 0)
+        return refuse_takeover(ret_plan, REFUSAL_ETCD_MINORITY, voters.count - voters.lost,
+                               voters.count);
+    if (voters.unheard != 0 && is_alone_for_long && own->missing.committed > 0 &&
+        !own->drops_writes)
+        return refuse_takeover(ret_plan, REFUSAL_ETCD_WRITES_MISSING, own->missing.count, 0);
+    if (voters.unheard != 0 || voters.heard_count <= voters.count / 2) {
+        ret_plan->step = TAKEOVER_HEAR;
+        ret_plan->awaited = voters.unheard;
+        return 0;
+    }
+    if (takeover_find(&source->view, own->member_id) == NULL)
+        return refuse_takeover(ret_plan, REFUSAL_ETCD_REMOVED, 0, 0);
+    return is_voter_in(&source->view, own->member_id) ? plan_founding(hearing, &voters, ret_plan)
+                                                      : 0;
+}
+
+/* ---- bytes ---- */
+
+void takeover_view_write(const struct takeover_view *view, struct writer *writer)
+{
+    write_varint(writer, view->count);
+    for (uint32_t i = 0; i < view->count; i++) {
+        write_varint(writer, view->members[i].id);
+        write_varint(writer, view->members[i].is_learner);
+        roster_contact_write(&view->members[i].contact, writer);
+    }
+}
+
+bool takeover_view_read(struct reader *reader, struct takeover_view *view)
+{
+    uint64_t count = read_varint(reader), before = 0;
+
+    if (count > DECREE_MEMBERS_MAX)
+        return false;
+    view->count = (uint32_t)count;
+    for (uint32_t i = 0; i < view->count; i++) {
+        view->members[i].id = read_varint(reader);
+        view->members[i].is_learner = read_varint(reader) != 0;
+        if (view->members[i].id <= before ||
+            !roster_contact_read(reader, &view->members[i].contact))
+            return false;
+        before = view->members[i].id;
+    }
+    return !reader->failed;
+}
+
+/* clang-format off */
+#define CLAIM_NUMBERS(X) \
+    X(cluster_id) X(member_id) X(revision) X(covered) X(covered_term) X(commit) X(last_index) X(last_term) \
+    X(missing.first) X(missing.last) X(missing.count) X(missing.committed)
+#define WRITE_NUMBER(field) write_varint(writer, claim->field);
+#define READ_NUMBER(field) claim->field = read_varint(reader);
+/* clang-format on */
+
+void takeover_claim_write(const struct takeover_claim *claim, struct writer *writer)
+{
+    write_varint(writer, CLAIM_VERSION);
+    CLAIM_NUMBERS(WRITE_NUMBER)
+    write_varint(writer, (claim->was_closed ? 1u : 0u) | (claim->drops_writes ? 2u : 0u));
+    write_bytes(writer, claim->sum, TAKEOVER_SUM_BYTES);
+    write_varint(writer, claim->base_bytes);
+    write_varint(writer, claim->ready);
+    write_varint(writer, claim->lost_count);
+    for (uint32_t i = 0; i < claim->lost_count; i++)
+        write_varint(writer, claim->lost[i]);
+    takeover_view_write(&claim->view, writer);
+}
+
+bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim)
+{
+    uint64_t flags, lost_count;
+    const uint8_t *sum;
+
+    if (read_varint(reader) != CLAIM_VERSION)
+        return false;
+    CLAIM_NUMBERS(READ_NUMBER)
+    flags = read_varint(reader);
+    sum = read_bytes(reader, TAKEOVER_SUM_BYTES);
+    claim->base_bytes = read_varint(reader);
+    claim->ready = read_varint(reader);
+    lost_count = read_varint(reader);
+    if (reader->failed || lost_count > DECREE_MEMBERS_MAX || claim->base_bytes < TAKEOVER_SUM_BYTES)
+        return false;
+    claim->was_closed = (flags & 1) != 0;
+    claim->drops_writes = (flags & 2) != 0;
+    memcpy(claim->sum, sum, TAKEOVER_SUM_BYTES);
+    claim->lost_count = (uint32_t)lost_count;
+    for (uint32_t i = 0; i < claim->lost_count; i++)
+        claim->lost[i] = read_varint(reader);
+    return takeover_view_read(reader, &claim->view);
+}

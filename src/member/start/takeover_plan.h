@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_plan.h -- decides how the folders of a stopped etcd cluster become one cluster of decree. These functions are pure.
+ *
+ *     each member     turns its own database into a base (server/snapshot_file.h), and sends a claim about it to the others
+ *     all voters      have sent theirs: the latest database is the source, and its voters are the founders
+ *     each founder    gets the source's base, unless its own is the same; keeps it; and says so in its claim
+ *     all founders    have said so: they start, like members that were restored from one snapshot
+ *
+ * The plan follows from the claims alone, so members need no leader, may start in any order, and may crash at any step. Members
+ * that have heard different claims may have different plans for a while. But a member founds only one cluster, and each cluster
+ * has all voters of etcd as its founders, lost ones too. So at most one of them can ever decide something.
+ *
+ * A write was acknowledged only after some member had applied it. If all members have stopped cleanly, each has applied what
+ * it knew to be committed, and nothing else. Otherwise the write may be any that a majority of the logs have. The plan refuses
+ * if the source lacks one of these. A lost member counts as having crashed with all entries in its log, so the others find each
+ * write that it may have acknowledged, as long as they are a majority.
+ *
+ * CLAIM. Numbers are varints. The fields are those of the struct, in its order.
+ *
+ *     version: 1; cluster_id, member_id, revision, covered, covered_term, commit, last_index, last_term;
+ *     first, last, count and committed of missing; flags (1 was_closed, 2 drops_writes); 32 bytes sum; base_bytes; ready;
+ *     lost_count, and each id; VIEW
+ *
+ * VIEW: count; of each member: id, is_learner, contact (roster.h)
+ */
+#ifndef DECREE_MEMBER_TAKEOVER_PLAN_H
+#define DECREE_MEMBER_TAKEOVER_PLAN_H
+
+#include "cluster_spec.h"
+#include "start_refusal.h"
+
+#define TAKEOVER_SUM_BYTES 32u
+#define TAKEOVER_VIEW_BYTES_MAX (DECREE_MEMBERS_MAX * (ROSTER_CONTACT_BYTES_MAX + 16) + 8)
+#define TAKEOVER_CLAIM_BYTES_MAX (TAKEOVER_VIEW_BYTES_MAX + 1024)
+
+struct takeover_member {
+    uint64_t id; /* etcd's */
+    bool is_learner;
+    struct roster_contact contact; /* the name is etcd's; empty if the member has never started */
+};
+
+struct takeover_view { /* the members of etcd as one folder knows them, by id */
+    uint32_t count;
+    struct takeover_member members[DECREE_MEMBERS_MAX];
+};
+
+struct takeover_claim {
+    uint64_t cluster_id, member_id; /* etcd's */
+    uint64_t revision;              /* of the database */
+    uint64_t covered, covered_term; /* the database has all writes up to this committed entry */
+    uint64_t commit, last_index, last_term; /* of the log */
+    struct {
+        uint64_t first, last, count, committed;
+    } missing;         /* the writes of the log that the database lacks; see etcd_tail.h */
+    bool was_closed;   /* etcd has stopped cleanly */
+    bool drops_writes; /* the operator accepts the loss of missing writes */
+    uint8_t sum[TAKEOVER_SUM_BYTES]; /* of the base that the database yields */
+    uint64_t base_bytes;
+    uint64_t ready; /* the digest of the plan whose base the member keeps; 0: none */
+    uint32_t lost_count;
+    uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
+    struct takeover_view view;
+};
+
+enum takeover_step {
+    TAKEOVER_HEAR = 1, /* the claims of the awaited members are missing */
+    TAKEOVER_PREPARE,  /* this member must keep the source's base, and set ready to the digest */
+    TAKEOVER_WAIT,     /* the awaited members are not ready */
+    TAKEOVER_FOUND,
+    TAKEOVER_JOIN /* this member is a learner, or counts as lost; it waits until the cluster runs */
+};
+
+struct takeover_plan { /* borrows from the claims */
+    enum takeover_step step;
+    const struct takeover_claim *source; /* the latest so far; NULL: no voter was heard */
+    uint32_t awaited;                    /* bit i stands for source->view.members[i] */
+    uint64_t digest;                     /* of the base and the founders; not 0 */
+    uint64_t dropped;                    /* writes that the source lacks */
+    struct start_refusal refusal;        /* after an error; the caller sets name and folder */
+};
+
+/* claims[0] is this member's. The others are of other members of the same cluster, each once. is_alone_for_long: no other
+ * member has been heard for some time; a folder that surely lacks writes is then refused. Returns 0, or the error of the refusal. */
+int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
+                    bool is_alone_for_long, struct takeover_plan *ret_plan);
+
+/* NULL: no such member. */
+const struct takeover_member *takeover_find(const struct takeover_view *view, uint64_t id);
+
+/* The name of a member in decree: that in etcd, or its id if that name is missing, invalid or ambiguous. */
+void takeover_name(const struct takeover_view *view, const struct takeover_member *member,
+                   char ret_name[static CLUSTER_NAME_BYTES]);
+
+/* The voters, and their ids in etcd. */
+void takeover_founders(const struct takeover_view *view, struct cluster_spec *ret_cluster,
+                       uint64_t ret_ids[static DECREE_MEMBERS_MAX]);
+
+/* The id that clients see. It differs from etcd's, because terms begin again, and clients such as Patroni refuse a lower term
+ * under the same id. */
+uint64_t takeover_cluster_id(uint64_t etcd_cluster_id);
+
+/* Input is untrusted. Reading returns false if it is invalid; the output is undefined then. */
+void takeover_claim_write(const struct takeover_claim *claim, struct writer *writer);
+bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim);
+void takeover_view_write(const struct takeover_view *view, struct writer *writer);
+bool takeover_view_read(struct reader *reader, struct takeover_view *view);
+
+#endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_learners.c -- see serve_learners.h. */
+#include "serve_learners.h"
+
+#define TIMEOUT_NS UINT64_C(5000000000)
+
+static void on_learner_added(void *argument, int error, const struct roster_outcome *outcome)
+{
+    struct serve_learners *learners = argument;
+
+    learners->is_asking = false;
+    if (error == 0 && outcome->refusal != ROSTER_REFUSED_BUSY)
+        learners->next++;
+}
+
+void serve_learners_turn(struct serve_learners *learners, struct host *host)
+{
+    const struct takeover_view *view = learners->view;
+    struct roster_change change;
+    struct engine *engine;
+
+    if (view == NULL || host == NULL || learners->is_asking ||
+        host_latest_status(host)->leader == 0)
+        return;
+    while (learners->next < view->count && !view->members[learners->next].is_learner)
+        learners->next++;
+    if (learners->next == view->count) {
+        learners->view = NULL;
+        return;
+    }
+    change = (struct roster_change){.kind = ROSTER_ADD, .learner = true, .count = 1};
+    change.contacts[0] = view->members[learners->next].contact;
+    takeover_name(view, &view->members[learners->next], change.contacts[0].name);
+    engine = host_engine(host);
+    learners->is_asking = engine != NULL && engine_change(engine, &change, TIMEOUT_NS,
+                                                          on_learner_added, learners) == 0;
+}

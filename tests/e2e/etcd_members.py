@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: MIT
+"""etcd_members.py -- a member that runs as etcd or as decree, with the same flags on the same folder."""
+import hashlib
+import subprocess
+
+import rpc
+from etcd_files import program
+from nodes import DECREE, WITH_PARENT, free_ports
+from wait import wait_until
+
+
+class Member:
+    def __init__(self, parent, name):
+        self.name, self.data, self.log = name, parent / name, parent / f"{name}.log"
+        self.endpoint, peer = (f"127.0.0.1:{port}" for port in free_ports(2))
+        self.url = f"http://{peer}"
+        self.flags = ["--initial-cluster", f"{name}={self.url}"]
+        self.process = self.client = None
+
+    def start(self, command, *more):
+        assert self.process is None
+        self.client = rpc.Client(self.endpoint)
+        with open(self.log, "wb") as log:
+            self.process = subprocess.Popen(
+                [*WITH_PARENT, "env", "--default-signal=INT", command, "--name", self.name, "--data-dir", self.data,
+                 "--listen-client-urls", f"http://{self.endpoint}", "--advertise-client-urls", f"http://{self.endpoint}",
+                 "--listen-peer-urls", self.url,
+                 "--initial-advertise-peer-urls", self.url, "--heartbeat-interval", "20", "--election-timeout", "200",
+                 "--bcrypt-cost", "4", *self.flags, *more], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        return self
+
+    def as_etcd(self, *more):
+        return self.start(program("etcd"), *more)
+
+    def as_decree(self, *more):
+        return self.start(DECREE, *more)
+
+    def says(self, words):
+        wait_until(lambda: self.process.poll() is not None or words in self.text(), 60, f"{self.name} logs '{words}'")
+        assert words in self.text(), self.text()
+        return self
+
+    def serves(self):
+        return self.says("ready to serve client requests").answers()
+
+    def answers(self):
+        def has_answered():
+            try:
+                return self.client.range(b"x", serializable=True)
+            except rpc.Failure as failure:
+                return "user name is empty" in str(failure)
+        wait_until(has_answered, 60, f"{self.name} answers")
+        return self
+
+    def text(self):
+        return self.log.read_text(encoding="utf-8", errors="replace")
+
+    def ended(self):
+        status = self.process.wait(60)
+        self.client.close()
+        self.process = None
+        return status
+
+    def stop(self):
+        self.client.close()
+        self.process.terminate()
+        return self.ended()
+
+    def kill(self):
+        if self.process is not None:
+            self.process.kill()
+            self.ended()
+
+    def refusal(self, *more, status=78):
+        assert self.as_decree(*more).ended() == status, self.text()
+        return self.text().splitlines()[-1]
+
+    def etcdctl(self, *words):
+        return subprocess.run([program("etcdctl"), "--endpoints", self.endpoint, *map(str, words)], timeout=60,
+                              capture_output=True, text=True, check=False)
+
+
+def files_in(folder):
+    """Names with checksums. The zeros with which etcd reserves space for its log are only counted."""
+    def summary(path):
+        with open(path, "rb") as file:
+            return path.stat().st_size, hashlib.sha256(file.read(1 << 20)).digest()
+    return {str(path.relative_to(folder)): path.is_file() and summary(path) for path in folder.rglob("*")}

@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: MIT
+"""test_folders.py -- the folders that decree makes in place of etcd, under runbooks, other names, full disks and Ctrl-C."""
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from etcd_files import database, put
+from etcd_members import Member
+from nodes import DECREE
+from test_from_etcd import run
+from test_takeover import members_of
+
+
+@pytest.fixture
+def one(tmp_path):
+    one = Member(tmp_path, "one")
+    yield one
+    one.kill()
+    print(one.log.exists() and one.text()[-3000:])
+
+
+@pytest.fixture
+def backup(tmp_path):
+    (tmp_path / "backup").write_bytes(database(key=[put(2, b"k", b"saved", 2, 1)]))
+    return tmp_path / "backup"
+
+
+def value(member, *more):
+    found = [kv.value for kv in member.as_decree(*more).serves().client.range(b"k").kvs]
+    assert member.stop() == 0
+    return found
+
+
+def write(member, *more):
+    member.as_decree(*more).serves().client.put(b"k", b"written")
+    assert member.stop() == 0
+
+
+def test_runbooks_remove_and_move_the_folder_member(one, backup, tmp_path):
+    write(one)
+    assert os.listdir(one.data) == ["member"] and (one.data / "member/wal").is_dir()
+    assert "holds no data" in run(DECREE, "snapshot", "status", one.data / "member/snap/db", status=64).stderr
+    assert one.as_etcd().ended() != 0
+    assert value(one) == [b"written"]
+    run(DECREE, "recover", "--data", one.data)
+    for name in "snap", "wal":
+        shutil.rmtree(one.data / "member" / name)
+    assert "snap and wal were removed" in one.refusal()
+
+    run(DECREE, "snapshot", "restore", backup, "--data-dir", tmp_path / "fresh")
+    shutil.rmtree(one.data / "member")
+    (tmp_path / "fresh/member").rename(one.data / "member")
+    assert value(one) == [b"saved"]
+    shutil.copy(backup, one.data / "member/snap/db")
+    assert "has two states" in one.refusal()
+    shutil.rmtree(one.data / "member")
+    assert value(one) == []
+
+
+def test_a_flat_folder_opens_as_it_is_unless_it_has_a_second_state(one, backup, tmp_path):
+    run(DECREE, "snapshot", "restore", backup, "--data", one.data)
+    assert value(one, "--wal-dir", tmp_path / "log") == [b"saved"]
+    assert not (one.data / "member").exists() and not (tmp_path / "log").exists()
+    run(DECREE, "snapshot", "restore", backup, "--data-dir", tmp_path / "fresh")
+    (tmp_path / "fresh/member").rename(one.data / "member")
+    assert f"one in {one.data} and one in {one.data}/member" in one.refusal()
+
+
+def test_a_restored_folder_starts_under_old_flags_and_new_names(one, backup):
+    run(DECREE, "snapshot", "restore", backup, "--data-dir", one.data)
+    one.flags = ["--initial-cluster", f"first=http://127.0.0.1:1,one={one.url}", "--initial-cluster-state", "existing"]
+    assert value(one) == value(one) == [b"saved"]
+    one.name = "pod-2"
+    assert members_of(one.as_decree().serves()) == {("pod-2", one.url, False)}
+    one.stop()
+    shutil.rmtree(one.data)
+    run(DECREE, "snapshot", "restore", backup, "--data-dir", one.data, "--name", "m1", "--initial-cluster", "m1=http://127.0.0.1:1")
+    assert members_of(one.as_decree().serves()) == {("pod-2", one.url, False)}
+
+
+def test_the_name_of_another_member_is_taken_only_for_a_recovery(one, tmp_path):
+    two = Member(tmp_path, "two")
+    one.flags = two.flags = ["--initial-cluster", f"one={one.url},two={two.url}"]
+    try:
+        two.as_decree()
+        write(one)
+    finally:
+        two.kill()
+    two.data = one.data
+    assert 'belongs to member "one"' in two.refusal()
+    assert value(two, "--force-new-cluster") == value(two) == [b"written"]
+
+
+def test_the_journal_moves_to_the_wal_dir(one, tmp_path):
+    write(one)
+    apart = ["--wal-dir", tmp_path / "log", "--journal-bytes", str(1 << 20)]
+    one.as_decree(*apart).serves()
+    while list(one.data.rglob("*.journal")):
+        assert one.client.put(b"large", bytes(1 << 20)).header.revision < 200
+    one.kill()
+    assert list((tmp_path / "log/decree").glob("*.journal"))
+    assert "Give the member its --wal-dir" in one.refusal()
+    assert value(one, *apart) == [b"written"]
+    shutil.rmtree(one.data / "member")
+    assert "has a journal that is not that of" in one.refusal(*apart)
+
+
+@pytest.fixture
+def large(tmp_path):
+    (tmp_path / "large").write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(24)]))
+    return tmp_path / "large"
+
+
+@contextlib.contextmanager
+def small_disk(folder):
+    """Yields a function that makes it larger."""
+    folder.mkdir(parents=True)
+    run("mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", folder)
+    try:
+        yield lambda: run("mount", "-o", "remount,size=200m", folder)
+    finally:
+        run("umount", "--lazy", folder)
+
+
+def test_a_restore_on_a_full_disk_frees_its_space_and_can_be_repeated(one, large):
+    restore = [DECREE, "snapshot", "restore", large, "--data-dir", one.data]
+    with small_disk(one.data) as enlarge:
+        assert "No space left on device; free some space" in run(*restore, status=74).stderr
+        assert shutil.disk_usage(one.data).used < 1 << 20
+        assert "is incomplete" in one.refusal()
+        enlarge()
+        run(*restore)
+        assert one.as_decree().serves().client.range(b"23").count == 1
+
+
+def test_a_takeover_on_a_full_disk_can_be_repeated(one):
+    one.as_etcd().serves()
+    for i in range(3):
+        one.client.put(b"k", bytes([i]) * (1 << 20))
+    one.stop()
+    with small_disk(one.data / "member/decree") as enlarge:
+        run("mount", "-o", "remount,size=2m", one.data / "member/decree")
+        assert "No space left on device" in one.refusal(status=74)
+        assert not os.listdir(one.data / "member/decree")
+        enlarge()
+        assert value(one) == [b"\2" * (1 << 20)]
+
+
+def test_ctrl_c_leaves_no_half_restore_that_would_start(one, large):
+    restore, part = [DECREE, "snapshot", "restore", large, "--data-dir", one.data], one.data / "member/base.snapshot.part"
+    for _ in range(50):  # until the signal has met the writing
+        shutil.rmtree(one.data, ignore_errors=True)
+        with subprocess.Popen(["env", "--default-signal=INT", *restore], stderr=subprocess.DEVNULL) as process:
+            with contextlib.suppress(FileNotFoundError):
+                while process.poll() is None and not (part.exists() and part.stat().st_size > 0):
+                    pass
+            process.send_signal(signal.SIGINT)
+        if part.exists() and part.stat().st_blocks * 512 < 20 << 20:
+            break
+    assert process.returncode == -signal.SIGINT and part.stat().st_blocks * 512 <= 2 << 20
+    assert "is incomplete" in one.refusal()
+    run(*restore)

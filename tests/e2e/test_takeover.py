@@ -1,0 +1,285 @@
+# SPDX-License-Identifier: MIT
+"""test_takeover.py -- decree starts with the flags and on the folders of a stopped etcd."""
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+import rpc
+from etcd_files import PAGE, program
+from etcd_members import Member, files_in
+from nodes import DECREE
+from rpc import messages
+from test_from_etcd import call, history, lease_of, pairs, run
+from wait import wait_until
+
+NO_COMMITS = ["--backend-batch-interval", "1h"]  # so the database has only what a start, a compaction or a stop has written
+
+
+@pytest.fixture
+def member(tmp_path):
+    members = []
+    yield lambda name="one": members.append(Member(tmp_path, name)) or members[-1]
+    for each in members:
+        each.kill()
+        print(each.log.exists() and each.text()[-3000:])
+
+
+def copy(source, target):
+    run("cp", "-r", "--sparse=always", source, target)
+
+
+def grant(client, lease):
+    call(client, "Lease", "LeaseGrant", "LeaseGrant", ID=lease, TTL=3000)
+
+
+def revoke(client, lease):
+    call(client, "Lease", "LeaseRevoke", "LeaseRevoke", ID=lease)
+
+
+def swap(client, key, old, new):
+    return call(client, "KV", "Txn", "Txn", compare=[messages.Compare(key=key, target=3, value=old)],
+                success=[messages.RequestOp(request_put=messages.PutRequest(key=key, value=new))]).succeeded
+
+
+def change_no_key(client):
+    """etcd 3.4 notes none of these in the position of its database."""
+    assert not swap(client, b"a", b"another value of some length", b"x")
+    grant(client, 20)
+    grant(client, 21)
+    revoke(client, 21)
+    client.delete(b"missing")
+    for lease in 21, 22:
+        with pytest.raises(rpc.Failure, match="lease not found"):
+            client.put(b"a", b"x", lease=lease)
+    call(client, "KV", "Compact", "Compaction", revision=3)
+
+
+def members_of(member):
+    listed = json.loads(run(DECREE, "member", "list", "--endpoints", member.endpoint, "-w", "json").stdout)["members"]
+    return {(each.get("name"), each["peerURLs"][0], each.get("isLearner", False)) for each in listed}
+
+
+def test_one_member_goes_on_where_etcd_was(member):
+    one = member().as_etcd().serves()
+    grant(one.client, 7)
+    for value in b"1", b"2", b"a value of some length":
+        last = one.client.put(b"a", value, lease=7).header
+    change_no_key(one.client)
+    wanted = pairs(one.client), pairs(one.client, 3), history(one.endpoint, 4, last.revision), lease_of(one.client, 20)
+    second = member("second")
+    second.data = one.data
+    assert "in use by a running etcd" in second.refusal(status=75)
+    one.stop()
+    before = files_in(one.data)
+
+    one.as_decree().serves()
+    assert (pairs(one.client), pairs(one.client, 3), history(one.endpoint, 4, last.revision), lease_of(one.client, 20)) == wanted
+    header = one.client.put(b"b", b"by decree").header
+    assert (header.revision, header.member_id) == (last.revision + 1, last.member_id) and header.cluster_id != last.cluster_id
+    assert one.stop() == 0
+    assert {name: sums for name, sums in files_in(one.data).items() if not name.startswith("member/decree")} == before
+    assert one.as_decree().serves().client.range(b"b").header.cluster_id == header.cluster_id
+    assert one.client.range(b"b").count == 1
+    one.stop()
+
+    assert pairs(one.as_etcd().serves().client) == wanted[0]
+    assert "in use by a running etcd" in second.refusal(status=75)
+    one.stop()
+    assert "etcd has run on" in one.refusal()
+    for name in "snap", "wal":
+        shutil.rmtree(one.data / "member" / name)
+    assert one.as_decree().serves().client.range(b"b").count == 1
+
+
+def test_users_alarms_and_a_log_in_another_folder(member, tmp_path):
+    one = member()
+    one.flags += ["--wal-dir", tmp_path / "log", "--snapshot-count", "5"]
+    one.as_etcd().serves()
+    for line in ["put a 1", "user add root:secret", "user grant-role root root", "user add reader:word"]:
+        assert one.etcdctl(*line.split()).returncode == 0
+    call(one.client, "Maintenance", "Alarm", "Alarm", action=1, memberID=5, alarm=1)
+    assert one.etcdctl("auth", "enable").returncode == 0
+    for line in ["reader:word put a 2", "root:secret put a 3", "root:secret user add reader:again"]:
+        assert one.etcdctl("--user", *line.split()).returncode != 0
+    one.stop()
+    flags, one.flags = one.flags, []
+    assert "give etcd's --wal-dir" in one.refusal()
+    one.flags = flags
+    one.as_decree().serves()
+    assert one.etcdctl("--user", "root:secret", "get", "a").stdout == "a\n1\n"
+    assert "space exceeded" in one.etcdctl("--user", "root:secret", "put", "a", "4").stderr
+    assert "permission denied" in one.etcdctl("--user", "reader:word", "get", "a").stderr
+    assert list((tmp_path / "log/decree").glob("*.journal")) and not list(one.data.rglob("*.journal"))
+
+
+def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
+    one = member().as_etcd(*NO_COMMITS).serves()
+    for value in b"1", b"2", b"a value of some length":
+        one.client.put(b"a", value)
+    change_no_key(one.client)
+    assert swap(one.client, b"a", b"a value of some length", b"acknowledged")
+    one.client.put(b"b", b"acknowledged")
+    grant(one.client, 30)
+    one.kill()
+    before = files_in(one.data)
+    assert "the log of etcd has 3 writes that" in one.refusal() and files_in(one.data) == before
+    restore = [DECREE, "snapshot", "restore", one.data / "member/snap/db", "--data", tmp_path / "new"]
+    assert "has 3 writes that" in run(*restore, status=78).stderr
+    run(*restore, "--drop-unapplied-writes")
+
+    copy(one.data, tmp_path / "crashed")
+    one.as_etcd().serves().stop()
+    assert one.as_decree().serves().client.range(b"b").count == 1
+    one.stop()
+    shutil.rmtree(one.data / "member/decree")
+    shutil.copy(tmp_path / "crashed/member/snap/db", one.data / "member/snap/db")  # an old database beside a closed log
+    assert "has 3 writes that" in one.refusal()
+    assert one.as_decree("--drop-unapplied-writes").serves().client.range(b"b").count == 0
+    assert "dropped_writes=3" in one.text()
+
+
+def test_damage_is_refused_with_its_place(member):
+    one = member().as_etcd().serves()
+    for i in range(40):
+        one.client.put(b"key/%03d" % i, b"value/%03d" % i + b"." * 200)
+    one.stop()
+    database, log = one.data / "member/snap/db", next((one.data / "member/wal").glob("*.wal"))
+    os.truncate(log, 1 << 20)
+
+    def refusal(file, damage):
+        whole = file.read_bytes()
+        file.write_bytes(damage(whole))
+        text = one.refusal()
+        file.write_bytes(whole)
+        assert f"'{file}' is damaged" in text and sorted(os.listdir(one.data / "member")) == ["snap", "wal"]
+        return whole, int(re.search(r"at byte (\d+)", text)[1])
+
+    whole, place = refusal(log, lambda data: data.replace(b"value/020", b"value/O20"))
+    assert 0 < whole.index(b"value/020") - place < 100
+    whole, place = refusal(log, lambda data: data[:data.index(b"value/020")])
+    assert 0 < whole.index(b"value/020") - place < 100
+    whole, place = refusal(database, lambda data: b"".join(
+        bytes(PAGE) if b"value/020" in data[at:at + PAGE] else data[at:at + PAGE] for at in range(0, len(data), PAGE)))
+    assert b"value/020" in whole[place:place + PAGE]
+
+
+def test_a_folder_of_etcds_restore_and_a_database_that_waits_to_replace_db(member, tmp_path):
+    one = member().as_etcd().serves()
+    one.client.put(b"a", b"1")
+    assert one.etcdctl("snapshot", "save", tmp_path / "snapshot").returncode == 0
+    one.stop()
+    shutil.copy(one.data / "member/snap/db", tmp_path / "old")
+    one.as_etcd("--snapshot-count", "1").serves()
+    for _ in range(2):
+        one.client.put(b"b", b"2")
+    one.says("saved snapshot").stop()
+    snap = one.data / "member/snap"
+    (snap / "db").rename(tmp_path / "new")
+    shutil.copy(tmp_path / "old", snap / "db")
+    name = re.search(r"(\w{16}\.snap\.db) is missing", one.refusal())[1]
+    (tmp_path / "new").rename(snap / name)
+    assert one.as_decree().serves().client.range(b"b").kvs[0].version == 2
+
+    restored = member("restored")
+    run(program("etcdutl", "etcdctl"), "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data)
+    restored.flags = ["--initial-cluster", f"gone=http://127.0.0.1:1,restored={restored.url}", "--initial-cluster-state", "existing"]
+    assert [kv.key for kv in pairs(restored.as_decree().serves().client)] == [b"a"]
+    assert members_of(restored) == {("restored", restored.url, False)}
+
+
+@pytest.fixture(scope="module")
+def stopped(tmp_path_factory):
+    """Voters a, b and c, and a learner, which were all added to a. c has the latest state. b stopped first."""
+    parent = tmp_path_factory.mktemp("cluster")
+    a, b, c, learner = members = [Member(parent, name) for name in ("a", "b", "c", "learner")]
+    try:
+        for count, new in enumerate(members, 1):
+            new.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in members[:count]),
+                         "--strict-reconfig-check=false", "--snapshot-count", "7" if new is c else "1000"]
+            if new is not a:
+                new.flags += ["--initial-cluster-state", "existing"]
+                added = a.etcdctl("member", "add", new.name, "--peer-urls", new.url, *["--learner"] * (new is not b))
+            new.as_etcd().serves()
+            if new is c:
+                wait_until(lambda: a.etcdctl("member", "promote", added.stdout.split()[1]).returncode == 0, 60, "c is promoted")
+        a.client.put(b"early", b"1")
+        assert b.client.range(b"early").count == 1
+        b.stop()
+        learner.stop()
+        wait_until(lambda: a.etcdctl("put", "middle", "2").returncode == 0, 60, "two members write")
+        a.stop()
+        copy(a.data, parent / "a.saved")
+        a.as_etcd().serves()
+        for i in range(3):
+            c.client.put(b"late", bytes([i]) * 900000)
+        wanted = pairs(c.client)
+        a.kill()
+        c.stop()
+        shutil.rmtree(a.data)
+        (parent / "a.saved").rename(a.data)
+        yield members, wanted
+    finally:
+        for each in members:
+            each.kill()
+
+
+@pytest.fixture
+def cluster(stopped):
+    yield stopped
+    for each in stopped[0]:
+        each.kill()
+        print(each.text()[-3000:])
+        shutil.rmtree(each.data / "member/decree", ignore_errors=True)
+
+
+def test_three_folders_wait_for_the_latest_one(cluster):
+    (a, b, c, learner), wanted = cluster
+    c.as_etcd()
+    for each in learner, b, a:
+        each.as_decree()
+    a.says(f"{c.url.removeprefix('http://')}: etcd still runs there")
+    assert "ready name" not in a.text() + b.text()
+    c.stop()
+    b.kill()
+    a.process.send_signal(signal.SIGINT)
+    assert a.ended() in (-signal.SIGINT, 128 + signal.SIGINT)
+    for each in c, a, b:
+        each.as_decree()
+    for each in a, b, c:
+        assert pairs(each.serves().client) == wanted
+    assert "source=c" in a.text() + b.text() + c.text()
+    wait_until(lambda: learner.serves().client.range(b"late", serializable=True).count == 1, 60, "the learner has caught up")
+    everybody = {(each.name, each.url, each is learner) for each in (a, b, c, learner)}
+    assert members_of(a) == everybody
+    for each in a, b, c, learner:
+        each.stop()
+    for each in a, b, learner:
+        each.as_decree()
+    assert pairs(a.serves().client) == wanted and members_of(learner.serves()) == everybody
+
+
+def test_a_lost_folder_is_given_up_by_a_flag(cluster):
+    (a, b, c, _), wanted = cluster
+    assert "no other member" in a.refusal("--lost-members", "d", status=64)
+    assert "leaves 1 of etcd's 3 voters" in a.refusal("--lost-members", "b,c", status=64)
+    a.as_decree()
+    c.as_decree("--lost-members", "b")
+    assert pairs(a.serves().client) == wanted
+    b.as_decree().says("run `decree member replace b`")
+    replace = subprocess.Popen([DECREE, "member", "replace", "b", "--endpoints", a.endpoint], stdout=subprocess.DEVNULL)
+    try:
+        assert pairs(b.serves().client) == wanted
+    finally:
+        replace.kill()
+        replace.wait()
+
+
+def test_one_folder_of_three_becomes_a_cluster_by_force(cluster):
+    (_, _, c, _), wanted = cluster
+    assert pairs(c.as_decree("--force-new-cluster").serves().client) == wanted
+    assert members_of(c) == {("c", c.url, False)}
