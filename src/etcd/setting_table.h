@@ -51,6 +51,12 @@
     X(join, SWITCH, false, .own = "join", .group = GROUP_MEMBER, \
       .help = "Join a running cluster that has added this member; see `decree member`. --cluster lists this member and at " \
               "least one running member. It has no effect on a member that has data") \
+    X(auto_join, PATH, NULL, .own = "auto-join", .word = "NAME=HOST:PORT", .group = GROUP_MEMBER, \
+      .help = "Replaces --cluster for numbered replicas, as in Kubernetes: {n} stands for 0, 1, ... in name and address. " \
+              "Replica 0 founds the cluster when all have answered that they have no data. A new replica, or one that has " \
+              "lost its data, joins when a quorum agrees") \
+    X(replicas, NUMBER, 0, .own = "replicas", .word = "N", .least = 1, .most = DECREE_MEMBERS_MAX, .group = GROUP_MEMBER, \
+      .help = "Number of replicas for --auto-join. Raise it for all when you add some") \
     X(cluster_state, TEXT, NULL, .etcd = "initial-cluster-state", .word = "STATE", .choices = "new or existing", \
       .help = "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(force_new_cluster, SWITCH, false, .etcd = "force-new-cluster", \

@@ -35,6 +35,7 @@
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
+#include "replica_admit.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "services.h"
@@ -65,6 +66,7 @@ struct member {
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
     struct serve_tls tls;
+    struct replica_admitter admitter;
     struct start_report start_report;
     const struct serve_options *options;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
@@ -149,6 +151,7 @@ static void stop_member(struct member *member)
     assert(!member->stopping);
     member->stopping = true;
     serve_tls_unwatch(&member->tls);
+    replica_admitter_close(&member->admitter);
     if (member->failpoint_port != NULL)
         failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
     if (member->log_service != NULL)
@@ -311,12 +314,20 @@ static bool member_has_published(void *context, const struct roster_member *join
     return publisher_find(backend->ops->kv(backend), joining->public_id) != NULL;
 }
 
+static void on_member_query(void *context, const char *query, size_t size)
+{
+    struct member *member = context;
+
+    replica_admitter_on_query(&member->admitter, query, size);
+}
+
 static struct host_member_options member_roster_options(struct member *member)
 {
     const struct serve_options *options = member->options;
     struct host_member_options members = {.can_change = true,
                                           .join = options->join,
                                           .join_exactly = options->join_exactly,
+                                          .admission = options->admission,
                                           .force_new_cluster = options->settings.force_new_cluster,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
@@ -324,6 +335,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .on_roster = on_member_roster,
                                           .on_fate = on_member_fate,
                                           .may_promote = member_has_published,
+                                          .on_query = on_member_query,
                                           .context = member};
 
     for (uint32_t i = 0; i < options->cluster.count; i++)
@@ -381,6 +393,8 @@ static int member_open_node(struct member *member, char *error_text)
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
+    replica_admitter_open(&member->admitter, &member->loop, member->host, &options->replicas,
+                          member->tls.peers.context, options->logger);
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "auto_compaction.h"
 #include "host.h"
 #include "memory_limit.h"
+#include "replica_plan.h"
 #include "serve_tls.h"
 #include "setting_table.h"
 
@@ -33,6 +34,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *cluster_token;
     const char *data_dir;
     bool join, join_exactly;        /* see host_members.h */
+    const struct roster *admission; /* likewise */
+    struct replicas replicas;       /* those that this member admits */
     struct serve_addresses clients; /* one at least */
     /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
     const char *client_urls;

@@ -4,6 +4,7 @@ import pytest
 
 from missing_clients import skip_without_client
 from nodes import STEADY, Cluster
+from replicas import replicas  # noqa: F401, a fixture
 from wait import wait_until
 
 

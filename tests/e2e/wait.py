@@ -3,7 +3,7 @@
 import time
 
 
-def wait_until(question, seconds, what):
+def wait_until(question, seconds, what, pause=0.02):
     """Asks again and again until the answer is true, and returns it; fails with `what` after so many seconds."""
     end = time.monotonic() + seconds
     while True:
@@ -12,7 +12,7 @@ def wait_until(question, seconds, what):
             return answer
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+        time.sleep(pause)
 
 
 def holds_for(question, seconds, what):

@@ -13,6 +13,7 @@
 #include "etcd_version.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
+#include "replica_start.h"
 #include "serve_arguments.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
@@ -99,7 +100,7 @@ static int serve_with(const struct serve_flags *flags, const char *command)
         error = system_ports_check(&settings.options.settings, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
-    if (!setting_has_own(flags, SETTING(cluster)))
+    if (!setting_has_own(flags, SETTING(cluster)) && settings.options.replicas.count == 0)
         serve_settings_fall_back(&settings);
     logger_stderr_init(&logger, settings.level, settings.format);
     settings.options.logger = &logger.logger;
@@ -107,7 +108,8 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     settings.options.shared_flags = shared_flags;
     log_settings(&settings, flags, &logger.logger);
     member_memory_prepare_process(&settings.options.memory_limit);
-    error = serve_run(&settings.options, sentence);
+    error = settings.options.replicas.count != 0 ? replica_serve(&settings.options, sentence)
+                                                 : serve_run(&settings.options, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);

@@ -17,6 +17,7 @@
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "memory_budget.h"
+#include "replica_start.h"
 #include "text_number.h"
 
 #define PEERS_DEFAULT "127.0.0.1:2380"
@@ -167,8 +168,11 @@ static int read_restored_members(struct reading *reading, int list_error)
 static int read_members(struct reading *reading)
 {
     struct folder_members known;
-    int error = read_listed_members(reading);
+    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
 
+    if (error != 0 || reading->options->replicas.count != 0)
+        return error;
+    error = read_listed_members(reading);
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
         !folder_is_trusted(reading->flags, &known))
         return read_restored_members(reading, error);

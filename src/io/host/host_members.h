@@ -16,6 +16,8 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
      * host_options.cluster for the roster, and finds itself there by its address. */
     bool join;
     bool join_exactly; /* host_options.cluster must list all present members, as etcd demands */
+    /* Not NULL: the owner has asked the peers, and this is their answer; count 0: none. Borrowed while the host opens. */
+    const struct roster *admission;
     /* On a hub or the user's own transport nobody can be asked. host_options.cluster has the founders, and a
      * member that was added later has this id and name instead of host_options.self. The name alone is
      * enough for a node whose data directory makes the list outdated. */
@@ -36,6 +38,8 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     void (*on_fate)(void *context, enum engine_fate fate, const char *text);
     /* As in engine_members.h; called during a turn. */
     bool (*may_promote)(void *context, const struct roster_member *member);
+    /* As in value_source.h; may be NULL. */
+    void (*on_query)(void *context, const char *query, size_t size);
     void *context;
 };
 

@@ -50,6 +50,10 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
                                          options->tls, on_peer_answer, on_peer_tls_failure, start};
     uint32_t count = 0;
 
+    if (options->members.admission != NULL) {
+        roster_copy(&peers->latest, options->members.admission);
+        return attempt == 0;
+    }
     if (attempt == 0)
         start->began_ns = uv_hrtime();
     else if (uv_hrtime() - start->began_ns < JOIN_NS)

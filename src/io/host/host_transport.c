@@ -91,6 +91,14 @@ static struct decree_value *on_roster_request(void *context)
     return host->roster_bytes;
 }
 
+static void on_roster_query(void *context, const char *query, size_t size)
+{
+    struct host *host = context;
+
+    if (host->common.is_running && !host->has_ended && host->members.on_query != NULL)
+        host->members.on_query(host->members.context, query, size);
+}
+
 /* ---- a cluster of one without an address has nobody to talk to ---- */
 
 static void solo_send(struct transport *transport, const struct peer_message *message)
@@ -130,7 +138,7 @@ static int open_network(struct host *host, const struct host_start *start,
     };
     int error;
 
-    host->roster_source = (struct value_source){host, on_roster_request};
+    host->roster_source = (struct value_source){host, on_roster_request, on_roster_query};
     error = peer_network_open(&host->common.transport, host->common.loop, &config, sink, sentence);
     host->peers = host->common.transport;
     return error;

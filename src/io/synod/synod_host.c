@@ -417,7 +417,7 @@ static int open_transport(struct synod_host *host, const struct synod_host_optio
     };
     int error;
 
-    host->value_source = (struct value_source){host, value_for_all};
+    host->value_source = (struct value_source){host, value_for_all, NULL};
     error = peer_network_open(&host->common.transport, host->common.loop, &config, &sink, sentence);
     if (error != 0)
         return error;

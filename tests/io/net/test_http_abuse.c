@@ -79,7 +79,7 @@ static int set_up(void **state)
     char error_text[PEER_LINKS_ERROR_BYTES];
 
     assert_non_null(target);
-    target->source = (struct value_source){target, value_of};
+    target->source = (struct value_source){target, value_of, NULL};
     config.value = &target->source;
     assert_int_equal(uv_loop_init(&target->loop), 0);
     if (http_transport_open(&target->transport, &target->loop, &config, &sink, error_text) != 0)

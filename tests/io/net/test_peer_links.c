@@ -305,7 +305,7 @@ static struct decree_value *no_roster(void *context)
 
 static void only_greetings_of_a_guest_are_delivered(void **state)
 {
-    struct value_source source = {NULL, no_roster};
+    struct value_source source = {NULL, no_roster, NULL};
     struct decree_pvalue pvalue = {.slot = 1, .command.value = decree_value_copy("hello", 5)};
     struct decree_message greeting = {.type = DECREE_HEARTBEAT_ACK,
                                       .from = INT32_MAX,

@@ -4,6 +4,7 @@
  */
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "call_parts.h"
 #include "grpc.h"
@@ -117,8 +118,12 @@ static void http_on_roster(struct http_call *call)
 {
     struct call_transport *transport = http_call_context(call);
     const struct value_source *source = transport->links.config.roster;
-    const struct decree_value *roster = source == NULL ? NULL : source->value(source->context);
+    const char *query = http_call_request(call)->query;
+    const struct decree_value *roster;
 
+    if (source != NULL && source->on_query != NULL && query[0] != '\0')
+        source->on_query(source->context, query, strlen(query));
+    roster = source == NULL ? NULL : source->value(source->context);
     if (roster == NULL)
         http_call_fail(call, source == NULL ? 404 : 503, "this node has no roster");
     else

@@ -110,12 +110,26 @@ static const struct value_source *question_source(const struct peer_links_config
     return question_is(METHOD "/roster", data, size) ? config->roster : NULL;
 }
 
+static void question_pass_query(const struct value_source *source, const uint8_t *data, size_t size)
+{
+    size_t begin = strlen(METHOD "/roster?"), end = begin;
+
+    if (source == NULL || source->on_query == NULL || size < begin ||
+        memcmp(data, METHOD "/roster?", begin) != 0)
+        return;
+    while (end < size && data[end] > ' ')
+        end++;
+    source->on_query(source->context, (const char *)data + begin, end - begin);
+}
+
 void question_take(struct inbound *inbound, const uint8_t *data, size_t size)
 {
     assert(inbound->peer == 0);
     assert(question_begins(data, size));
-    if (question_is_complete(data, size))
+    if (question_is_complete(data, size)) {
+        question_pass_query(inbound->tcp->links.config.roster, data, size);
         answer_question(inbound, question_source(&inbound->tcp->links.config, data, size));
-    else if (size > REQUEST_BYTES_MAX)
+    } else if (size > REQUEST_BYTES_MAX) {
         inbound_reject(inbound, "an overlong request");
+    }
 }

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: MIT */
+/* replica_start.c -- see replica_start.h. */
+#include "replica_start.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "data_folder.h"
+#include "replica_wait.h"
+#include "serve.h"
+#include "start.h"
+
+#define STARTS_MAX 3u /* that leave the folder without data */
+
+/* ---- flags ---- */
+
+static int replica_check_other_flags(const struct serve_options *options,
+                                     const struct serve_flags *flags, char *sentence)
+{
+    static const enum setting others[] = {SETTING(cluster), SETTING(prepare_quorum),
+                                          SETTING(vote_quorum)};
+
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        if (setting_text(flags, others[i]) != NULL)
+            return sentence_fail(
+                sentence, DECREE_INVALID,
+                "%s does not go with --auto-join, whose cluster begins with one member and majorities; leave it out",
+                setting_label(flags, others[i]).text);
+    if (options->join)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "--auto-join decides whether the member joins; leave out --join and --initial-cluster-state");
+    return 0;
+}
+
+static int replica_find_self(struct serve_options *options, char *sentence)
+{
+    const struct replicas *replicas = &options->replicas;
+    const char *name = options->settings.name != NULL ? options->settings.name : "";
+
+    options->self = cluster_spec_find(&replicas->all, name);
+    if (options->self == 0)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "--name must be a name that --auto-join yields, such as %s, not '%s'",
+                             replicas->all.members[0].name, name);
+    if (options->self > replicas->count)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "%s is beyond --replicas %u. Raise that number for all replicas, so that none founds a cluster "
+            "without asking this one; with the Helm chart, use `helm upgrade --set replicas=N`, not `kubectl scale`",
+            name, replicas->count);
+    options->cluster = replicas->all;
+    options->cluster.count = replicas->count;
+    return 0;
+}
+
+int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
+                       char *sentence)
+{
+    const struct settings *settings = &options->settings;
+    char fault[SENTENCE_BYTES];
+    int error;
+
+    if (settings->auto_join == NULL && settings->replicas == 0)
+        return 0;
+    if (settings->auto_join == NULL || settings->replicas == 0)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "--auto-join and --replicas need each other, as in --auto-join 'db-{n}=db-{n}.peers:2380' --replicas 3");
+    error = replica_check_other_flags(options, flags, sentence);
+    if (error != 0)
+        return error;
+    if (replicas_parse(&options->replicas, settings->auto_join, settings->replicas, fault) != 0)
+        return sentence_fail(sentence, DECREE_INVALID, "--auto-join: %.1000s", fault);
+    return replica_find_self(options, sentence);
+}
+
+/* ---- the start ---- */
+
+enum replica_folder {
+    FOLDER_EMPTY = 1,
+    FOLDER_RESTORED, /* it has a snapshot, and no members */
+    FOLDER_USED      /* the start judges it; it erases one that a first start has left unfinished */
+};
+
+static enum replica_folder replica_look(const char *folder)
+{
+    char token[SNAPSHOT_TOKEN_BYTES], ignored[SENTENCE_BYTES];
+    struct folder_members founders;
+    struct store_error error;
+    struct standing standing;
+    bool has_base;
+
+    if (start_read_standing(fs_system(), folder, &standing, &error) != DECREE_NOT_FOUND ||
+        founders_file_read(folder, &founders, token) ||
+        snapshot_base_find(folder, "", token, &has_base, ignored) != 0)
+        return FOLDER_USED;
+    if (has_base)
+        return FOLDER_RESTORED;
+    return data_folder_has_data(folder) ? FOLDER_USED : FOLDER_EMPTY;
+}
+
+/* With a roster in its options, even an empty one, the member asks no peer. With join, it founds no cluster. */
+static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
+                              struct roster *roster, char *error_text)
+{
+    enum replica_step step = REPLICA_JOIN;
+    int error = 0;
+
+    roster->count = 0;
+    if (folder == FOLDER_RESTORED && options->self != 1)
+        return sentence_fail(
+            error_text, DECREE_IDENTITY,
+            "%s was restored from a snapshot, but only %s founds a cluster; restore that replica, and start "
+            "this one with an empty folder",
+            options->data_dir, options->cluster.members[0].name);
+    if (folder != FOLDER_USED)
+        error = replica_wait(options, folder == FOLDER_RESTORED, &step, roster, error_text);
+    if (error != 0 || step == REPLICA_WAIT)
+        return error;
+    options->admission = roster;
+    options->join = step == REPLICA_JOIN;
+    if (step == REPLICA_FOUND) {
+        log_info(options->logger, "founding", "node=%s reason=\"no other replica has data\"",
+                 options->cluster.members[0].name);
+        options->cluster.count = 1;
+    }
+    return serve_run(options, error_text);
+}
+
+int replica_serve(const struct serve_options *options, char *error_text)
+{
+    struct roster *roster = malloc(sizeof(*roster));
+    int error;
+
+    if (roster == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    for (unsigned starts = 1;; starts++) {
+        enum replica_folder folder = replica_look(options->data_dir);
+        struct serve_options present = *options;
+
+        error = replica_serve_once(&present, folder, roster, error_text);
+        if (error == 0 || starts == STARTS_MAX ||
+            (folder != FOLDER_USED && error != DECREE_IDENTITY) ||
+            replica_look(options->data_dir) != FOLDER_EMPTY)
+            break;
+    }
+    free(roster);
+    return error;
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/* replica_plan.h -- the decisions of --auto-join, with which numbered replicas found, join and mend their cluster
+ * without an operator. These functions are pure; src/server/replicas/ makes the calls.
+ *
+ * A replica without data is no member yet. It opens only its peer port, and asks the others in rounds:
+ *
+ *     replica 2, without data                              the leader
+ *     GET /roster?replica=2  ---------------------------->  replica_plan_change()
+ *                            <----------------------------  GET /roster, at the address that the pattern gives
+ *     "no data: db-2=HOST:PORT\n"  ---------------------->  proposes ADD or REPLACE
+ *     GET /roster?replica=2  ---------------------------->
+ *     starts as a learner    <----------------------------  a roster with a new id at that address
+ *
+ * NO SECOND CLUSTER. Only replica 0 founds a cluster, of itself alone, and only when every other replica has answered
+ * that it has no data. Silence is no such answer. A replica stays without data until a cluster admits it, so the answers
+ * still hold at the founding.
+ *
+ * NO FORGOTTEN VOTE. A replica takes only the id of a learner that has never started. A learner gets its vote after the
+ * log has its folder, and from then on every member that counts the vote refuses another folder (peers.h).
+ *
+ * NO LOST DATA. An admission is a change of members in the log, so it needs a quorum of voters that have their data.
+ *
+ * NO STRANGER. The query only says where to look. The leader takes name and address from its own pattern, and acts on
+ * the answer from there, which needs the certificate of that host if the peers have TLS.
+ *
+ * Earlier releases ignore the query, and take the line above for no answer: a roster begins with the byte 1.
+ */
+#ifndef DECREE_MEMBER_REPLICA_PLAN_H
+#define DECREE_MEMBER_REPLICA_PLAN_H
+
+#include "start_plan.h"
+
+#define REPLICA_MARK "{n}"
+#define REPLICA_QUERY "replica="
+#define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
+#define REPLICA_FAILURE_BYTES 200u
+/* Replica 0 also asks so many replicas beyond the count, because the others may have a higher count than it has. */
+#define REPLICAS_BEYOND 4u
+
+struct replicas {            /* all zero: the member is no replica */
+    uint32_t count;          /* the replicas 0 to count - 1 should exist */
+    struct cluster_spec all; /* what the pattern yields for 0, 1, ...; at least count */
+};
+
+/* pattern: NAME=HOST:PORT, with REPLICA_MARK for the number. INVALID: sentence has SENTENCE_BYTES. */
+int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
+                   char *sentence);
+
+/* Writes what this replica answers while it has no data into REPLICA_NOTICE_BYTES, and returns the size. */
+size_t replica_notice_write(const struct replicas *replicas, uint32_t number, char *ret_text);
+
+/* The bytes of these two are untrusted. */
+bool replica_notice_is(const struct replicas *replicas, uint32_t number, const uint8_t *data,
+                       size_t size);
+bool replica_query_parse(const struct replicas *replicas, const char *query, size_t size,
+                         uint32_t *ret_number);
+
+/* ---- a replica without data ---- */
+
+struct replica_round { /* in a set, bit i stands for replica i */
+    const struct replicas *replicas;
+    uint32_t self;
+    bool is_restored; /* the folder has a snapshot, with which only a new cluster can begin */
+    uint32_t known;   /* members of any roster so far, also of earlier rounds */
+
+    uint32_t empty, members;  /* these have answered in this round; all others count as silent */
+    struct start_peers peers; /* the latest roster of this round */
+    struct roster answer;
+    char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];
+};
+
+enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN };
+
+/* Forgets the last answers, and returns the set to ask. */
+uint32_t replica_round_begin(struct replica_round *round);
+
+void replica_round_hear(struct replica_round *round, uint32_t number, const uint8_t *data,
+                        size_t size);
+void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure);
+
+/* JOIN: round->peers.latest has the replica's place. WAIT: reason, of SENTENCE_BYTES, says for what. */
+enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
+
+/* ---- the leader ---- */
+
+/* Returns false if the replica needs no change, or its member runs. Otherwise the change is due if the replica answers
+ * afterwards that it has no data. It names its target by id, so it cannot hit a successor that has started since. */
+bool replica_plan_change(const struct replicas *replicas, uint32_t number,
+                         const struct roster *roster, uint32_t heard_seats,
+                         struct roster_change *ret_change);
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/* replica_admit.h -- the leader's side of replica_plan.h: it calls a replica that has asked, and proposes the change. */
+#ifndef DECREE_SERVER_REPLICA_ADMIT_H
+#define DECREE_SERVER_REPLICA_ADMIT_H
+
+#include "host.h"
+#include "replica_call.h"
+
+struct replica_admission {
+    struct replica_admitter *admitter;
+    struct roster_change *change; /* NULL: neither a call nor a change is under way */
+    uint64_t due_ms;              /* earlier queries are ignored */
+    uint64_t logged_ms;           /* of the last refusal; 0: none */
+};
+
+struct replica_admitter { /* all zero: it admits nobody */
+    struct host *host;
+    const struct logger *logger;
+    struct replica_caller caller;
+    struct replica_admission admissions[DECREE_MEMBERS_MAX];
+};
+
+/* All is borrowed. The struct must stay until the host has closed. */
+void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, struct host *host,
+                           const struct replicas *replicas, struct tls_context *tls,
+                           const struct logger *logger);
+void replica_admitter_close(struct replica_admitter *admitter);
+
+/* Takes the query of any GET /roster. */
+void replica_admitter_on_query(struct replica_admitter *admitter, const char *query, size_t size);
+
+#endif

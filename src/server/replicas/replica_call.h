@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* replica_call.h -- sends GET /roster to one replica, on a loop that has other work too. */
+#ifndef DECREE_SERVER_REPLICA_CALL_H
+#define DECREE_SERVER_REPLICA_CALL_H
+
+#include <uv.h>
+
+#include "replica_plan.h"
+#include "tls_context.h"
+
+struct replica_call;
+
+struct replica_caller { /* borrowed by its calls */
+    uv_loop_t *loop;
+    const struct replicas *replicas;
+    struct tls_context *tls; /* NULL: none */
+    /* Comes once for each call, from the loop. failure is NULL if the replica has answered with these bytes. */
+    void (*done)(void *context, uint32_t number, const char *failure, const uint8_t *data,
+                 size_t size);
+    void *context;
+    struct replica_call *calls[DECREE_MEMBERS_MAX]; /* NULL: none is open */
+};
+
+/* The replica must have no open call. Returns false, and nothing follows, without memory. */
+bool replica_call_begin(struct replica_caller *caller, uint32_t number, const char *path);
+
+/* Ends all open calls without done(). The loop must go on until they have closed. */
+void replica_calls_cancel(struct replica_caller *caller);
+
+#endif

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: MIT */
+/* replica_wait.c -- see replica_wait.h. */
+#include "replica_wait.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "listen_address.h"
+#include "peer_network.h"
+#include "replica_call.h"
+
+#define PAUSE_STEP_MS 50u /* each pause between two rounds is so much longer than the last */
+#define PAUSE_MS_MAX 1000u
+#define REMINDER_MS 30000u
+
+struct waiting {
+    uv_loop_t loop;
+    uv_timer_t timer;
+    uv_signal_t signals[2];
+    const struct serve_options *options;
+    const char *name;
+    struct serve_tls tls;
+    struct transport *port; /* NULL: not open yet */
+    struct decree_value *notice;
+    struct value_source source;
+    struct replica_caller caller;
+    struct replica_round round;
+    uint32_t open_calls;
+    uint64_t pause_ms, logged_ms;
+    char logged[SENTENCE_BYTES];
+    enum replica_step step; /* 0: it goes on */
+    int error;
+    char *error_text;
+};
+
+static void waiting_on_port_closed(void *context)
+{
+    (void)context;
+}
+
+static void waiting_end(struct waiting *waiting, enum replica_step step)
+{
+    waiting->step = step;
+    replica_calls_cancel(&waiting->caller);
+    serve_tls_unwatch(&waiting->tls);
+    if (waiting->port != NULL)
+        waiting->port->ops->close(waiting->port, waiting_on_port_closed, waiting);
+    uv_close((uv_handle_t *)&waiting->timer, NULL);
+    for (size_t i = 0; i < 2; i++)
+        uv_close((uv_handle_t *)&waiting->signals[i], NULL);
+}
+
+/* The first process of a container ignores a signal that it does not handle. */
+static void waiting_on_signal(uv_signal_t *handle, int number)
+{
+    struct waiting *waiting = handle->data;
+
+    log_info(waiting->options->logger, "stopped", "node=%s signal=%d", waiting->name, number);
+    waiting_end(waiting, REPLICA_WAIT);
+}
+
+static void waiting_on_timer(uv_timer_t *timer);
+
+/* A reason is logged when it is new, and as a warning when it lasts. */
+static void waiting_pause(struct waiting *waiting, const char *reason)
+{
+    bool is_new = strcmp(reason, waiting->logged) != 0;
+    uint64_t now_ms = uv_now(&waiting->loop);
+
+    if (is_new || now_ms - waiting->logged_ms >= REMINDER_MS) {
+        logger_write(waiting->options->logger, is_new ? DECREE_LOG_INFO : DECREE_LOG_WARN,
+                     "replica_waits", "node=%s reason=\"%s\"", waiting->name, reason);
+        (void)snprintf(waiting->logged, sizeof(waiting->logged), "%s", reason);
+        waiting->logged_ms = now_ms;
+    }
+    waiting->pause_ms = min_u64(waiting->pause_ms + PAUSE_STEP_MS, PAUSE_MS_MAX);
+    (void)uv_timer_start(&waiting->timer, waiting_on_timer, waiting->pause_ms, 0);
+}
+
+/* ---- rounds ---- */
+
+static void waiting_decide(struct waiting *waiting)
+{
+    char reason[SENTENCE_BYTES];
+    enum replica_step step = replica_round_decide(&waiting->round, reason);
+
+    if (step == REPLICA_WAIT)
+        waiting_pause(waiting, reason);
+    else
+        waiting_end(waiting, step);
+}
+
+static void waiting_on_answer(void *context, uint32_t number, const char *failure,
+                              const uint8_t *data, size_t size)
+{
+    struct waiting *waiting = context;
+
+    if (failure != NULL)
+        replica_round_miss(&waiting->round, number, failure);
+    else
+        replica_round_hear(&waiting->round, number, data, size);
+    if (--waiting->open_calls == 0)
+        waiting_decide(waiting);
+}
+
+static void waiting_ask(struct waiting *waiting)
+{
+    char path[32] = "/roster";
+
+    if (!waiting->round.is_restored)
+        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", waiting->round.self);
+    for (uint32_t set = replica_round_begin(&waiting->round); set != 0; set &= set - 1) {
+        uint32_t number = (uint32_t)__builtin_ctz(set);
+
+        if (replica_call_begin(&waiting->caller, number, path))
+            waiting->open_calls++;
+        else
+            replica_round_miss(&waiting->round, number, "out of memory");
+    }
+    if (waiting->open_calls == 0)
+        waiting_decide(waiting);
+}
+
+/* ---- the port ---- */
+
+static struct decree_value *waiting_notice(void *context)
+{
+    const struct waiting *waiting = context;
+
+    return waiting->notice;
+}
+
+static void waiting_on_message(void *context, const struct peer_message *message)
+{
+    (void)context, (void)message;
+}
+
+static void waiting_on_unreachable(void *context, decree_node_id peer)
+{
+    (void)context, (void)peer;
+}
+
+/* No cluster has the id 0, so the port refuses the messages of all members. Returns false if it is not open. */
+static bool waiting_listen(struct waiting *waiting)
+{
+    const struct serve_options *options = waiting->options;
+    const struct cluster_member *self = &options->cluster.members[options->self - 1];
+    const struct transport_sink sink = {waiting, waiting_on_message, waiting_on_unreachable};
+    bool is_given = options->peers.count > 0;
+    struct peer_network_config config = {
+        .network = peer_network_find(options->settings.transport),
+        .self = options->self,
+        .listen_host = is_given ? options->peers.list[0].host : self->host,
+        .listen_port = is_given ? options->peers.list[0].port : self->port,
+        .roster = &waiting->source,
+        .tls = waiting->tls.peers};
+    struct sockaddr_storage address;
+
+    if (listen_address_find(&waiting->loop, config.listen_host, config.listen_port, &address) !=
+        0) {
+        waiting_pause(waiting, "the name on which this replica listens does not resolve yet");
+        return false;
+    }
+    waiting->error = peer_network_open(&waiting->port, &waiting->loop, &config, &sink,
+                                       waiting->error_text);
+    if (waiting->error != 0)
+        waiting_end(waiting, REPLICA_WAIT);
+    return waiting->error == 0;
+}
+
+static void waiting_on_timer(uv_timer_t *timer)
+{
+    struct waiting *waiting = timer->data;
+
+    if (waiting->port != NULL || waiting_listen(waiting))
+        waiting_ask(waiting);
+}
+
+/* ---- the whole ---- */
+
+static void waiting_run(struct waiting *waiting)
+{
+    static const int numbers[] = {SIGTERM, SIGINT};
+
+    waiting->source = (struct value_source){.context = waiting, .value = waiting_notice};
+    waiting->caller = (struct replica_caller){.loop = &waiting->loop,
+                                              .replicas = &waiting->options->replicas,
+                                              .tls = waiting->tls.peers.context,
+                                              .done = waiting_on_answer,
+                                              .context = waiting};
+    for (size_t i = 0; i < 2; i++) {
+        (void)uv_signal_init(&waiting->loop, &waiting->signals[i]);
+        waiting->signals[i].data = waiting;
+        (void)uv_signal_start(&waiting->signals[i], waiting_on_signal, numbers[i]);
+    }
+    (void)uv_timer_init(&waiting->loop, &waiting->timer);
+    waiting->timer.data = waiting;
+    (void)uv_timer_start(&waiting->timer, waiting_on_timer, 0, 0);
+    waiting->error = sentence_explain(waiting->error_text,
+                                      serve_tls_watch(&waiting->tls, &waiting->loop));
+    if (waiting->error != 0)
+        waiting_end(waiting, REPLICA_WAIT);
+    (void)uv_run(&waiting->loop, UV_RUN_DEFAULT);
+}
+
+static int waiting_open_and_run(struct waiting *waiting)
+{
+    const struct serve_options *options = waiting->options;
+
+    if (options->cluster.members[0].is_https && !serve_tls_is_on(&options->tls.peers))
+        return sentence_fail(
+            waiting->error_text, DECREE_INVALID,
+            "--auto-join has https://, but this member has no peer certificate; give --certs, or --peer-cert-file");
+    if (uv_loop_init(&waiting->loop) != 0)
+        return sentence_fail(waiting->error_text, DECREE_IO, "cannot set up an event loop");
+    waiting->error = serve_tls_open(&waiting->tls, &options->tls, options->logger,
+                                    waiting->error_text);
+    if (waiting->error == 0)
+        waiting_run(waiting);
+    serve_tls_release(&waiting->tls);
+    (void)uv_loop_close(&waiting->loop);
+    return waiting->error;
+}
+
+int replica_wait(const struct serve_options *options, bool is_restored, enum replica_step *ret_step,
+                 struct roster *ret_roster, char *error_text)
+{
+    char text[REPLICA_NOTICE_BYTES];
+    size_t size = replica_notice_write(&options->replicas, options->self - 1, text);
+    struct decree_value *notice = decree_value_copy(text, (uint32_t)size);
+    struct waiting *waiting = calloc(1, sizeof(*waiting));
+    int error;
+
+    if (notice == NULL || waiting == NULL) {
+        error = sentence_explain(error_text, DECREE_NOMEM);
+        goto out;
+    }
+    signal(SIGPIPE, SIG_IGN);
+    waiting->options = options;
+    waiting->name = cluster_spec_name(&options->cluster, options->self);
+    waiting->notice = notice;
+    waiting->error_text = error_text;
+    waiting->round.replicas = &options->replicas;
+    waiting->round.self = options->self - 1;
+    waiting->round.is_restored = is_restored;
+    error = waiting_open_and_run(waiting);
+    if (error == 0) {
+        *ret_step = waiting->step;
+        roster_copy(ret_roster, &waiting->round.peers.latest);
+    }
+out:
+    decree_value_unref(notice);
+    free(waiting);
+    return error;
+}

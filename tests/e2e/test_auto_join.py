@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: MIT
+"""test_auto_join.py -- replicas found, join and mend their cluster by --auto-join."""
+import subprocess
+import urllib.request
+
+import pytest
+
+from nodes import DECREE
+from replicas import SECONDS
+from wait import wait_until
+
+
+def test_found_replace_grow_and_shrink_with_tls_and_users(replicas):
+    subprocess.run([DECREE, "cert", "init", *(f"{node.name}={node.peer}" for node in replicas.nodes)], cwd=replicas.folder,
+                   check=True, capture_output=True)
+    for node in replicas.nodes:
+        node.certs = replicas.folder / "certs" / node.name
+    replicas.flags = ["--certs", replicas.folder / "certs/root"]
+    replicas.run(0, 1)
+    replicas.logs(0, "no answer from db-2 (")
+    replicas.stay_empty(0, 1)
+    assert replicas.nodes[1].terminate() == 0
+    replicas.run(1, 2)
+    before = replicas.voters(0, 1, 2)
+    replicas.put_city()
+    assert replicas.ask(0, "user", "add", "root:secret") and replicas.ask(0, "auth", "enable")
+
+    replicas.lose(0)
+    replicas.run(0)
+    after = replicas.voters(0, 1, 2)
+    assert [name for name in before if before[name] != after[name]] == ["db-0"]
+    assert replicas.has_city(0)
+
+    # A certificate of another CA is not enough, although name and address fit.
+    replicas.count, own = 5, replicas.nodes[3].certs
+    subprocess.run([DECREE, "cert", "init", "db-3=127.0.0.13", "--dir", replicas.folder / "other"], check=True, capture_output=True)
+    replicas.nodes[3].certs = replicas.folder / "other/db-3"
+    replicas.run(3)
+    replicas.logs(3, "TLS fails")
+    replicas.stay_empty(3)
+    replicas.lose(3)
+    replicas.nodes[3].certs = own
+    replicas.run(3, 4)
+    replicas.voters(0, 1, 2, 3, 4)
+    assert replicas.has_city(3, 4)
+
+    assert replicas.ask(0, "member", "set", "db-0,db-1,db-2")
+    assert [replicas.nodes[n].wait() for n in (3, 4)] == [0, 0]
+    replicas.run(4)  # a removed replica that is restarted does not undo its removal
+    assert replicas.nodes[4].wait() == 0
+    assert replicas.voters(0, 1, 2) == after
+
+
+def test_empty_replicas_leave_the_last_copy_alone(replicas):
+    replicas.arguments.append("--transport=grpc")
+    replicas.run(0, 1, 2)
+    replicas.voters(0, 1, 2)
+    replicas.put_city()
+    assert replicas.has_city(2)
+    replicas.nodes[2].kill()
+    replicas.lose(0, 1)
+    replicas.run(0, 1)
+    replicas.logs(0, "no answer from db-2 (")
+    replicas.stay_empty(0, 1)
+    replicas.run(2)
+    replicas.logs(0, "needs 2 of its 3 voters to admit a replica, and has 1, because 2 lost their data")
+    replicas.stay_empty(0, 1)
+
+    replicas.lose(0)
+    replicas.count = 1  # an outdated number
+    replicas.run(0)
+    replicas.logs(0, "needs 2 of its 3 voters")
+    replicas.count = 3
+    replicas.nodes[2].kill()
+    subprocess.run([DECREE, "recover", "--data", replicas.nodes[2].data], check=True, capture_output=True)
+    replicas.run(2)
+    replicas.voters(0, 1, 2)
+    assert replicas.has_city(0, 1, 2)
+
+
+def test_a_query_alone_changes_nothing(replicas):
+    replicas.count = 2
+    replicas.run(0, 1)
+    before = replicas.voters(0, 1)
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def refuses():
+        for node in replicas.nodes[:2]:
+            for query in ("replica=0", "replica=1", "replica=2", "replica=31", "replica=-1", "replica=", "x" * 3000, ""):
+                assert opener.open(f"http://{node.peer}/roster?{query}", timeout=SECONDS).read()[0] == 1
+        return "replica_refused replica=db-2" in replicas.nodes[0].text_of_log() + replicas.nodes[1].text_of_log()
+
+    # This program has the address of db-2 but another name, and its own pattern leads to the members.
+    replicas.nodes[2].serve("--name=guest2", f"--auto-join=guest{{n}}=127.0.0.1{{n}}:{replicas.port}", "--replicas=3")
+    replicas.logs(2, "has not admitted this replica")
+    wait_until(refuses, SECONDS, "the leader refuses")
+    replicas.stay_empty(2)
+    assert replicas.voters(0, 1) == before
+
+
+def test_a_restore_of_replica_0(replicas):
+    def restore(number):
+        subprocess.run([DECREE, "snapshot", "restore", replicas.folder / "backup", "--data", replicas.nodes[number].data],
+                       check=True, capture_output=True)
+
+    replicas.run(0, 1, 2)
+    replicas.voters(0, 1, 2)
+    replicas.put_city()
+    assert replicas.ask(0, "snapshot", "save", replicas.folder / "backup")
+    replicas.lose(0)
+    restore(0)
+    replicas.run(0)
+    replicas.logs(0, "restored from a snapshot, but a cluster runs at db-1, db-2")
+    replicas.lose(1, 2)
+    restore(1)
+    replicas.run(1)
+    assert replicas.nodes[1].wait() == 78 and "only db-0 founds a cluster" in replicas.nodes[1].text_of_log()
+    replicas.lose(1)
+    replicas.run(1, 2)
+    replicas.voters(0, 1, 2)
+    assert replicas.has_city(0, 1, 2)
+
+
+@pytest.mark.parametrize("line, complaint", [
+    ("--replicas=3", "need each other"), ("--auto-join=a{n}=127.0.0.1:1{n}", "need each other"),
+    ("--replicas=3 --auto-join=a{n}=127.0.0.1:1", "in both name and address"),
+    ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=b1", "such as a0, not 'b1'"),
+    ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a3", "beyond --replicas 3"),
+    ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a0 --join", "leave out --join"),
+    ("--replicas=3 --auto-join=a{n}=https://127.0.0.1:1{n} --name=a0", "no peer certificate"),
+    ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a0 --cluster=a0=127.0.0.1:10", "--cluster does not go with")])
+def test_wrong_lines(tmp_path, line, complaint):
+    done = subprocess.run([DECREE, "serve", *line.split()], cwd=tmp_path, capture_output=True, text=True, timeout=SECONDS)
+    assert done.returncode == 64 and complaint in done.stderr
