@@ -80,8 +80,8 @@ slow:
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled
 	ninja -C $(BUILD)
-	ninja -C $(BUILD) tests/clients/kube-apiserver
-	meson test -C $(BUILD) --print-errorlogs --suite slow
+	tests/clients/kubernetes_fetch $(BUILD)/kubernetes
+	meson test -C $(BUILD) --print-errorlogs --suite slow; status=$$?; scripts/test-results $(BUILD); exit $$status
 
 # The model within its larger bounds, and many runs of the simulator against it: docs/internals/model.md.
 model:

@@ -3,6 +3,8 @@
 import pytest
 
 from members import members  # noqa: F401, a fixture
+from pods import network  # noqa: F401, a fixture
+from replicas import replicas  # noqa: F401, a fixture
 
 
 @pytest.hookimpl(hookwrapper=True)

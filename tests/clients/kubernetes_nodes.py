@@ -1,132 +1,123 @@
 # SPDX-License-Identifier: MIT
-"""kubernetes_nodes.py -- Kubernetes' API server and its controllers, which keep all that they know in etcd; no machine runs
-anything for them."""
+"""kubernetes_nodes.py -- a control plane from kubeadm's manifests: etcd on three hosts, the API server and its controllers on one."""
 import http.client
 import json
 import os
+import re
+import shutil
 import ssl
 import subprocess
 
-from members import ENVIRONMENT, needed
-from nodes import WITH_PARENT
-from ports import free_ports
+import yaml
 
-TOKEN = "open-sesame"
+from nodes import DECREE
+from pods import SECONDS, Container, kubernetes_program
+
 CONFIGMAPS = "/api/v1/namespaces/town/configmaps"
+DECREE_IMAGE = "example.com/etcd:3.6.5-decree"
+ETCD = shutil.which("etcd", path=os.environ.get("DECREE_TEST_ETCD"))
 
 
-def compiled(name):
-    path = os.path.join(os.environ["KUBERNETES"], name)
-    assert os.path.exists(path), f"{path} is made by tests/clients/kubernetes_build, which `make slow` runs"
-    return path
+def etcd_version():
+    return re.search(r"etcd Version: (\S+)", subprocess.check_output([ETCD, "--version"], text=True))[1]
 
 
-class Program:
-    def __init__(self, folder, name, arguments):
-        self.name, self.folder, self.process = name, folder, None
-        self.log = os.path.join(folder, name + ".log")
-        self.command = [*WITH_PARENT, compiled(name), *arguments]
+class Host:
+    def __init__(self, network, name):
+        self.network, self.name, self.address = network, name, network.add()
+        self.root, self.pods = network.folder / name, {}
+        self.manifests = self.folder("/etc/kubernetes/manifests")
 
-    def start(self):
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=ENVIRONMENT)
+    def folder(self, path):
+        (self.root / path[1:]).mkdir(mode=0o700, parents=True, exist_ok=True)
+        return self.root / path[1:]
 
-    def restart(self):
-        self.kill()
-        self.start()
+    def run(self, command, **variables):
+        """Runs a command of an administrator."""
+        image = {name: shutil.which(name) for name in ("bash", "sed", "mv")}
+        image.update(decree=DECREE, kubeadm=kubernetes_program("kubeadm"))
+        spec = {"command": ["bash", "-ec", command], "volumeMounts": [{"name": "etc", "mountPath": "/etc/kubernetes"},
+                                                                      {"name": "var", "mountPath": "/var/lib"}]}
+        volumes = {"etc": self.folder("/etc/kubernetes"), "var": self.folder("/var/lib")}
+        return Container(self.network, self.address, f"{self.name}-bash", spec, image, volumes, variables).finish()
 
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-            self.process = None
+    def kubeadm(self, etcd, *phases):
+        head = {"apiVersion": "kubeadm.k8s.io/v1beta4"}
+        (self.manifests.parent / "kubeadm.yaml").write_text(yaml.safe_dump_all([
+            {**head, "kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": self.address},
+             "nodeRegistration": {"name": self.name, "criSocket": "unix:///run/none.sock"}},
+            {**head, "kind": "ClusterConfiguration", "kubernetesVersion": "v1.34.3", "encryptionAlgorithm": "ECDSA-P256",
+             "etcd": {"local": etcd}}]))
+        self.run("\n".join(f"kubeadm init phase {phase} --config /etc/kubernetes/kubeadm.yaml" for phase in phases))
 
-    def text_of_log(self):
-        with open(self.log, encoding="utf-8", errors="replace") as file:
-            return file.read()
-
-    def print_log(self):
-        if os.path.exists(self.log):
-            print(f"--- {self.name}:\n" + self.text_of_log()[-5000:])
+    def sync(self):
+        """As the kubelet: runs the manifests as they are now. It also restarts what has ended."""
+        wanted = {path.stem: yaml.safe_load(path.read_text())["spec"] for path in self.manifests.glob("*.yaml")}
+        for name, pod in list(self.pods.items()):
+            if name not in wanted or wanted[name]["containers"][0] != pod.spec or pod.process.poll() is not None:
+                (pod.stop if name == "etcd" else pod.kill)()
+                del self.pods[name]
+        for name in wanted.keys() - self.pods.keys():
+            spec = wanted[name]["containers"][0]
+            program = spec["command"][0]
+            path = DECREE if spec["image"] == DECREE_IMAGE else ETCD if program == "etcd" else kubernetes_program(program)
+            volumes = {it["name"]: self.folder(it["hostPath"]["path"]) for it in wanted[name]["volumes"]}
+            self.pods[name] = Container(self.network, self.address, f"{self.name}-{name}", spec, {program: path}, volumes)
 
 
 class Kubernetes:
-    def __init__(self, folder, members):
-        self.folder = folder
-        self.port, controllers_port = free_ports(2)
-        self.config = self.write("kubeconfig", json.dumps(self.configuration()))
-        tokens = self.write("tokens", f"{TOKEN},admin,admin,system:masters\n")
-        key = os.path.join(folder, "key")
-        subprocess.run([needed("openssl", "openssl"), "genrsa", "-out", key, "2048"], check=True, capture_output=True)
-        endpoints = ",".join(f"http://{node.endpoint}" for node in members.nodes)
-        self.server = Program(folder, "kube-apiserver", [
-            "--etcd-servers", endpoints, "--bind-address", "127.0.0.1", "--secure-port", str(self.port), "--cert-dir", "server",
-            "--token-auth-file", tokens, "--authorization-mode", "RBAC", "--service-cluster-ip-range", "10.0.0.0/24",
-            "--service-account-issuer", "https://town", "--service-account-key-file", key,
-            "--service-account-signing-key-file", key])
-        self.controllers = Program(folder, "kube-controller-manager", [
-            "--kubeconfig", self.config, "--authentication-kubeconfig", self.config, "--authorization-kubeconfig", self.config,
-            "--service-account-private-key-file", key, "--use-service-account-credentials", "--bind-address", "127.0.0.1",
-            "--secure-port", str(controllers_port), "--port", "0", "--cert-dir", "controllers"])
+    def __init__(self, network):
+        self.hosts = [Host(network, f"cp{number}") for number in range(3)]
+        self.first = self.hosts[0]
+        self.pki, self.config = self.first.folder("/etc/kubernetes/pki"), self.first.root / "etc/kubernetes/super-admin.conf"
+        etcd = {"imageTag": etcd_version() + "-0",
+                "extraArgs": [{"name": "initial-cluster",
+                               "value": ",".join(f"{host.name}=https://{host.address}:2380" for host in self.hosts)}]}
+        self.first.kubeadm(etcd, "certs all", "kubeconfig super-admin", "kubeconfig controller-manager", "etcd local")
+        for host in self.hosts[1:]:
+            for name in ("ca.crt", "ca.key"):
+                shutil.copy(self.pki / "etcd" / name, host.folder("/etc/kubernetes/pki/etcd"))
+            host.kubeadm(etcd, "certs etcd-server", "certs etcd-peer", "certs etcd-healthcheck-client", "etcd local")
+        self.etcd = etcd
+        self.tls = ssl.create_default_context(cafile=self.pki / "ca.crt")
+        self.tls.load_cert_chain(self.pki / "apiserver-kubelet-client.crt", self.pki / "apiserver-kubelet-client.key")
 
-    def write(self, name, text):
-        path = os.path.join(self.folder, name)
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(text)
-        return path
+    def sync(self):
+        for host in self.hosts:
+            host.sync()
+        for host in self.hosts:
+            for pod in host.pods.values():
+                pod.wait_until_ready()
 
-    def configuration(self):
-        server = {"server": f"https://127.0.0.1:{self.port}", "insecure-skip-tls-verify": True}
-        return {"apiVersion": "v1", "kind": "Config", "current-context": "town",
-                "clusters": [{"name": "town", "cluster": server}], "users": [{"name": "admin", "user": {"token": TOKEN}}],
-                "contexts": [{"name": "town", "context": {"cluster": "town", "user": "admin"}}]}
+    def add(self, component):
+        self.first.kubeadm(self.etcd, f"control-plane {component}")
+        self.sync()
 
-    def kubectl_command(self, *arguments):
-        return [compiled("kubectl"), "--kubeconfig", self.config, "--cache-dir", os.path.join(self.folder, "cache"), *arguments]
-
-    def kubectl(self, *arguments, objects=None):
-        """What it prints. objects, if there are any, are its input."""
-        done = subprocess.run(self.kubectl_command(*arguments), input=objects and json.dumps(objects), capture_output=True,
-                              text=True, timeout=180, env=ENVIRONMENT)
-        assert done.returncode == 0, f"kubectl {' '.join(arguments)}: {done.stdout}{done.stderr}"
+    def run(self, program, *arguments, objects=None):
+        """The output of kubectl or helm. objects, if there are any, are its input."""
+        done = subprocess.run([kubernetes_program(program), *arguments], input=objects and json.dumps(objects), text=True,
+                              capture_output=True, timeout=SECONDS, env={"HOME": self.first.root, "KUBECONFIG": self.config})
+        assert done.returncode == 0, f"{program} {arguments}: {done.stdout}{done.stderr}"
         return done.stdout
 
-    def watching(self, kind, path):
-        """A kubectl that writes the names of what changes to the file."""
-        with open(path, "wb") as file:
-            return subprocess.Popen([*WITH_PARENT, *self.kubectl_command("-n", "town", "get", kind, "-w", "-o", "name")],
-                                    stdin=subprocess.DEVNULL, stdout=file, env=ENVIRONMENT)
+    def kubectl(self, line, objects=None):
+        return self.run("kubectl", *line.split(), objects=objects)
 
-    def ask(self, method, path, message=None):
-        """The status, or None if it was not heard of."""
-        connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=ssl._create_unverified_context())
+    def connect(self, seconds):
+        return http.client.HTTPSConnection(self.first.address, 6443, timeout=seconds, context=self.tls)
+
+    def create(self, name):
+        """The resourceVersion of a new object, or None unless it was acknowledged."""
+        connection = self.connect(60)
         try:
-            connection.request(method, path, message and json.dumps(message), {"Authorization": f"Bearer {TOKEN}",
-                                                                               "Content-Type": "application/json"})
-            return connection.getresponse().status
+            message = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": {"of": name}}
+            connection.request("POST", CONFIGMAPS, json.dumps(message), {"Content-Type": "application/json"})
+            answer = connection.getresponse()
+            return int(json.load(answer)["metadata"]["resourceVersion"]) if answer.status == 201 else None
         except (OSError, http.client.HTTPException):
             return None
         finally:
             connection.close()
-
-    def is_ready(self):
-        return self.ask("GET", "/readyz") == 200
-
-    def create(self, name):
-        return self.ask("POST", CONFIGMAPS, configmap(name)) == 201
-
-    def close(self):
-        self.controllers.kill()
-        self.server.kill()
-
-    def print_logs(self):
-        self.controllers.print_log()
-        self.server.print_log()
-
-
-def configmap(name):
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": {"of": name}}
 
 
 def definition():

@@ -4,13 +4,13 @@
 clients_python = import('python').find_installation()
 clients_environment = e2e_environment + {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'}
 
-# Debian has no server of Kubernetes as a program, so `make slow` has it compiled, once. No test depends on it here: what a
-# test depends on is built by `ninja` alone.
-custom_target('kubernetes', output: ['kube-apiserver', 'kube-controller-manager', 'kubectl'], build_by_default: false,
-  console: true, command: [files('kubernetes_build'), '@OUTPUT@'])
-clients_environment += {'KUBERNETES': meson.current_build_dir()}
-
-foreach name : ['etcd3_npm', 'kubernetes', 'patroni']
+foreach name : ['etcd3_npm', 'patroni', 'replica_kills']
   test('clients-' + name, clients_python, suite: 'slow', timeout: 900, is_parallel: false, depends: decree_exe, env: clients_environment,
     args: [files('contain.py'), pytest, files('test_' + name + '.py')])
+endforeach
+
+# These make networks of their own. `make slow` fetches the programs of Kubernetes, with kubernetes_fetch.
+foreach name : ['chart', 'kubernetes']
+  test('clients-' + name, clients_python, suite: 'slow', timeout: 900, is_parallel: false, depends: decree_exe, env: clients_environment,
+    args: [files('../e2e/sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach

@@ -1,34 +1,26 @@
 # SPDX-License-Identifier: MIT
-"""test_kubernetes.py -- Kubernetes' API server, its controllers and kubectl, on three members of decree in the place of etcd."""
+"""test_kubernetes.py -- a control plane moves from etcd to decree and back by the commands of docs/migrating.md, while objects are
+written and watched. On decree it loses members, runs its controllers, and takes the Helm chart.
+
+It is one test, because each start of the API server is costly.
+"""
+import json
+import re
 import threading
 
-import pytest
+import yaml
 
-from kubernetes_nodes import Kubernetes, definition, street
-from wait import wait_until
-
-SECONDS = 180
-
-
-@pytest.fixture
-def kubernetes(members, tmp_path, request):
-    it = Kubernetes(str(tmp_path), members)
-    try:
-        it.server.start()
-        wait_until(it.is_ready, SECONDS, "the API server is ready")
-        it.controllers.start()
-        yield it
-    finally:
-        it.close()
-        if getattr(request.node, "failed", True):
-            it.print_logs()
+from kubernetes_nodes import CONFIGMAPS, DECREE_IMAGE, Kubernetes, definition, street
+from manual_pages import text_of
+from pods import CHART, SECONDS
+from wait import pass_time, wait_until
 
 
 class Writers:
-    """Some that make objects, all the time; what was acknowledged must be there for ever."""
+    """They make objects all the time. What was acknowledged must be there for ever, with the same version."""
 
-    def __init__(self, kubernetes, count=6):
-        self.kubernetes, self.acknowledged, self.over = kubernetes, [], False
+    def __init__(self, kubernetes, count=3):
+        self.kubernetes, self.acknowledged, self.failures, self.over = kubernetes, {}, 0, False
         self.threads = [threading.Thread(target=self.work, args=(number,), daemon=True) for number in range(count)]
         for thread in self.threads:
             thread.start()
@@ -36,14 +28,21 @@ class Writers:
     def work(self, number):
         made = 0
         while not self.over:
-            name = f"house-{number}-{made}"
-            if self.kubernetes.create(name):
-                self.acknowledged.append(name)
-            made += 1
+            name, made = f"house-{number}-{made}", made + 1
+            version = self.kubernetes.create(name)
+            if version:
+                self.acknowledged[name] = version
+            self.failures += not version
+            pass_time(0.1)  # the rate is bounded, so that lists stay small
 
     def go_on(self, what):
-        some = len(self.acknowledged) + 60
+        some = len(self.acknowledged) + 20
         wait_until(lambda: len(self.acknowledged) >= some, SECONDS, "objects are made " + what)
+
+    def are_listed(self):
+        acknowledged = dict(self.acknowledged)
+        items = json.loads(self.kubernetes.kubectl("-n town get configmaps -o json --chunk-size=50"))["items"]
+        return acknowledged.items() <= {(it["metadata"]["name"], int(it["metadata"]["resourceVersion"])) for it in items}
 
     def stop(self):
         self.over = True
@@ -51,45 +50,146 @@ class Writers:
             thread.join()
 
 
-def names(text):
-    return {line.partition("/")[2] for line in text.splitlines()}
+class Watch:
+    """One request, which is never repeated. It begins with all present objects."""
+
+    def __init__(self, kubernetes):
+        connection = kubernetes.connect(None)
+        connection.request("GET", CONFIGMAPS + "?watch=1&timeoutSeconds=3600")
+        self.told = []
+        self.thread = threading.Thread(target=self.read, args=(connection.getresponse(),), daemon=True)
+        self.thread.start()
+
+    def read(self, answer):
+        for line in answer:
+            metadata = json.loads(line)["object"]["metadata"]
+            self.told.append((metadata.get("name"), int(metadata.get("resourceVersion", 0))))
+
+    def has_told(self, writers):
+        acknowledged = dict(writers.acknowledged).items()
+        wait_until(lambda: acknowledged <= set(self.told) or not self.thread.is_alive(), SECONDS, "the watch tells all", pause=0.2)
+        return self.thread.is_alive() and len(set(self.told)) == len(self.told)
 
 
-def test_all_that_was_made_is_there_after_its_leader_died(members, kubernetes, tmp_path):
-    kubectl = kubernetes.kubectl
-    kubectl("create", "namespace", "town")
-    kubectl("-n", "town", "create", "deployment", "post", "--image=post", "--replicas=3")
-    kubectl("apply", "-f", "-", objects=definition())
-    kubectl("wait", "--for=condition=Established", f"--timeout={SECONDS}s", "crd/streets.town.example")
-    kubectl("-n", "town", "apply", "-f", "-", objects=street("akersgata"))
-    wait_until(lambda: len(kubectl("-n", "town", "get", "pods", "-o", "name").split()) == 3, SECONDS, "the deployment has pods")
+class Recipe:
+    """The blocks of the manual, in their order. Each has the variables and the folder of the first."""
 
-    told = tmp_path / "told"
-    watching = kubernetes.watching("configmaps", told)
-    writers = Writers(kubernetes)
-    writers.go_on("while all members run")
-    leader = members.leader()
-    leader.kill()
-    writers.go_on("without the leader")
-    members.start(leader)
-    wait_until(lambda: set(writers.acknowledged) <= names(told.read_text()), SECONDS, "the watch goes on to tell all")
-    assert watching.poll() is None
+    def __init__(self, kubernetes):
+        section = text_of("docs/migrating.md").split("\n## For kubeadm\n")[1].split("\n## ")[0]
+        self.blocks = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
+        self.head = "".join(re.findall(r"^(?:cd|export) .*\n", self.blocks[0], re.MULTILINE))
+        self.kubernetes = kubernetes
+        self.variables = {"IMAGE": DECREE_IMAGE, "ETCD": ",".join(f"https://{host.address}:2379" for host in kubernetes.hosts),
+                          "MEMBERS": ",".join(f"{host.name}=https://{host.address}:2480" for host in kubernetes.hosts)}
+
+    def step(self, words, hosts=1):
+        block = self.blocks.pop(0)
+        assert words in block
+        for host in self.kubernetes.hosts[:hosts]:
+            print(host.run(self.head + block, **self.variables))
+
+    def edit(self, words, hosts=1):
+        self.step(words, hosts)
+        self.kubernetes.sync()
+
+
+def lose_members(kubernetes, writers, watch):
+    """Each is killed in turn, so the leader is among them. The API server knows only the member on its own host."""
+    for host in kubernetes.hosts[1:]:
+        host.pods["decree"].kill()
+        writers.go_on(f"without {host.name}")
+        kubernetes.sync()
+    kubernetes.first.pods["decree"].kill()
+    kubernetes.sync()
+    writers.go_on("after the restart of the API server's member")
+    assert watch.has_told(writers)
     # With etcd a watch ends so, and all that was read through it is read anew, if it comes during an election.
-    assert "etcdserver: no leader" not in kubernetes.server.text_of_log()
-    for member in members.nodes:
-        member.kill()
-    members.start()
+    assert "etcdserver: no leader" not in kubernetes.first.pods["kube-apiserver"].text_of_log()
+    for host in kubernetes.hosts:
+        host.pods["decree"].kill()
+    kubernetes.sync()
     writers.go_on("after all members died")
-    writers.stop()
-    watching.kill()
-    watching.wait()
 
-    made = names(kubectl("-n", "town", "get", "configmaps", "-o", "name", "--chunk-size=50"))
-    assert set(writers.acknowledged) <= made
-    assert names(kubectl("-n", "town", "get", "streets", "-o", "name")) == {"akersgata"}
-    assert len(kubectl("-n", "town", "get", "pods", "-o", "name").split()) == 3
-    kubernetes.controllers.restart()  # they end by themselves when their lease was lost meanwhile
-    kubectl("-n", "town", "scale", "deployment", "post", "--replicas=5")
-    wait_until(lambda: len(kubectl("-n", "town", "get", "pods", "-o", "name").split()) == 5, SECONDS, "it has more pods")
-    kubectl("delete", "namespace", "town", f"--timeout={SECONDS}s")
-    assert members.nodes[0].client.range(b"/registry/configmaps/town/", b"/registry/configmaps/town0").count == 0
+
+def take_chart(kubernetes):
+    def helm(line):
+        return kubernetes.run("helm", *line.split(), CHART, "--namespace=chart")
+
+    def has_pods(count):
+        wait_until(lambda: len(kubernetes.kubectl("-n chart get pods -o name").split()) == count, SECONDS, f"{count} pods", pause=1)
+
+    kubernetes.kubectl("create namespace chart")
+    kubernetes.kubectl("label namespace chart pod-security.kubernetes.io/enforce=restricted")
+    helm("install db --set tls.enabled=true,backup.enabled=true,backup.schedule=@yearly")
+    has_pods(3)
+    kubernetes.kubectl("-n chart create job by-hand --from=cronjob/db-backup")
+    helm("install restored --set restoreFile=x.db,rootPasswordSecret=root")
+    helm("install recovered --set recoverPod=recovered-2")
+    has_pods(6)
+    assert "db-shrink" not in helm("upgrade db --reuse-values --set replicas=5 --dry-run=server")
+    hook = re.search(r"HOOKS:\n(.*)\nMANIFEST:", helm("upgrade db --reuse-values --set replicas=2 --dry-run=server"), re.DOTALL)
+    job = yaml.safe_load(hook[1])
+    assert "db-0,db-1" in job["spec"]["template"]["spec"]["containers"][0]["command"]
+    kubernetes.kubectl("create --validate=strict -f -", job)
+    helm("upgrade restored --reuse-values --set restoreFile=,recoverPod=")
+    wait_until(lambda: "pod/restored-2" in kubernetes.kubectl("-n chart get pods -o name"), SECONDS, "the members start", pause=1)
+    assert "--bump-revision" not in kubernetes.kubectl("-n chart get jobs -o yaml")
+    assert "component=member" in kubernetes.kubectl("-n chart get pvc data-restored-0 --show-labels")
+
+
+def run_controllers(kubernetes):
+    kubernetes.add("controller-manager")
+    take_chart(kubernetes)
+    kubernetes.kubectl("create namespace village")
+    kubernetes.kubectl("-n village create deployment post --image=post --replicas=3")
+    wait_until(lambda: len(kubernetes.kubectl("-n village get pods -o name").split()) == 3, SECONDS, "it has pods", pause=1)
+    kubernetes.kubectl(f"delete namespace village --timeout={SECONDS}s")
+    (kubernetes.first.manifests / "kube-controller-manager.yaml").unlink()
+    kubernetes.sync()
+
+
+def test_a_control_plane_moves_to_decree_and_back(network):
+    kubernetes = Kubernetes(network)
+    recipe = Recipe(kubernetes)
+    kubernetes.sync()
+    kubernetes.add("apiserver")
+    kubernetes.kubectl("create clusterrolebinding writers --clusterrole=cluster-admin --user=kube-apiserver-kubelet-client")
+    kubernetes.kubectl("create namespace town")
+    kubernetes.kubectl("create -f -", definition())
+    kubernetes.kubectl(f"wait --for=condition=Established --timeout={SECONDS}s crd/streets.town.example")
+    kubernetes.kubectl("-n town create -f -", street("akersgata"))
+    writers = Writers(kubernetes)
+    try:
+        writers.go_on("on etcd")
+        recipe.edit("decree.yaml", hosts=3)
+        recipe.step("migrate --from")
+        recipe.edit(":2379/:2479")
+        writers.go_on("through decree")
+        watch, failures = Watch(kubernetes), writers.failures
+        recipe.step("--cut-over")
+        writers.go_on("on decree")
+        assert watch.has_told(writers) and writers.are_listed() and writers.failures == failures
+
+        run_controllers(kubernetes)
+        lose_members(kubernetes, writers, watch)
+        failures = writers.failures
+        recipe.step("--back")
+        writers.go_on("through decree again")
+        assert watch.has_told(writers) and writers.failures == failures
+        for host in kubernetes.hosts:
+            (host.manifests / "decree.yaml").unlink()
+        recipe.edit(":2479/:2379")
+        writers.go_on("on etcd again")
+        assert writers.are_listed()
+
+        watch = Watch(kubernetes)
+        recipe.step("mv etcd.yaml", hosts=3)
+        for host in kubernetes.hosts:
+            host.sync()
+        recipe.edit("$IMAGE", hosts=3)
+        writers.go_on("on decree, in etcd's folders")
+        assert all("decree_voters 3" in host.pods["etcd"].get(2381, "/metrics", "127.0.0.1") for host in kubernetes.hosts)
+        assert watch.has_told(writers) and writers.are_listed() and recipe.blocks == []
+        assert "akersgata" in kubernetes.kubectl("-n town get streets -o name")
+    finally:
+        writers.stop()

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: MIT
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "decree.metadata" (list . "member" .Release.Name) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "decree.labels" (list . "member") | nindent 6 }}
+{{- if .Values.networkPolicy }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "decree.metadata" (list . "member" .Release.Name) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "decree.labels" (list . "member") | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2379}, {port: 2381}]
+    - ports: [{port: 2380}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "decree.labels" (list . "member") | nindent 14 }}
+{{- end }}

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: MIT
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
+{{- fail "the name of the release must begin with a letter, and have at most 40 letters, digits and dashes" }}
+{{- end }}
+{{- if and .Values.tls.certManager (not .Values.tls.enabled) }}
+{{- fail "tls.certManager needs tls.enabled=true" }}
+{{- end }}
+{{- $name := .Release.Name }}
+{{- $scheme := include "decree.scheme" . }}
+{{- $domain := include "decree.domain" . }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "decree.metadata" (list . "member" $name) | nindent 2 }}
+spec:
+  replicas: {{ if or .Values.restoreFile .Values.recoverPod }}0{{ else }}{{ .Values.replicas }}{{ end }}
+  serviceName: {{ $name }}-peers
+  # No member is ready before a quorum runs, and the founding needs all of them.
+  podManagementPolicy: Parallel
+  # With a partition, a pod that is made anew during an upgrade has the new number of replicas.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      {{- include "decree.labels" (list . "member") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "decree.labels" (list . "member") | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      {{- include "decree.pod" . | nindent 6 }}
+      {{- if .Values.affinity }}
+      affinity: {{ toJson .Values.affinity }}
+      {{- else }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "decree.labels" (list . "member") | nindent 20 }}
+      {{- end }}
+      containers:
+        - name: decree
+          {{- include "decree.container" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
+          command:
+            - decree
+            - serve
+            - --name=$(POD_NAME)
+            - --auto-join={{ $name }}-{n}={{ $scheme }}://{{ $name }}-{n}.{{ $domain }}:2380
+            - --replicas={{ .Values.replicas }}
+            - --cluster-token={{ $name }}.{{ .Release.Namespace }}
+            - --data=/var/lib/decree/data
+            - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
+            - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            - --advertise-client-urls={{ $scheme }}://$(POD_NAME).{{ $domain }}:2379
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --auto-compaction-retention={{ .Values.historyRetention }}
+            {{- if .Values.tls.enabled }}
+            - --cert-file=/etc/decree/server/tls.crt
+            - --key-file=/etc/decree/server/tls.key
+            {{- if .Values.tls.clientCertAuth }}
+            - --trusted-ca-file=/etc/decree/server/ca.crt
+            - --client-cert-auth
+            {{- end }}
+            - --peer-cert-file=/etc/decree/peer/tls.crt
+            - --peer-key-file=/etc/decree/peer/tls.key
+            - --peer-trusted-ca-file=/etc/decree/peer/ca.crt
+            - --peer-client-cert-auth
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ . | quote }}
+            {{- end }}
+          env:
+            {{- include "decree.clientEnv" (list . (print "$(POD_NAME)." $domain)) | nindent 12 }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          # The port is closed while a replica waits for its admission or reads its data. A restart would help with neither.
+          startupProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 43200
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/decree}
+            {{- include "decree.tlsMounts" (list . "server" "peer" "root") | indent 12 }}
+      {{- if .Values.tls.enabled }}
+      volumes:
+        {{- include "decree.tlsVolumes" (list . "server" "peer" "root") | indent 8 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "decree.claim" .Values.storage | nindent 8 }}

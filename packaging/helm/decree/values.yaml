@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: MIT
+# docs/running/kubernetes.md explains the chart. The objects have the name of the release, written NAME below.
+
+image:
+  # The image of decree's Containerfile, in a registry of yours.
+  repository: decree
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Three survive one failure, five survive two. Change the number with `helm upgrade`, not with `kubectl scale`.
+replicas: 3
+# History to keep; "0" keeps all.
+historyRetention: 1h
+# Further flags of `decree serve`, such as --quota-backend-bytes=8589934592.
+extraArgs: []
+clusterDomain: cluster.local
+
+# The volume of each member. Kubernetes does not let an upgrade change these.
+storage:
+  size: 10Gi
+  className: ""
+
+# A member keeps within its limit of memory by itself.
+resources:
+  requests: {cpu: 100m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+tls:
+  enabled: false
+  # cert-manager makes two CAs and the three secrets. Otherwise they must exist, each with tls.crt, tls.key and ca.crt.
+  certManager: false
+  # Defaults: NAME-server, NAME-peer and NAME-root. The last is the client root, for the jobs and for `kubectl exec`.
+  serverSecret: ""
+  peerSecret: ""
+  rootSecret: ""
+  # Demand a certificate of every client.
+  clientCertAuth: true
+
+# A secret whose key "password" has the password of root. The jobs need it if users are on and clients show no certificates.
+rootPasswordSecret: ""
+
+# Lets only members reach the peer port. Without TLS, any pod could vote otherwise.
+networkPolicy: true
+
+backup:
+  enabled: false
+  schedule: "17 * * * *"
+  # Older snapshots are deleted, but only after a new one was saved.
+  keepHours: 168
+  # An existing claim for the snapshots. By default the chart makes NAME-backups, and leaves it when it is uninstalled.
+  claim: ""
+  size: 20Gi
+  className: ""
+
+# A PodMonitor and a PrometheusRule with alerts, for the Prometheus operator.
+monitoring:
+  enabled: false
+  labels: {}
+
+# While one of these is set, no member runs, and a job prepares a volume.
+# A file in the claim of the backups, from which a new cluster begins.
+restoreFile: ""
+# The pod, such as NAME-2, whose data become a new cluster after a lost majority.
+recoverPod: ""
+
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+# Default: members prefer different nodes.
+affinity: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}

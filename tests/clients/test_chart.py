@@ -1,0 +1,221 @@
+# SPDX-License-Identifier: MIT
+"""test_chart.py -- the pods and jobs of the Helm chart, as helm renders them. test_kubernetes.py gives the chart to an API server.
+
+The class Release stands in for the controllers and for DNS. A pod that is made anew gets another address.
+"""
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import pytest
+import yaml
+
+from nodes import DECREE
+from pods import CHART, SECONDS, Container, kubernetes_program
+from wait import wait_until
+
+IMAGE = {"decree": DECREE, "find": shutil.which("find")}
+SERVICE = "db.town.svc.cluster.local"
+DOMAIN = "db-peers.town.svc.cluster.local"
+
+
+def helm_template(values, chart=CHART):
+    return subprocess.run([kubernetes_program("helm"), "template", "db", chart, "--namespace=town", f"--set={values}"],
+                          capture_output=True, text=True)
+
+
+class Release:
+    def __init__(self, network, values):
+        self.network, self.values, self.pods, self.hidden = network, values, {}, set()
+        self.render()
+
+    def render(self, more="", chart=CHART):
+        done = helm_template(f"{self.values},{more}", chart)
+        assert done.returncode == 0, done.stderr
+        self.objects = {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(done.stdout) if it}
+        self.set = self.objects["StatefulSet", "db"]["spec"]
+
+    def store(self, name):
+        """The folder of a claim or a secret."""
+        (self.network.folder / name).mkdir(exist_ok=True)
+        return self.network.folder / name
+
+    def run(self, name, pod, spec, address):
+        volumes = {it["name"]: self.store(it["secret"]["secretName"] if "secret" in it else it["persistentVolumeClaim"]["claimName"])
+                   for it in pod.get("volumes", [])}
+        variables = {}
+        for variable in spec.get("env", []):
+            source = variable.get("valueFrom", {})
+            if source.get("fieldRef") == {"fieldPath": "metadata.name"}:
+                variables[variable["name"]] = name
+            elif source:
+                variables[variable["name"]] = (self.store(source["secretKeyRef"]["name"]) / source["secretKeyRef"]["key"]).read_text()
+        return Container(self.network, address, name, spec, IMAGE, {"data": self.store(f"data-{name}"), **volumes}, variables,
+                         pod["securityContext"]["runAsUser"])
+
+    def publish(self):
+        names = {f"db-{number}.{self.set['serviceName']}.town.svc.cluster.local": pod.address
+                 for number, pod in self.pods.items() if number not in self.hidden}
+        self.network.publish({**names, **{SERVICE: pod.address for pod in self.pods.values()}})
+
+    def create(self, *numbers):
+        pod = self.set["template"]["spec"]
+        for number in numbers:
+            self.pods[number] = self.run(f"db-{number}", pod, pod["containers"][0], self.network.add())
+        self.publish()
+
+    def delete(self, *numbers, with_volume=False):
+        for number in numbers:
+            pod = self.pods.pop(number)
+            assert pod.stop() == 0
+            self.network.unplug(pod.address)
+            if with_volume:
+                shutil.rmtree(self.store(f"data-db-{number}"))
+        self.publish()
+
+    def wait(self):
+        """Until all pods are ready, and they are the voters."""
+        assert len(self.pods) == self.set["replicas"]
+        for pod in self.pods.values():
+            pod.wait_until_ready()
+            settled = {f"decree_voters {len(self.pods)}", "decree_members_changing 0"}
+            wait_until(lambda: settled <= set(pod.get("metrics", "/metrics?brief").splitlines()), SECONDS, "all vote", pause=0.3)
+
+    def roll(self):
+        for number in sorted(self.pods, reverse=True):
+            self.delete(number)
+            assert self.pods[min(self.pods)].execute("decree", "put", f"rolled/{number}", "yes", "--timeout=60s")
+            self.create(number)
+            self.pods[number].wait_until_ready()
+
+    def job(self, name, spec):
+        pod, address = spec["template"]["spec"], self.network.add()
+        for container in pod.get("initContainers", []) + pod["containers"]:
+            self.run(name, pod, container, address).finish()
+
+    def decree(self, number, line):
+        return self.pods[number].execute("decree", *line.split(), "--timeout=60s")
+
+    def all_have(self, city):
+        return all(self.decree(number, "get city --print-value-only") == city + "\n" for number in self.pods)
+
+    def logs(self, number, text):
+        wait_until(lambda: text in self.pods[number].text_of_log(), SECONDS, f"db-{number} logs: {text}")
+
+
+def make_secrets(release):
+    """With the files and the hosts of docs/running/kubernetes.md."""
+    certs = release.network.folder / "certs"
+    for words in (["init"], ["member", "db", f"*.{DOMAIN}", SERVICE]):
+        subprocess.run([DECREE, "cert", *words, "--dir", certs], check=True, capture_output=True)
+    for secret, pair, ca in (("server", "db/server", "db/ca"), ("peer", "db/peer", "db/peer-ca"), ("root", "root/client", "root/ca")):
+        for key, file in {"tls.crt": pair, "tls.key": pair + "-key", "ca.crt": ca}.items():
+            shutil.copy(certs / f"{file}.pem", release.store(f"db-{secret}") / key)
+
+
+def check_alerts(release):
+    metrics = {"up", *re.findall(r"^(\w+)[ {]", release.pods[0].get("metrics", "/metrics"), re.MULTILINE)}
+    for rule in release.objects["PrometheusRule", "db"]["spec"]["groups"][0]["rules"]:
+        used = set(re.findall(r'(\w+)\{job="town/db"\}', rule["expr"]))
+        assert used and used <= metrics and set(re.findall(r"(?:etcd|decree)_\w+", rule["expr"])) <= used, rule
+
+
+def shrink(release, count):
+    """helm renders this job only if it finds more replicas at an API server, so a copy of the chart is told of them."""
+    chart = shutil.copytree(CHART, release.network.folder / "chart")
+    template = chart / "templates/shrink.yaml"
+    template.write_text(re.sub(r"lookup [^|]*", f'dict "spec" (dict "replicas" {len(release.pods)}) ', template.read_text()))
+    release.render(f"replicas={count}", chart)
+    release.job("db-shrink", release.objects["Job", "db-shrink"]["spec"])
+    for number in range(count, len(release.pods)):
+        release.pods[number].finish()
+        release.delete(number, with_volume=True)
+
+
+def back_up(release):
+    """Returns the name of the new file."""
+    backups, long_ago = release.store("db-backups"), time.time() - 169 * 3600
+    for name in ("db-backup-1-old.db", "db-backup-2-young.db", "by-hand.db"):
+        (backups / name).touch()
+        os.utime(backups / name, (long_ago, long_ago + (7200 if "young" in name else 0)))
+    release.job("db-backup-3-new", release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
+    assert sorted(os.listdir(backups)) == ["by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"]
+    return "db-backup-3-new.db"
+
+
+def test_the_life_of_a_release_with_tls_and_users(network):
+    release = Release(network, "tls.enabled=true,backup.enabled=true,monitoring.enabled=true")
+    make_secrets(release)
+    release.hidden = {2}
+    release.create(0, 1, 2)
+    release.logs(0, "no answer from db-2 (")
+    assert not release.pods[0].passes("startupProbe") and os.listdir(release.store("data-db-0")) == []
+    release.delete(1)  # process 1 ends on SIGTERM also while it waits
+    release.hidden = set()
+    release.create(1)
+    release.wait()
+    assert release.decree(0, "put city Paris") and release.decree(1, "user add root:secret") and release.decree(2, "auth enable")
+    check_alerts(release)
+    assert not re.search(" (plaintext_allowed|peers_not_verified|ca_shared|certificate_unfit) ", release.pods[0].text_of_log())
+
+    release.delete(0, with_volume=True)
+    release.create(0)
+    release.wait()
+    assert release.all_have("Paris")
+
+    release.render("replicas=5")
+    release.create(3, 4)
+    release.wait()
+    release.roll()
+    release.delete(1, 4, with_volume=True)
+    release.create(1, 4)
+    release.wait()
+    assert release.all_have("Paris")
+    shrink(release, 3)
+    release.wait()
+
+    file = back_up(release)
+    assert release.decree(0, "put city Rome")
+    release.delete(0, 1, 2, with_volume=True)
+    release.render(f"restoreFile={file}")
+    assert release.set["replicas"] == 0 and release.objects["CronJob", "db-backup"]["spec"]["suspend"]
+    release.job("db-restore", release.objects["Job", "db-restore"]["spec"])
+    release.render()
+    release.create(0, 1, 2)
+    release.wait()
+    assert release.all_have("Paris") and "Authentication Status: true" in release.decree(2, "auth status")
+
+
+def test_a_lost_majority_without_tls(network):
+    release = Release(network, "rootPasswordSecret=db-password,backup.enabled=true")
+    (release.store("db-password") / "password").write_text("secret")
+    release.create(0, 1, 2)
+    release.wait()
+    assert release.decree(2, "user add root:secret") and release.decree(2, "auth enable") and release.decree(2, "put city Paris")
+    back_up(release)
+    release.delete(0, 1, with_volume=True)
+    release.create(0, 1)
+    release.logs(0, "because 2 lost their data")
+
+    release.render("recoverPod=db-2")
+    release.delete(0, 1, 2)
+    release.job("db-recover", release.objects["Job", "db-recover"]["spec"])
+    release.render()
+    release.create(0, 1, 2)
+    release.wait()
+    assert release.all_have("Paris")
+
+
+@pytest.mark.parametrize("values, complaint", [
+    ("replicas=0", "replicas"), ("replicaCount=3", "replicaCount"), ("storage.size=10", "size"),
+    ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "such as db-2"), ("recoverPod=db-1,restoreFile=x", "not both")])
+def test_wrong_values(values, complaint):
+    done = helm_template(values)
+    assert done.returncode != 0 and complaint in done.stderr
+
+
+def test_the_chart_has_the_version_of_the_program():
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["appVersion"] in subprocess.check_output([DECREE, "--version"], text=True).split()
