@@ -12,6 +12,7 @@ import yaml
 
 from nodes import DECREE
 from pods import SECONDS, Container, kubernetes_program
+from wait import wait_until
 
 CONFIGMAPS = "/api/v1/namespaces/town/configmaps"
 DECREE_IMAGE = "example.com/etcd:3.6.5-decree"
@@ -29,7 +30,8 @@ class Host:
         self.manifests = self.folder("/etc/kubernetes/manifests")
 
     def folder(self, path):
-        (self.root / path[1:]).mkdir(mode=0o700, parents=True, exist_ok=True)
+        if not (self.root / path[1:]).exists():
+            (self.root / path[1:]).mkdir(mode=0o700, parents=True)
         return self.root / path[1:]
 
     def run(self, command, **variables):
@@ -87,7 +89,11 @@ class Kubernetes:
             host.sync()
         for host in self.hosts:
             for pod in host.pods.values():
-                pod.wait_until_ready()
+                if pod.spec["command"][0] != "etcd" or pod.spec["image"] == DECREE_IMAGE:
+                    pod.wait_until_ready()
+                else:  # etcd 3.4 lacks the paths of kubeadm's probes
+                    wait_until(lambda: "etcd_server_has_leader 1" in (pod.get(2381, "/metrics", "127.0.0.1") or ""), SECONDS,
+                               "etcd has a leader", pause=0.3)
 
     def add(self, component):
         self.first.kubeadm(self.etcd, f"control-plane {component}")

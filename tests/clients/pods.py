@@ -54,6 +54,13 @@ class Network:
         (self.etc / "hosts.new").write_text("".join(lines))
         (self.etc / "hosts.new").rename(self.etc / "hosts")
 
+    def make_place(self, path, is_file):
+        """Containers share a read-only /etc, which needs the places of their mounts."""
+        place = self.folder / path[1:]
+        if path.startswith("/etc/"):
+            (place.parent if is_file else place).mkdir(parents=True, exist_ok=True)
+            place.touch()
+
     def add(self):
         """Makes a namespace, and returns its address, which is also its name."""
         number = next(self.numbers)
@@ -88,7 +95,7 @@ class Container:
         for program, path in image.items():
             self.prefix += ["--ro-bind", path, f"/usr/bin/{program}"]
         for mount in spec.get("volumeMounts", []):
-            (network.folder / mount["mountPath"][1:]).mkdir(parents=True, exist_ok=True)  # its place in /etc
+            network.make_place(mount["mountPath"], volumes[mount["name"]].is_file())
             self.prefix += ["--ro-bind" if mount.get("readOnly") else "--bind", volumes[mount["name"]], mount["mountPath"]]
         self.prefix += ["--remount-ro", "/", "--setenv", "PATH", "/usr/bin"]
         self.variables["PATH"] = os.environ["PATH"]
