@@ -13,6 +13,7 @@
 #include "etcd_version.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
+#include "replica_start.h"
 #include "serve_arguments.h"
 #include "serve_folder.h"
 #include "serve_settings.h"
@@ -111,12 +112,13 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     error = serve_folder_take_over(&settings, flags, sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
-    if (!setting_has_own(flags, SETTING(cluster)))
+    if (!setting_has_own(flags, SETTING(cluster)) && settings.options.replicas.count == 0)
         serve_settings_fall_back(&settings);
     shared_flags_write(&settings.options, flags, shared_flags);
     settings.options.shared_flags = shared_flags;
     log_settings(&settings, flags, &logger.logger);
-    error = serve_folder_run(&settings, serve_run, sentence);
+    error = serve_folder_run(
+        &settings, settings.options.replicas.count != 0 ? replica_serve : serve_run, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);
