@@ -51,10 +51,26 @@
     X(join, SWITCH, false, .own = "join", .group = GROUP_MEMBER, \
       .help = "Join a running cluster that has added this member; see `decree member`. --cluster lists this member and at " \
               "least one running member. It has no effect on a member that has data") \
+    X(auto_join, PATH, NULL, .own = "auto-join", .word = "NAME=HOST:PORT", .group = GROUP_MEMBER, \
+      .help = "Replaces --cluster for numbered replicas, as in Kubernetes: {n} stands for 0, 1, ... in name and address. " \
+              "Replica 0 founds the cluster when all have answered that they have no data. A new replica, or one that has " \
+              "lost its data, joins when a quorum agrees") \
+    X(replicas, NUMBER, 0, .own = "replicas", .word = "N", .least = 1, .most = DECREE_MEMBERS_MAX, .group = GROUP_MEMBER, \
+      .help = "Number of replicas for --auto-join. Raise it for all when you add some") \
     X(cluster_state, TEXT, NULL, .etcd = "initial-cluster-state", .word = "STATE", .choices = "new or existing", \
       .help = "new; or existing, for a member that was added to a running cluster. It has no effect on a member that has data") \
     X(force_new_cluster, SWITCH, false, .etcd = "force-new-cluster", \
       .help = "Make a new cluster of this member alone, as `decree recover` does. Remove the flag before the next start") \
+    X(wal_dir, TEXT, NULL, .etcd = "wal-dir", .word = "DIR", \
+      .help = "Keep the journal in DIR/decree, for example on a faster disk; each later start needs the flag too. A takeover " \
+              "reads the log of etcd from DIR") \
+    X(lost_members, TEXT, NULL, .own = "lost-members", .variable = "DECREE_LOST_MEMBERS", .word = "NAME,...", \
+      .group = GROUP_MEMBER, \
+      .help = "On the folder of a stopped etcd: do not wait for these members, whose folders are lost. One member needs the " \
+              "option, and a majority must be left (variable DECREE_LOST_MEMBERS)") \
+    X(drops_writes, SWITCH, false, .own = "drop-unapplied-writes", .group = GROUP_MEMBER, \
+      .help = "On the folder of a stopped etcd: take it over although its log has writes that no database has, as after a " \
+              "crash. These writes are lost") \
     X(config_file, TEXT, NULL, .etcd = "config-file", .word = "FILE", \
       .help = "Read etcd's flags from this YAML file. etcd's flags on the command line, and the variables, then have no effect") \
     X(transport, TEXT, "tcp", .own = "transport", .word = "tcp|http|grpc", .choices = "tcp, http or grpc", \
