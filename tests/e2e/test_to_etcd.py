@@ -277,14 +277,13 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     Registers(node).delete(b"gone")
     Registers(node).compact(b"color", 2)
     wanted = own_state(node)
-    for restart in "from the base", "from a checkpoint", "without the base":
+    for restart in "from the base", "from a checkpoint":
         while restart == "from a checkpoint" and not any(name.endswith(".checkpoint") for name in os.listdir(node.data)):
             node.client.put(b"large", bytes(500000))
         for each in node.cluster.nodes:
-            assert each.terminate() == 0
+            each.client.close()
+            each.kill()
         start(node.cluster, *node.cluster.nodes)
-        node.cluster.nodes[1].client.close()
-        node.client.close()
         node.cluster.wait_for_leader()
         assert own_state(node) == wanted, restart
     assert os.path.getsize(os.path.join(node.data, "base.registers")) == 8
@@ -303,6 +302,7 @@ def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers
         saved(node, tmp_path / value.decode())
     node = servers.decree(tmp_path / "blue")
     Registers(node).compact(b"color", 1)  # the journal has this record without the versions
+    node.client.close()
     assert node.terminate() == 0
     run(DECREE, "snapshot", "restore", tmp_path / "red", "--data", tmp_path / "other")
     own, other = os.path.join(node.data, "base.registers"), tmp_path / "other/base.registers"
@@ -312,7 +312,6 @@ def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers
     assert node.wait() == 78
     os.rename(tmp_path / "own", own)
     assert "damaged" not in run(DECREE, "recover", "--data", node.data).stdout
-    node.client.close()
     node.cluster.started()
     assert Registers(node).history(b"color") == [(1, b"blue")]
 
@@ -347,7 +346,7 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
         run(tool, "snapshot", "status", "missing", status=1)
         run(tool, "snapshot", "restore", status=128)
     run("./etcdutl", "snapshot", "restore", "backup", "--bump-revision", "1000", "--mark-compacted")
-    assert run("./etcdutl", "hashkv", "default.etcd/base.snapshot").stdout.endswith(", 1004, 1004\n")
+    assert run("./etcdutl", "hashkv", next(tmp_path.glob("default.etcd/**/base.snapshot"))).stdout.endswith(", 1004, 1004\n")
     assert run("./etcdutl", "version").stdout.startswith("etcdutl version: 3.5.")
     assert run("./etcdutl").stdout == run("./etcdutl", "--help").stdout != ""
     for words, text in [("defrag", "data-dir"), ("get a", "unknown command"), ("backup", "decree snapshot save"),

@@ -2,11 +2,12 @@
 /* fuzz_database.c -- the database of etcd, as `snapshot status` reads it and `restore` loads it.
  *
  * Input: the pages of 1024 bytes behind the two meta pages; the first one lists the buckets. A store that is loaded must work like
- * any other, and its snapshot must load.
+ * any other, and its snapshots of both formats must load.
  */
 #include <stdlib.h>
 
 #include "etcd_database.h"
+#include "etcd_writer.h"
 #include "fuzz.h"
 #include "sample_store.h"
 
@@ -44,6 +45,36 @@ static void write_meta(uint8_t *page, uint64_t page_count)
     write_u64(&writer, sum);
 }
 
+static int skip_stream(void *context, enum annex_stream stream, struct kv_bytes bytes)
+{
+    (void)context, (void)stream, (void)bytes;
+    return 0;
+}
+
+static void assert_written_database_loads(const struct kv *kv)
+{
+    struct etcd_writer *writer = etcd_writer_new(kv, NULL);
+    struct kv *copy = kv_new(NULL);
+    struct etcd_database database;
+    struct kv_bytes bytes;
+    uint8_t *pages;
+    int error = 0;
+
+    while (etcd_writer_measure(writer) != 0) {}
+    bytes.size = (size_t)etcd_writer_left(writer);
+    bytes.data = pages = malloc(bytes.size);
+    for (size_t at = 0, size = 0; at < bytes.size && error == 0; at += size)
+        error = etcd_writer_read(writer, pages + at, bytes.size - at, &size);
+    if (error == 0)
+        error = etcd_database_load((struct bolt_file){&bytes, bytes.size, read_file}, &database,
+                                   copy);
+    assert(error == 0 && kv_revision(copy) <= kv_revision(kv) &&
+           kv_compacted(copy) == kv_compacted(kv));
+    etcd_writer_free(writer);
+    kv_free(copy);
+    free(pages);
+}
+
 bool fuzz_take(const uint8_t *data, size_t size)
 {
     size_t page_count = 3 + size / PAGE_BYTES;
@@ -62,6 +93,8 @@ bool fuzz_take(const uint8_t *data, size_t size)
     is_loaded = etcd_database_load(file, &loaded, kv) == 0;
     if (is_loaded) {
         assert(is_whole && checked.revision == kv_revision(kv));
+        (void)annex_read(&(struct annex_reader){.kv = kv, .take = skip_stream}, file);
+        assert_written_database_loads(kv);
         store_assert_round_trips(kv);
         store_use(kv);
     }

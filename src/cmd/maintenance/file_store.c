@@ -4,24 +4,10 @@
 
 #include <libgen.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "environment.h"
-#include "etcd_snapshot.h"
-#include "exit_status.h"
-#include "snapshot_file.h"
-
-static void file_store_out_of_memory(void *context, size_t size)
-{
-    (void)context;
-    fprintf(
-        stderr,
-        "decree: out of memory, of %zu bytes more; raise the limit of memory, or free space on the disk\n",
-        size);
-    _Exit(exit_status(DECREE_NOMEM));
-}
 
 /* Files in /dev, as beside /dev/stdout, would be memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
@@ -51,28 +37,22 @@ static int file_store_load_etcd(struct file_store *store, const char *path,
 int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence)
 {
     struct memory_limit limit = memory_limit_find("", 0);
-    struct kv_slab_file_port files;
-    struct kv_options options;
+    const struct kv_options *options = &store->base.options;
     struct snapshot_summary summary;
     int error;
 
     memset(store, 0, sizeof(*store));
     file_store_choose_folder(store, near);
     member_memory_prepare_process(&limit);
-    error = member_memory_init(&store->memory, &limit, 0, store->folder, NULL);
-    if (error == 0)
-        error = host_store_init(&store->host, store->folder, &store->memory);
+    error = base_store_init(&store->base, &limit, store->folder);
     if (error != 0)
         return sentence_explain(sentence, error);
-    host_store_options(&store->host, &files, &options);
-    options.out_of_memory = file_store_out_of_memory;
-    error = snapshot_file_load(path, &options, &store->kv, &summary, sentence);
-    return error == DECREE_INVALID ? file_store_load_etcd(store, path, &options, sentence) : error;
+    error = snapshot_file_load(path, options, &store->kv, &summary, sentence);
+    return error == DECREE_INVALID ? file_store_load_etcd(store, path, options, sentence) : error;
 }
 
 void file_store_close(struct file_store *store)
 {
     kv_free(store->kv);
-    kv_backend_release(&store->host.backend);
-    member_memory_release(&store->memory);
+    base_store_release(&store->base);
 }

@@ -4,12 +4,11 @@
 #ifndef DECREE_CMD_FILE_STORE_H
 #define DECREE_CMD_FILE_STORE_H
 
-#include "host_store.h"
+#include "base_file.h"
 #include "snapshot_annex.h"
 
 struct file_store {
-    struct member_memory memory;
-    struct host_store host;
+    struct base_store base;
     char folder[4096]; /* of the files without names that hold its values */
     struct kv *kv;
     struct snapshot_annex annex;

@@ -162,8 +162,11 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
     reading->last_sub = change.sub;
     if (value.size == 0 && reading->kv != NULL)
         kv_build_keyless(reading->kv, change.pair.mod_revision);
-    if (value.size == 0) /* `restore --bump-revision` leaves a change without a key */
-        return 0;
+    if (value.size ==
+        0) /* `restore --bump-revision` leaves a change without a key, and status counts it as one */
+        return reading->kv == NULL && database->version[0] != '\0'
+                   ? key_set_note(&reading->keys, value, true)
+                   : 0;
     if (value.size > COMMAND_BYTES_MAX || !wire_read(value.data, value.size, fields, 6, &pair) ||
         pair.key.size == 0 ||
         (!change.deleted && !pair_is_possible(&pair, change.pair.mod_revision)))
