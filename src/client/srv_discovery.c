@@ -50,9 +50,10 @@ static void srv_ask(struct srv_search *search, const struct srv_query *query, bo
     ns_msg message;
     int size;
 
-    snprintf(search->name, sizeof(search->name), "_etcd-client%s%s%s._tcp.%s",
-             has_tls ? "-ssl" : "", query->suffix != NULL ? "-" : "",
-             query->suffix != NULL ? query->suffix : "", query->domain);
+    snprintf(search->name, sizeof(search->name), "_etcd-%s%s%s%s._tcp.%s",
+             query->wants_members ? "server" : "client", has_tls ? "-ssl" : "",
+             query->suffix != NULL ? "-" : "", query->suffix != NULL ? query->suffix : "",
+             query->domain);
     size = res_search(search->name, ns_c_in, ns_t_srv, answer, sizeof(answer));
     if (size < 0 && (h_errno == HOST_NOT_FOUND || h_errno == NO_DATA))
         return;

@@ -37,6 +37,7 @@ cmd_sources = cmd_sim_sources + files(
   'registers/cmd_register.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
   'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
+  'serve/etcd_lines.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/srv_members.c',
   'serve/shared_flags.c', 'serve/tls_flags.c',
   'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_get.c', 'synod/synod_json.c',
   'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',

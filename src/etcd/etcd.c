@@ -48,7 +48,7 @@ struct etcd {
 
 #define UNARY(path, name, ...) {path, name, NULL},
 #define STREAM(path, name, ...) {path, NULL, &name},
-static const struct grpc_route ROUTES[] = {METHOD_TABLE(UNARY, STREAM, METHOD_SKIP){0}};
+static const struct grpc_route ROUTES[] = {METHOD_TABLE(UNARY, STREAM){0}};
 
 /* ---- times without a leader ---- */
 

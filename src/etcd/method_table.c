@@ -32,6 +32,5 @@ const ProtobufCServiceDescriptor *const method_services[] = {
 
 #define ROW_UNARY(route, name, ...) {.path = route, .handle = name, __VA_ARGS__},
 #define ROW_STREAM(route, name, ...) {.path = route, .stream = &name, __VA_ARGS__},
-#define ROW_UNSERVED(route, ...) {.path = route, __VA_ARGS__},
 
-const struct method method_table[] = {METHOD_TABLE(ROW_UNARY, ROW_STREAM, ROW_UNSERVED){0}};
+const struct method method_table[] = {METHOD_TABLE(ROW_UNARY, ROW_STREAM){0}};

@@ -5,9 +5,8 @@
  * declares the handler. The rows are in the order of the .proto files, so a call finds its row by the
  * number of its method. CONTRIBUTING.md shows how to add one.
  *
- *     UNARY      a function gets the one request
+ *     UNARY      a function gets the one request; it may answer with several messages, in pieces
  *     STREAM     a struct grpc_stream_handler gets the events of the call
- *     UNSERVED   the method answers Unimplemented
  */
 #ifndef DECREE_ETCD_METHOD_TABLE_H
 #define DECREE_ETCD_METHOD_TABLE_H
@@ -70,10 +69,11 @@ struct method {
 };
 
 /* clang-format off */
-#define METHOD_TABLE(UNARY, STREAM, UNSERVED)                                                      \
+#define METHOD_TABLE(UNARY, STREAM)                                                                \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
         .json = {"kv/range"}, .metric = METHOD_READS)                                              \
-    UNSERVED("/etcdserverpb.KV/RangeStream", .need = RIGHTS_KEYS, .on_learner = true)              \
+    UNARY("/etcdserverpb.KV/RangeStream", kv_range_stream_call, .need = RIGHTS_KEYS,               \
+        .on_learner = true, .metric = METHOD_READS)                                                \
     UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
         .metric = METHOD_WRITES)                                                                   \
     UNARY("/etcdserverpb.KV/DeleteRange", kv_delete_range_call, .need = RIGHTS_KEYS,               \
@@ -238,8 +238,7 @@ struct method {
 #define METHOD_DECLARE_UNARY(path, name, ...) \
     int name(struct grpc_call *call, const uint8_t *message, size_t size);
 #define METHOD_DECLARE_STREAM(path, name, ...) extern const struct grpc_stream_handler name;
-#define METHOD_SKIP(...)
-METHOD_TABLE(METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM, METHOD_SKIP)
+METHOD_TABLE(METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM)
 
 extern const struct method method_table[];                               /* ends with a NULL path */
 extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */

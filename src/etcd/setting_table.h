@@ -39,7 +39,7 @@
       .help = "All members, with the addresses that they use for each other. The list is the same, in the same order, on " \
               "every member (default: the members that the data folder knows, or this member alone, on 127.0.0.1:2380)", \
       .etcd = "initial-cluster", .etcd_word = "NAME=URL,...", \
-      .etcd_help = "The same as --cluster, in any order. The first URL of each member is used") \
+      .etcd_help = "The same as --cluster, in any order. A name may be repeated with further URLs") \
     X(listen, TEXT, "127.0.0.1:2379", .own = "listen", .letter = 'l', .word = "HOST:PORT,...", .group = GROUP_MEMBER, \
       .help = "Addresses for clients. Port 0 is any free port, which the line 'ready' shows", \
       .etcd = "listen-client-urls", .etcd_word = "URL,...") \
@@ -79,11 +79,14 @@
       .help = "Further addresses for clients. All ports serve both gRPC and HTTP") \
     X(advertise_client_urls, TEXT, NULL, .etcd = "advertise-client-urls", .word = "URL,...", \
       .help = "Addresses that clients receive when they list the members (default: those of --listen)") \
-    X(listen_peer_urls, TEXT, NULL, .etcd = "listen-peer-urls", .word = "URL", \
-      .help = "Address on which this member listens for the others, if it is not its address in the cluster. Of several URLs, " \
-              "one is used") \
-    X(advertise_peer_urls, TEXT, NULL, .etcd = "initial-advertise-peer-urls", .word = "URL", \
-      .help = "This member's URL in --initial-cluster") \
+    X(listen_peer_urls, TEXT, NULL, .etcd = "listen-peer-urls", .word = "URL,...", \
+      .help = "Addresses on which this member listens for the others (default: its addresses in the cluster)") \
+    X(advertise_peer_urls, TEXT, NULL, .etcd = "initial-advertise-peer-urls", .word = "URL,...", \
+      .help = "This member's URLs in --initial-cluster") \
+    X(srv_domain, TEXT, NULL, .etcd = "discovery-srv", .word = "DOMAIN", \
+      .help = "In place of --initial-cluster, take the members from the SRV records _etcd-server-ssl._tcp and " \
+              "_etcd-server._tcp of this domain") \
+    X(srv_suffix, TEXT, NULL, .etcd = "discovery-srv-name", .word = "NAME", .help = "Suffix of those services' names") \
     X(listen_metrics_urls, TEXT, NULL, .etcd = "listen-metrics-urls", .word = "URL,...", \
       .help = "Further addresses for metrics and health checks") \
     X(log_listen, TEXT, NULL, .own = "log-listen", .word = "HOST:PORT", .group = GROUP_MEMBER, \
@@ -167,12 +170,19 @@
     X(log_level, TEXT, "info", .etcd = "log-level", .word = "debug|info|warn|error", .group = GROUP_LOG, \
       .help = "Least severe level to log") \
     X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, \
-      .help = "text or json, one line for each event on standard error") \
+      .help = "text or json, one line for each event") \
+    X(log_outputs, TEXT, "stderr", .etcd = "log-outputs", .older = "log-output", .word = "PLACE,...", .group = GROUP_LOG, \
+      .help = "Where the log goes: stderr, stdout, systemd/journal, or paths of files") \
+    X(log_rotates, SWITCH, false, .etcd = "enable-log-rotation", .group = GROUP_LOG, \
+      .help = "Rename a full log file, and begin a new one") \
+    X(log_rotation, TEXT, NULL, .etcd = "log-rotation-config-json", .word = "JSON", .group = GROUP_LOG, \
+      .help = "Rules for that: maxsize in MiB, maxage in days, maxbackups, localtime, compress (default: {\"maxsize\": 100}, " \
+              "and all files stay)") \
     X(debug, SWITCH, false, .etcd = "debug") \
     \
     /* ---- users ---- */ \
     X(auth_token, TEXT, "simple", .etcd = "auth-token", .word = "KIND", SETTING_GUARDS, \
-      .help = "simple, or jwt with options after commas: sign-method=ES256, pub-key=FILE, priv-key=FILE, ttl=10m") \
+      .help = "simple, or jwt with options after commas: sign-method=ES256, pub-key=FILE, priv-key=FILE, ttl=10m, aud=NAME") \
     X(token_seconds, NUMBER, 300, .etcd = "auth-token-ttl", .word = "SECONDS", .most = UINT32_MAX, .zero_is_default = true, \
       SETTING_GUARDS, .help = "Time that a simple token lives without use") \
     X(bcrypt_cost, NUMBER, 10, .etcd = "bcrypt-cost", .word = "N", .least = 4, .most = 31, .is_lenient = true, SETTING_GUARDS, \

@@ -343,6 +343,7 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
+    struct peer_address more_listen[SERVE_ADDRESSES_MAX];
     struct host_options host = {
         .cluster = options->cluster,
         .network = peer_network_find(options->settings.transport),
@@ -353,6 +354,8 @@ static int member_open_node(struct member *member, char *error_text)
         .data_dir = options->data_dir,
         .listen_host = options->peers.count > 0 ? options->peers.list[0].host : NULL,
         .listen_port = options->peers.list[0].port,
+        .more_listen = more_listen,
+        .more_listen_count = serve_more_peers(options, more_listen),
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
         .checks = store_checks_init(&member->checks, &member->store, &member->log_backend,
@@ -541,7 +544,9 @@ static int open_all(struct member *member, char *error_text)
     if (error != 0)
         return error;
     error = etcd_serve(etcd_front_services(member->front),
-                       cluster_spec_name(&member->options->cluster, member->options->self),
+                       member->options->public_name != NULL
+                           ? member->options->public_name
+                           : cluster_spec_name(&member->options->cluster, member->options->self),
                        member->store.backend.client_urls, member->store.backend.client_url_count);
     return sentence_explain(error_text, error);
 }

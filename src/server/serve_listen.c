@@ -108,6 +108,19 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
                          error_text);
 }
 
+uint32_t serve_more_peers(const struct serve_options *options,
+                          struct peer_address ret_addresses[SERVE_ADDRESSES_MAX])
+{
+    _Static_assert(SERVE_ADDRESSES_MAX <= PEER_LISTENERS_MAX, "a transport takes all");
+    for (size_t i = 0; i < options->more_peers.count; i++) {
+        const struct serve_address *address = &options->more_peers.list[i];
+
+        ret_addresses[i] = (struct peer_address){
+            .host = address->host, .port = address->port, .is_https = !address->has_plain};
+    }
+    return (uint32_t)options->more_peers.count;
+}
+
 /* The addresses that it listens on; in place of "all addresses" the one that the other members
  * use. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls)

@@ -15,6 +15,10 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
                  struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
                  char *error_text);
 
+/* Converts options->more_peers for the host, and returns their number. */
+uint32_t serve_more_peers(const struct serve_options *options,
+                          struct peer_address ret_addresses[SERVE_ADDRESSES_MAX]);
+
 /* Writes the addresses for clients, "http://host:port,...". urls holds SERVE_URLS_BYTES. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls);
 

@@ -30,6 +30,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct settings settings;
     struct cluster_spec cluster;
     decree_node_id self;
+    const char *public_name; /* that clients see; NULL: the name in cluster */
     const char *cluster_token;
     const char *data_dir;
     bool join, join_exactly;        /* see host_members.h */
@@ -39,8 +40,9 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct serve_addresses advertised; /* the same, parsed */
     struct serve_addresses metrics;    /* where only metrics and health are served, if anywhere */
     /* Where the other members come; count 0: at the address that the cluster has of this one. */
-    struct serve_addresses peers;     /* one at most */
-    struct memory_limit memory_limit; /* see memory_limit_find() */
+    struct serve_addresses peers;      /* one at most */
+    struct serve_addresses more_peers; /* where they may come too */
+    struct memory_limit memory_limit;  /* see memory_limit_find() */
     /* Where failpoints are armed, a loopback address; NULL: there are none. */
     const char *failpoints_host;
     uint16_t failpoints_port;   /* 0: any, see the line 'ready' */

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "sentence.h"
+#include "tls_certificate.h"
 #include "tls_fitness.h"
 
 static void warn_of_side(const struct tls_settings *settings, const struct tls_policy *policy,
@@ -30,7 +31,7 @@ static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings
 
     if (tls->clients.context == NULL && tls->peers.context == NULL)
         return;
-    if (peers->ca_file == NULL && !peers->client_cert_auth)
+    if (tls->peers.context == NULL || (peers->ca_file == NULL && !peers->client_cert_auth))
         log_warn(
             logger, "peers_not_verified",
             "reason=\"the peer port demands no certificate, so any program that reaches it can read and write all data\" "
@@ -41,6 +42,15 @@ static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings
             logger, "ca_shared",
             "reason=\"clients and members have the same CA, so a client's certificate also opens the peer port\" "
             "hint=\"use two CAs, or --peer-cert-allowed-cn\"");
+}
+
+static void warn_of_spare(const struct tls_settings *settings, char *reason)
+{
+    tls_text_clean(reason);
+    log_warn(
+        settings->logger, "certificate_unused",
+        "side=%s reason=\"%.800s\" effect=\"no URL of this side has https, so it runs without TLS\"",
+        settings->label, reason);
 }
 
 static int open_side(const struct tls_settings *settings, struct tls_context **ret_context,
@@ -62,6 +72,7 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
 {
     struct tls_settings settings[] = {options->clients, options->peers};
     struct tls_policy *policies[] = {&tls->clients, &tls->peers};
+    const bool is_spare[] = {options->clients_are_spare, options->peers_are_spare};
     /* A self-signed pair is written only after all given files have proved good. */
     size_t first = options->clients.auto_folder != NULL && options->peers.auto_folder == NULL;
 
@@ -75,6 +86,11 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
             continue;
         settings[side].logger = logger;
         error = open_side(&settings[side], &policies[side]->context, error_text);
+        if (error != 0 && error != DECREE_NOMEM && is_spare[side]) {
+            warn_of_spare(&settings[side], error_text);
+            policies[side]->allows_plain = false;
+            continue;
+        }
         if (error != 0) {
             serve_tls_release(tls);
             return error;

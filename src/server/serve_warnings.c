@@ -25,7 +25,9 @@ void serve_warn_of_hosts(const struct serve_options *options, const struct serve
             tls_fitness_check_host(tls->clients.context, clients->list[i].host);
     if (tls->peers.context != NULL)
         tls_fitness_check_host(tls->peers.context,
-                               options->cluster.members[options->self - 1].host);
+                               options->tls.peers.server_name != NULL
+                                   ? options->tls.peers.server_name
+                                   : options->cluster.members[options->self - 1].host);
 }
 
 void serve_warn_of_plain_auth(const struct serve_options *options)

@@ -131,12 +131,19 @@ static int read_root_password(const char *path, uint32_t cost, char *ret_hash, c
     return error;
 }
 
-int system_ports_check(const struct settings *settings, char *error_text)
+int system_ports_check(const struct settings *settings, bool is_founding, char *error_text)
 {
     struct jwt_keys keys = {0};
     char hash[PASSWORD_HASH_BYTES + 1];
     int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
 
+    /* A cluster that has a short secret must still start, and take new members. */
+    if (error == 0 && keys.has_short_secret && is_founding)
+        error = sentence_fail(
+            error_text, DECREE_INVALID,
+            "--auth-token: invalid auth options: the key of %s is too short: it has less than %u bytes, so one token is enough "
+            "to guess it; make one with `openssl rand 64`, or add short-key=allow",
+            keys.method->name, JWT_SECRET_BYTES_MIN);
     jwt_keys_release(&keys);
     if (error != 0 || settings->root_password_file == NULL)
         return error;

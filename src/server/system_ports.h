@@ -20,7 +20,7 @@ extern const struct etcd_crypto system_crypto;
 
 /* Checks the token option, its keys and the password file, and changes nothing. Errors, with a sentence:
  * INVALID, IO, NOMEM. */
-int system_ports_check(const struct settings *settings, char *error_text);
+int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
 
 /* Reads the files that the settings name. Sets root_hash and all ports but the clock.
  * system is all zero, and is to be released after an error too. Errors: as above. */

@@ -255,8 +255,6 @@ static void a_url_that_decree_can_not_serve_is_an_error(void **state)
         assert_says("--flag: ");
         assert_says(bad[i].words);
     }
-    give("listen-peer-urls", "http://a:1,http://b:1");
-    assert_refused("supports one for the other members");
     give("listen-client-urls", "http://a:1,http://a:2,http://a:3,http://a:4,http://a:5,http://a:6,"
                                "http://a:7,http://a:8,http://a:9");
     assert_refused("more than 8 addresses");
@@ -343,6 +341,11 @@ static void what_is_advertised_otherwise_is_noticed(void **state)
     assert_int_equal(settings.options.cluster.count, 2);
     assert_int_equal(settings.options.cluster.members[1].port, 2);
     assert_int_equal(settings.options.peers.list[0].port, 2);
+    assert_int_equal(settings.options.more_peers.list[0].port, 3);
+    assert_string_equal(settings.options.cluster.members[1].more_urls, ",http://h:3");
+    assert_null(settings.adjustments[SETTING(cluster)]);
+    give("initial-cluster", "a=http://h:1,b=http://h:2,a=http://h");
+    read_all();
     assert_non_null(settings.adjustments[SETTING(cluster)]);
 }
 

@@ -16,7 +16,7 @@ foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certi
 endforeach
 
 # These need ports and mounts of their own.
-foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'partition', 'readme', 'synod_partition']
+foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'partition', 'readme', 'start_scripts', 'synod_partition', 'users_certificates']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, decree_archive, decree_shared], env: e2e_environment,
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach

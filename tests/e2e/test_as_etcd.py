@@ -139,7 +139,7 @@ def test_each_flag_of_a_newer_etcd_is_known(etcd):
 
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
     for flag, words in {"--cert-file=a.pem": "TLS", "--peer-client-cert-auth": "TLS", "--proxy=on": "no proxy",
-                        "--discovery-srv=example.com": "--initial-cluster",
+                        "--discovery-token=a": "--initial-cluster",
                         "--listen-client-urls=https://127.0.0.1:2379": "TLS", "--proxy=on": "proxy",
                         "--initial-cluster-state=old": "new or existing"}.items():
         said = refusal(etcd, *flag.split("=", 1)) if "=" in flag else refusal(etcd, flag)

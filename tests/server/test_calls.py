@@ -124,7 +124,7 @@ def test_every_method_has_an_answer(client):
         except rpc.Failure as failure:
             if failure.code.name == "UNIMPLEMENTED":
                 missing.append(failure.text)
-    assert missing == ["decree: etcdserverpb.KV/RangeStream is not implemented yet"]
+    assert missing == []
 
 
 def test_a_stream_without_an_end_has_answers(client):

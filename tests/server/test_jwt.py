@@ -77,6 +77,13 @@ def test_a_public_key_verifies_only_proper_tokens(start, folder):
         assert nobody.with_token(bad).read() == BAD_TOKEN, bad
 
 
+@pytest.mark.parametrize("option, ours, others", [
+    ("", [None, "etcd", ["web", "decree"]], ["web", ["web"], [], 7]), (",aud=web", [None, "web"], ["etcd"]), (",aud=*", ["any"], [])])
+def test_a_token_for_another_audience_is_refused(start, folder, option, ours, others):
+    nobody = serve(start, f"sign-method=ES256,pub-key={folder}/ES256.pub{option}")
+    assert [nobody.with_token(signed(aud=name)).read() for name in ours + others] == [OK] * len(ours) + [BAD_TOKEN] * len(others)
+
+
 def test_the_ends_of_a_token(start, folder):
     nobody = serve(start, f"sign-method=ES256,priv-key={folder}/ES256")
     brief = wait_until(lambda: (caller := nobody.with_token(signed(exp=int(time.time()) + 1))).read() == OK and caller,

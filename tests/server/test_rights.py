@@ -127,8 +127,6 @@ def test_every_method_refuses_strangers(stranger):
         call = caller.channel.unary_stream(path)(request_of(method)[0], metadata=caller.metadata, timeout=SECONDS)
         if method == "Watch/Watch":
             assert error[1].encode() in next(call)
-        elif method == "KV/RangeStream":
-            assert outcome(call)[0] == "UNIMPLEMENTED"
         elif refusal_of(method, error):
             assert outcome(call) == refusal_of(method, error), method
         else:

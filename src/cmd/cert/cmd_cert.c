@@ -5,6 +5,7 @@
 #include "cert_commands.h"
 #include "command_words.h"
 #include "commands.h"
+#include "tls_system.h"
 
 static const char help[] =
     "Usage: decree cert init [NAME=HOST[:PORT]...] [OPTION...]\n"
@@ -38,6 +39,9 @@ int cmd_cert(int argc, char **argv)
         {"init", cert_init},     {"member", cert_member}, {"client", cert_client},
         {"revoke", cert_revoke}, {"rotate", cert_rotate}, {NULL, NULL},
     };
+    char sentence[SENTENCE_BYTES];
 
+    if (tls_system_check(sentence) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
+        return command_fail(exit_status(DECREE_INVALID), "decree cert: %s\n", sentence);
     return command_run_part("cert", parts, help, argc, argv);
 }

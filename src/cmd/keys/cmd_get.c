@@ -7,7 +7,7 @@
 #include "commands.h"
 #include "key_request.h"
 
-enum { OPTION_ORDER = 0x300, OPTION_SORT_BY, OPTION_CONSISTENCY };
+enum { OPTION_ORDER = 0x300, OPTION_SORT_BY, OPTION_CONSISTENCY, OPTION_STREAM };
 
 static const struct argp_option options[] = {
     {"limit", FIELD_KEY(key_request, get.limit), "N", 0, "Print at most N keys", 2},
@@ -20,6 +20,8 @@ static const struct argp_option options[] = {
      "l: linearizable (default), which includes every write acknowledged before; s: serializable, from one server "
      "alone, which is faster, but may be out of date",
      2},
+    {"stream", OPTION_STREAM, 0, OPTION_HIDDEN, NULL,
+     2}, /* of etcdctl 3.7; the output is the same */
     {0, 0, 0, 0, "Parts to print:", 3},
     {"keys-only", FIELD_KEY(key_request, get.keys_only), 0, 0, "Only the keys", 3},
     {"count-only", FIELD_KEY(key_request, get.count_only), 0, 0, "Only the number of keys", 3},
@@ -98,6 +100,8 @@ static error_t get_parse_option(int key, char *argument, struct argp_state *stat
         return 0;
     case OPTION_CONSISTENCY:
         request->get.serializable = get_is_serializable(argument, state);
+        return 0;
+    case OPTION_STREAM:
         return 0;
     case ARGP_KEY_END:
         get_settle_order(&request->get);

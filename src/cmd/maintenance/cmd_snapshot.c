@@ -5,6 +5,7 @@
 #include "command_words.h"
 #include "commands.h"
 #include "snapshot_commands.h"
+#include "tls_system.h"
 
 static const char help[] =
     "Usage: decree snapshot save FILE [OPTION...]\n"
@@ -32,6 +33,9 @@ int cmd_snapshot(int argc, char **argv)
                                                 {"status", snapshot_status},
                                                 {"restore", snapshot_restore},
                                                 {NULL, NULL}};
+    char sentence[SENTENCE_BYTES];
 
+    if (tls_system_check(sentence) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
+        return command_fail(exit_status(DECREE_INVALID), "decree snapshot: %s\n", sentence);
     return command_run_part("snapshot", parts, help, argc, argv);
 }

@@ -159,8 +159,10 @@ static void access_settle_tls(struct client_access *settled, struct argp_state *
         argp_error(state, "--key needs its certificate: add --cert");
     given.cert_file = tls->cert_file;
     given.key_file = tls->key_file;
-    settled->wants_tls = !access_bool(ACCESS_INSECURE_TRANSPORT, true, state) || tls->skip_verify ||
+    settled->wants_tls = !access_bool(ACCESS_INSECURE_TRANSPORT, true, state) ||
                          tls->ca_file != NULL || tls->cert_file != NULL;
+    settled->only_skips_verify = tls->skip_verify && !settled->wants_tls;
+    settled->wants_tls = settled->wants_tls || tls->skip_verify;
 }
 
 /* ---- the user ---- */

@@ -21,7 +21,8 @@
 struct client_access {
     bool is_unused; /* set before parsing by a command that asks no server */
     bool is_settled;
-    bool wants_tls; /* for an endpoint without a scheme */
+    bool wants_tls;         /* for an endpoint without a scheme */
+    bool only_skips_verify; /* ... and no other option asks for TLS */
     struct tls_settings tls;
     struct client_login *login; /* NULL: there is no user */
 };

@@ -3,6 +3,7 @@
 #include "client_connection.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,10 +12,12 @@
 #include "commands.h"
 #include "environment.h"
 #include "etcdctl_name.h"
+#include "http_get.h"
 #include "output_finish.h"
 #include "sentence.h"
 
 #define LOCAL_START_MS 1500u
+#define PROBE_MS 2000u
 #define REQUEST_BYTES_DEFAULT (1536u * 1024) /* of decree's servers and of etcd's */
 
 static const char *endpoints_text(const struct client_settings *settings)
@@ -50,6 +53,27 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
                                                               : bad_endpoints(text, reason);
 }
 
+/* With --insecure-skip-tls-verify alone, etcdctl 3.5 uses no TLS and 3.6 does, and scripts exist for both. So the first server
+ * that is there decides, once for the process. An impostor gains nothing by that, since any certificate would pass. */
+static bool servers_are_plain(const struct endpoints *servers)
+{
+    enum { UNASKED, PLAIN, NOT_PLAIN };
+    static atomic_int verdict;
+
+    output_keep_sigpipe();
+    for (size_t i = 0; verdict == UNASKED && i < servers->count; i++) {
+        struct http_answer answer;
+
+        http_get(&servers->items[i], "/version", PROBE_MS, &answer);
+        if (answer.status != 0 || answer.was_hung_up)
+            verdict = answer.status != 0 && answer.status != 400 ? PLAIN : NOT_PLAIN;
+        http_answer_release(&answer);
+    }
+    if (verdict == UNASKED)
+        verdict = NOT_PLAIN;
+    return verdict == PLAIN;
+}
+
 /* If the first endpoint and the options ask for TLS, all connections of the command use it. */
 static bool client_requires_tls(const struct client_settings *settings)
 {
@@ -58,8 +82,11 @@ static bool client_requires_tls(const struct client_settings *settings)
 
     if (endpoints_parse(endpoints_text(settings), &given, &reason) != 0)
         return true;
-    return given.items[0].scheme == 0 ? settings->access.wants_tls
-                                      : given.items[0].scheme == ENDPOINT_HTTPS;
+    if (given.items[0].scheme != 0)
+        return given.items[0].scheme == ENDPOINT_HTTPS;
+    if (settings->access.only_skips_verify && etcdctl_is_name())
+        return !servers_are_plain(&given);
+    return settings->access.wants_tls;
 }
 
 const char *client_choose_url(const struct client_settings *settings, char *const *urls,

@@ -9,6 +9,7 @@
 #include "client_connection.h"
 #include "command_line.h"
 #include "commands.h"
+#include "etcdctl_name.h"
 #include "message_json.h"
 #include "output_finish.h"
 
@@ -70,6 +71,17 @@ static void collect(const struct client_settings *settings,
     }
 }
 
+/* etcd serves no client before its cluster has formed, and start scripts take an answer for the sign of a cluster that they
+ * should join. A member that knows no client address of any other member may be the first of its founders. */
+static bool may_be_unformed(const Etcdserverpb__MemberListResponse *response)
+{
+    size_t published = 0;
+
+    for (size_t i = 0; i < response->n_members; i++)
+        published += response->members[i]->n_clienturls > 0;
+    return response->n_members > 1 && published <= 1;
+}
+
 static int list_members(const struct client_settings *settings, char *list)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
@@ -81,6 +93,11 @@ static int list_members(const struct client_settings *settings, char *list)
     if (status != EXIT_OK)
         return status;
     code = client_member_list(client, &request, &response);
+    if (code == GRPC_OK && etcdctl_is_name() && may_be_unformed(response)) {
+        etcdserverpb__member_list_response__free_unpacked(response, NULL);
+        request.linearizable = true;
+        code = client_member_list(client, &request, &response);
+    }
     if (code == GRPC_OK) {
         collect(settings, response, list);
         etcdserverpb__member_list_response__free_unpacked(response, NULL);

@@ -10,6 +10,7 @@
 #include "busy_port.h"
 #include "commands.h"
 #include "data_folder.h"
+#include "etcd_lines.h"
 #include "etcd_version.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
@@ -17,6 +18,7 @@
 #include "serve_settings.h"
 #include "shared_flags.h"
 #include "system_ports.h"
+#include "tls_system.h"
 #include "version.h"
 
 static int serve_complain(const char *command, int error, const char *sentence)
@@ -47,10 +49,6 @@ static void log_settings(const struct serve_settings *settings, const struct ser
                  options->settings.advertise_peer_urls,
                  serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
-    if (settings->skips_peer_urls)
-        log_info(logger, "peer_url_unused",
-                 "used=%s:%u reason=\"decree listens for members on one address\"",
-                 options->peers.list[0].host, (unsigned)options->peers.list[0].port);
     serve_security_warn(options, flags);
     data_folder_log_other(options);
 }
@@ -83,10 +81,52 @@ static void explain_busy_port(const struct serve_flags *flags, const struct serv
                                 is_etcd ? "--initial-cluster" : "--cluster");
 }
 
+static bool is_founding(const struct serve_options *options)
+{
+    return !options->join && !data_folder_has_data(options->data_dir);
+}
+
+/* Without TLS and JWTs, a member can work although OpenSSL cannot. */
+static void warn_of_openssl(const struct logger *logger)
+{
+    char sentence[SENTENCE_BYTES];
+
+    if (tls_system_check(sentence) != 0)
+        log_warn(logger, "openssl_unusable",
+                 "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
+}
+
+/* Runs the member with its log. */
+static int serve_logged(struct serve_settings *settings, const struct serve_flags *flags,
+                        char *sentence)
+{
+    const struct log_outputs_options places = {.places = settings->options.settings.log_outputs,
+                                               .program = flags->as_etcd ? "etcd" : "decree",
+                                               .level = settings->level,
+                                               .format = settings->format,
+                                               .rotation = settings->rotation};
+    struct log_outputs outputs;
+    struct etcd_lines lines;
+    int error;
+
+    log_outputs_open(&outputs, &places);
+    etcd_lines_init(&lines, &outputs, &settings->options);
+    settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
+    log_settings(settings, flags, &outputs.logger);
+    warn_of_openssl(&outputs.logger);
+    error = serve_run(&settings->options, sentence);
+    if (error != 0 && outputs.count > 0)
+        log_error(&outputs.logger, "ended", "reason=\"%.900s\"", sentence);
+    if (flags->as_etcd)
+        etcd_lines_tell_failure(&lines, error, sentence);
+    log_outputs_close(&outputs);
+    settings->options.logger = NULL;
+    return error;
+}
+
 static int serve_with(const struct serve_flags *flags, const char *command)
 {
     struct serve_settings settings;
-    struct logger_stderr logger;
     char sentence[SENTENCE_BYTES], shared_flags[SHARED_FLAGS_BYTES];
     int error = serve_settings_read(&settings, flags, sentence), status;
 
@@ -96,18 +136,16 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     if (error == 0)
         error = data_folder_check(settings.options.data_dir, sentence);
     if (error == 0)
-        error = system_ports_check(&settings.options.settings, sentence);
+        error = system_ports_check(&settings.options.settings, is_founding(&settings.options),
+                                   sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
     if (!setting_has_own(flags, SETTING(cluster)))
         serve_settings_fall_back(&settings);
-    logger_stderr_init(&logger, settings.level, settings.format);
-    settings.options.logger = &logger.logger;
     shared_flags_write(&settings.options, flags, shared_flags);
     settings.options.shared_flags = shared_flags;
-    log_settings(&settings, flags, &logger.logger);
     member_memory_prepare_process(&settings.options.memory_limit);
-    error = serve_run(&settings.options, sentence);
+    error = serve_logged(&settings, flags, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);

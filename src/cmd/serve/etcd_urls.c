@@ -213,41 +213,66 @@ static int strip_member(const char *label, char *entry, char *sentence)
 struct member_entries { /* each is "name=URL" */
     bool is_printed;    /* by etcdctl */
     size_t count, nameless;
-    char list[DECREE_MEMBERS_MAX][URL_BYTES];
+    struct member_entry {
+        char text[URL_BYTES]; /* first, for qsort() */
+        char more_urls[CLUSTER_MORE_URLS_BYTES];
+    } list[DECREE_MEMBERS_MAX];
 };
+
+/* A URL that is malformed or finds no room is left out, because earlier releases have ignored it. */
+static void member_entry_add_url(struct member_entry *entry, const char *url)
+{
+    size_t used = strlen(entry->more_urls);
+    struct cluster_member unused;
+    char why[SENTENCE_BYTES];
+
+    if (strcmp(strchr(entry->text, '=') + 1, url) == 0 ||
+        used + 1 + strlen(url) >= sizeof(entry->more_urls) ||
+        cluster_member_parse_address(&unused, url, why) != 0)
+        return;
+    entry->more_urls[used] = ',';
+    memcpy(entry->more_urls + used + 1, url, strlen(url) + 1);
+}
 
 static int member_entries_add(struct member_entries *entries, const char *label, const char *entry,
                               char *sentence)
 {
     size_t name_size = strcspn(entry, "=");
 
-    for (size_t i = 0; i < entries->count; i++)
-        if (strncmp(entries->list[i], entry, name_size + 1) == 0)
-            return 0;
+    for (size_t i = 0; i < entries->count; i++) {
+        if (strncmp(entries->list[i].text, entry, name_size + 1) != 0)
+            continue;
+        member_entry_add_url(&entries->list[i], entry + name_size + 1);
+        return 0;
+    }
     if (entries->count == DECREE_MEMBERS_MAX)
         return sentence_fail(sentence, DECREE_INVALID, "%s has more than %u members", label,
                              DECREE_MEMBERS_MAX);
     if (name_size == 0 && entries->is_printed)
-        (void)snprintf(entries->list[entries->count++], URL_BYTES, "unstarted-%zu%.300s",
+        (void)snprintf(entries->list[entries->count++].text, URL_BYTES, "unstarted-%zu%.300s",
                        ++entries->nameless, entry);
     else
-        memcpy(entries->list[entries->count++], entry, strlen(entry) + 1);
+        memcpy(entries->list[entries->count++].text, entry, strlen(entry) + 1);
     return 0;
 }
 
-static int etcd_urls_join(const char *label, char (*entries)[URL_BYTES], size_t count,
+static int etcd_urls_join(const char *label, const struct member_entry *entries, size_t count,
                           struct cluster_spec *ret_cluster, char *sentence)
 {
-    char text[DECREE_MEMBERS_MAX * URL_BYTES], why[SENTENCE_BYTES];
+    char text[DECREE_MEMBERS_MAX * URL_BYTES] = "", why[SENTENCE_BYTES];
     size_t size = 0;
     int error;
 
     for (size_t i = 0; i < count; i++)
         size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s", i > 0 ? "," : "",
-                                 entries[i]);
+                                 entries[i].text);
     assert(size < sizeof(text));
     error = cluster_spec_parse(ret_cluster, text, false, why);
-    return error == 0 ? 0 : sentence_fail(sentence, DECREE_INVALID, "%s: %s", label, why);
+    if (error != 0)
+        return sentence_fail(sentence, DECREE_INVALID, "%s: %s", label, why);
+    for (size_t i = 0; i < count; i++)
+        memcpy(ret_cluster->members[i].more_urls, entries[i].more_urls, CLUSTER_MORE_URLS_BYTES);
+    return 0;
 }
 
 static int member_entries_parse(struct member_entries *entries, const char *label, const char *text,

@@ -19,7 +19,7 @@ int etcd_urls_parse_clients(const char *label, const char *text,
 int addresses_parse(const char *text, struct serve_addresses *ret_addresses, char *sentence);
 
 /* Reads members, which get their ids by the order of their names, whatever the order in text: other than
- * --cluster, --initial-cluster has none. Of a member's URLs the first one counts. */
+ * --cluster, --initial-cluster has none. A member may have several URLs. */
 int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
                        char *sentence);
 

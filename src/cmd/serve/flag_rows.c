@@ -8,7 +8,8 @@
 #include "cluster_spec.h"
 #include "spinner.h"
 
-#define NO_DISCOVERY "--initial-cluster names the members; decree does not discover them"
+#define NO_DISCOVERY \
+    "--initial-cluster or --discovery-srv names the members; decree asks no discovery service"
 #define NO_V2 "decree does not support the v2 API"
 #define NO_GATEWAY_CLIENT "the JSON gateway opens no connection"
 #define JOURNAL_KEPT "decree keeps a part of the journal for members that are behind"
@@ -17,8 +18,7 @@
 #define NO_KEEPALIVE "clients may ping at any rate, and TCP detects dead clients"
 #define USUAL_SOCKETS "decree opens its sockets with the usual options"
 #define NO_RAFT "decree has its own protocol between members"
-#define ONE_LOGGER "decree has one logger, which writes to standard error"
-#define LOG_TO_STDERR "decree writes the log to standard error"
+#define ONE_LOGGER "decree has one logger"
 #define NO_SLOW_LOG "decree does not log single slow requests"
 #define NO_TRACING "decree does not trace requests"
 #define NO_DOWNGRADES "decree has no downgrades"
@@ -39,8 +39,6 @@ const struct flag_row flag_rows[FLAG_ROWS] = {
     {IDLE("discovery", TEXT, NO_DISCOVERY), .is_refused = true},
     {IDLE("discovery-token", TEXT, NO_DISCOVERY), .is_refused = true},
     {IDLE("discovery-endpoints", TEXT, NO_DISCOVERY), .is_refused = true},
-    {IDLE("discovery-srv", TEXT, NO_DISCOVERY), .is_refused = true},
-    {IDLE("discovery-srv-name", TEXT, NO_DISCOVERY), .is_refused = true},
     {IDLE("discovery-proxy", TEXT, NO_DISCOVERY), .is_refused = true},
     {IDLE("discovery-cert", TEXT, NO_DISCOVERY), .is_refused = true},
     {IDLE("discovery-key", TEXT, NO_DISCOVERY), .is_refused = true},
@@ -90,10 +88,6 @@ const struct flag_row flag_rows[FLAG_ROWS] = {
     {IDLE("metrics", TEXT, "decree always serves all metrics")},
     {IDLE("logger", TEXT, ONE_LOGGER)},
     {IDLE("log-package-levels", TEXT, ONE_LOGGER)},
-    {IDLE("log-rotation-config-json", TEXT, ONE_LOGGER)},
-    {IDLE("log-outputs", TEXT, LOG_TO_STDERR)},
-    {IDLE("log-output", TEXT, LOG_TO_STDERR)},
-    {IDLE("enable-log-rotation", SWITCH, LOG_TO_STDERR)},
     {IDLE("warning-apply-duration", TIME, NO_SLOW_LOG), .older = "experimental-warning-apply-duration"},
     {IDLE("warning-unary-request-duration", TIME, NO_SLOW_LOG), .older = "experimental-warning-unary-request-duration"},
     {IDLE("enable-distributed-tracing", SWITCH, NO_TRACING), .older = "experimental-enable-distributed-tracing"},

@@ -53,6 +53,10 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
                                           options->peers.list[0].has_plain);
         return 0;
     }
+    for (uint32_t i = 0; options->public_name != NULL && i < options->cluster.count; i++)
+        if (options->cluster.members[i].is_https)
+            return tls_flags_fail_without_certificate(
+                TLS_SIDE_PEERS, "an SRV record of _etcd-server-ssl", error_text);
     for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++) {
         if (!flag_is_given(flags, urls[i]) ||
             strcasestr(flags->values[urls[i]], "https://") == NULL)
@@ -61,6 +65,27 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
         return tls_flags_fail_without_certificate(TLS_SIDE_PEERS, what, error_text);
     }
     return 0;
+}
+
+/* As in etcd, only the schemes of the URLs say whether a side has TLS. An address without a scheme asks for it, and so
+ * does a member that has peers and no http:// address to listen on. */
+static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
+{
+    const struct settings *given = &options->settings;
+    bool peers_have_tls = any_has_tls(&options->peers) || any_has_tls(&options->more_peers);
+
+    if (given->certs != NULL)
+        return;
+    options->tls.clients_are_spare = !any_has_tls(&options->clients) &&
+                                     !any_has_tls(&options->metrics) && options->log_host == NULL;
+    for (uint32_t i = 0; i < options->cluster.count; i++)
+        peers_have_tls = peers_have_tls || options->cluster.members[i].is_https ||
+                         strstr(options->cluster.members[i].more_urls, "https://") != NULL;
+    options->tls.peers_are_spare = !peers_have_tls && !given->peers_allow_plain &&
+                                   (options->peers.count > 0 ||
+                                    (options->cluster.count == 1 &&
+                                     !setting_has_own(flags, SETTING(cluster)) &&
+                                     (flags->as_etcd || given->advertise_peer_urls != NULL)));
 }
 
 /* hosts has a comma before and after each entry. */
@@ -109,6 +134,10 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
         error = secure_peers(options, flags, error_text);
     if (error != 0)
         return error;
+    find_spare_sides(options, flags);
+    /* As in etcd: DNS has named the hosts, so a certificate of a public CA for one of them proves nothing. */
+    if (tls->peers.ca_file == NULL)
+        tls->peers.server_name = security->discovered_domain;
     tls->clients.auto_hosts = tls->peers.auto_hosts = list_auto_hosts(security->auto_hosts,
                                                                       options);
     options->settings.cert_auth = tls->clients.client_cert_auth; /* --certs implies it */

@@ -10,6 +10,7 @@
 
 struct serve_security { /* the texts that the options borrow */
     struct tls_paths client_paths, peer_paths;
+    const char *discovered_domain; /* the caller sets it if this start has the members from there */
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };
 

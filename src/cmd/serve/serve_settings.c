@@ -17,6 +17,7 @@
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "memory_budget.h"
+#include "srv_members.h"
 #include "text_number.h"
 
 #define PEERS_DEFAULT "127.0.0.1:2380"
@@ -59,12 +60,17 @@ static int read_alone(struct reading *reading)
 {
     const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
     const char *url = reading->values->advertise_peer_urls;
-    char alone[2 * CLUSTER_ENTRY_BYTES];
+    char alone[SERVE_ADDRESSES_MAX * CLUSTER_ENTRY_BYTES];
+    size_t size = 0;
 
     if (url == NULL)
         url = reading->flags->as_etcd ? ETCD_PEERS_DEFAULT : "http://" PEERS_DEFAULT;
-    url += strspn(url, ", ");
-    snprintf(alone, sizeof(alone), "%s=%.*s", name, (int)strcspn(url, ","), url);
+    do {
+        url += strspn(url, ", ");
+        size += (size_t)snprintf(alone + size, sizeof(alone) - size, "%s=%.*s,", name,
+                                 (int)strcspn(url, ","), url);
+        url += strcspn(url, ",");
+    } while (url[strspn(url, ", ")] != '\0' && size < sizeof(alone));
     return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone,
                               &reading->options->cluster, reading->sentence);
 }
@@ -193,6 +199,72 @@ static int read_urls(struct reading *reading, enum setting setting,
     return etcd_urls_parse_clients(label.text, text, addresses, reading->sentence);
 }
 
+/* A member that was added brings its own name, and has the address that it advertises. */
+static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
+{
+    struct serve_options *options = reading->options;
+    struct cluster_member *self;
+
+    if (options->self == 0 && (!options->join || options->cluster.count == DECREE_MEMBERS_MAX))
+        return sentence_fail(
+            reading->sentence, DECREE_INVALID,
+            "cannot find local etcd member \"%s\" in SRV records: none of the %u for %s leads to %s, port %u; check "
+            "--initial-advertise-peer-urls",
+            options->public_name, options->cluster.count, reading->values->srv_domain, own->host,
+            (unsigned)own->port);
+    if (!options->join)
+        return 0;
+    if (options->self == 0)
+        options->self = ++options->cluster.count;
+    self = &options->cluster.members[options->self - 1];
+    *self = (struct cluster_member){.port = own->port, .is_https = own->has_tls};
+    memcpy(self->host, own->host, sizeof(self->host));
+    (void)snprintf(self->name, sizeof(self->name), "%s", options->public_name);
+    return 0;
+}
+
+static int discover_members(struct reading *reading)
+{
+    struct serve_options *options = reading->options;
+    struct serve_addresses advertised = {0};
+    int error = reading->values->advertise_peer_urls != NULL
+                    ? read_urls(reading, SETTING(advertise_peer_urls), &advertised)
+                    : etcd_urls_parse("", ETCD_PEERS_DEFAULT, &advertised, reading->sentence);
+
+    if (error == 0)
+        error = srv_members_find(reading->values->srv_domain, reading->values->srv_suffix,
+                                 &advertised, &options->cluster, &options->self, reading->sentence);
+    reading->settings->security.discovered_domain = reading->values->srv_domain;
+    return error == 0 ? take_place_among_discovered(reading, &advertised.list[0]) : error;
+}
+
+/* As in etcd, a member that has data does not ask the DNS. */
+static int read_or_discover_members(struct reading *reading)
+{
+    const char *domain = reading->values->srv_domain, *name = reading->values->name;
+    struct serve_options *options = reading->options;
+    struct folder_members known;
+
+    if (domain == NULL || strcmp(domain, "off") == 0 || strcmp(domain, "*") == 0)
+        return read_members(reading);
+    options->public_name = name != NULL ? name : NAME_DEFAULT;
+    if (data_folder_read_members(options->data_dir, &known) && known.have_identity) {
+        options->cluster = known.cluster;
+        options->self = known.self;
+        options->join = reading->prefers_advertised = true;
+        return 0;
+    }
+    if (data_folder_has_data(options->data_dir) &&
+        founders_file_read(options->data_dir, &known, reading->settings->restored_token))
+        return read_members(reading);
+    if (has_list(reading) &&
+        strcmp(reading->values->cluster, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0)
+        return sentence_fail(reading->sentence, DECREE_INVALID,
+                             "multiple discovery or bootstrap flags are set: give either %s or %s",
+                             LABEL(reading, srv_domain), LABEL(reading, cluster));
+    return discover_members(reading);
+}
+
 /* The members find each other by --initial-cluster; what is advertised should be the same. */
 static int read_advertised_peers(struct reading *reading)
 {
@@ -208,9 +280,11 @@ static int read_advertised_peers(struct reading *reading)
         self->port = advertised.list[0].port;
         self->is_https = !advertised.list[0].has_plain;
     }
-    reading->settings->advertised_otherwise = advertised.count > 1 ||
-                                              advertised.list[0].port != self->port ||
-                                              strcmp(advertised.list[0].host, self->host) != 0;
+    reading->settings->advertised_otherwise = reading->options->public_name == NULL;
+    for (size_t i = 0; i < advertised.count; i++)
+        if (advertised.list[i].port == self->port &&
+            strcmp(advertised.list[i].host, self->host) == 0)
+            reading->settings->advertised_otherwise = false;
     return 0;
 }
 
@@ -235,13 +309,16 @@ static int check_repeated_names(struct reading *reading)
                 reading->sentence, DECREE_INVALID,
                 "%s: %s has %zu URLs; give each member its own name, or list them all in --initial-advertise-peer-urls",
                 LABEL(reading, cluster), name, count);
-        reading->settings->adjustments[SETTING(cluster)] =
-            "a name has several URLs, and only its first is used";
+        for (const char *at = options->cluster.members[i].more_urls; *at != '\0'; at++)
+            count -= *at == ',';
+        if (count > 1)
+            reading->settings->adjustments[SETTING(cluster)] =
+                "one of a member's further URLs is repeated, malformed or beyond 240 bytes, and is not used";
     }
     return 0;
 }
 
-/* ---- the one address on which the member listens for the others ---- */
+/* ---- the addresses on which the member listens for the others ---- */
 
 static int listener_rank(const struct serve_address *address, const struct cluster_member *self)
 {
@@ -254,23 +331,20 @@ static int listener_rank(const struct serve_address *address, const struct clust
     return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
 }
 
-/* Removes the addresses that connections to self do not reach. Several remain if the choice is unclear. */
-static void listener_choose(struct serve_addresses *addresses, const struct cluster_member *self)
+/* Moves the address that connections to self most likely reach from all to chosen. The start fails only for that one,
+ * and it decides whether members may come without TLS. */
+static void listener_choose(struct serve_addresses *all, const struct cluster_member *self,
+                            struct serve_addresses *chosen)
 {
-    size_t count = 0;
-    int best = 0;
+    size_t best = 0;
 
-    for (size_t i = 0; i < addresses->count; i++) {
-        int rank = listener_rank(&addresses->list[i], self);
-
-        if (rank > best) {
-            best = rank;
-            count = 0;
-        }
-        if (rank == best)
-            addresses->list[count++] = addresses->list[i];
-    }
-    addresses->count = count;
+    for (size_t i = 1; i < all->count; i++)
+        if (2 * listener_rank(&all->list[i], self) + !all->list[i].has_plain >
+            2 * listener_rank(&all->list[best], self) + !all->list[best].has_plain)
+            best = i;
+    chosen->list[chosen->count++] = all->list[best];
+    all->count--;
+    memmove(&all->list[best], &all->list[best + 1], (all->count - best) * sizeof(all->list[0]));
 }
 
 static bool listener_can_bind(const char *host)
@@ -308,18 +382,19 @@ void serve_settings_fall_back(struct serve_settings *settings)
         "this machine lacks the advertised address, so the member listens on 127.0.0.1; set the flag before adding members";
 }
 
+/* Without --listen-peer-urls, the member listens on all addresses that it advertises. */
 static int read_peers(struct reading *reading)
 {
-    struct serve_addresses *peers = &reading->options->peers;
-    int error = read_urls(reading, SETTING(listen_peer_urls), peers);
+    struct serve_options *options = reading->options;
+    struct serve_addresses own = {0};
+    bool is_given = reading->values->listen_peer_urls != NULL;
+    int error = read_urls(reading,
+                          is_given ? SETTING(listen_peer_urls) : SETTING(advertise_peer_urls),
+                          &options->more_peers);
 
-    reading->settings->skips_peer_urls = peers->count > 1;
-    listener_choose(peers, &reading->options->cluster.members[reading->options->self - 1]);
-    if (error == 0 && peers->count > 1)
-        error = sentence_fail(
-            reading->sentence, DECREE_INVALID,
-            "%s has %zu URLs; decree supports one for the other members, such as http://0.0.0.0:2380",
-            LABEL(reading, listen_peer_urls), peers->count);
+    if (error == 0 && options->more_peers.count > 0)
+        listener_choose(&options->more_peers, &options->cluster.members[options->self - 1],
+                        is_given ? &options->peers : &own);
     return error;
 }
 
@@ -572,13 +647,23 @@ static int read_format(struct reading *reading)
     return 0;
 }
 
+/* A mistake is no error, because earlier releases have ignored the flag. */
+static int read_rotation(struct reading *reading)
+{
+    if (reading->values->log_rotates)
+        reading->settings->adjustments[SETTING(log_rotation)] = log_rotation_parse(
+            reading->values->log_rotation, &reading->settings->rotation);
+    return 0;
+}
+
 /* A step may need those before it. */
 static int (*const STEPS[])(struct reading *) = {read_level,
                                                  read_format,
+                                                 read_rotation,
                                                  check_name,
                                                  read_data,
                                                  read_state,
-                                                 read_members,
+                                                 read_or_discover_members,
                                                  read_clients,
                                                  read_metrics,
                                                  read_advertised_peers,

@@ -4,6 +4,7 @@
 #ifndef DECREE_CMD_SERVE_SETTINGS_H
 #define DECREE_CMD_SERVE_SETTINGS_H
 
+#include "log_file.h"
 #include "logger_stderr.h"
 #include "serve.h"
 #include "serve_flags.h"
@@ -16,8 +17,8 @@ struct serve_settings {
     struct serve_security security;
     enum decree_log_level level;
     enum log_format format;
+    struct log_rotation rotation;
     bool advertised_otherwise; /* --initial-advertise-peer-urls is not what --initial-cluster has */
-    bool skips_peer_urls;      /* of --listen-peer-urls */
     const char
         *adjustments[SETTING_COUNT]; /* why a flag has another effect than it says, or NULL */
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];

@@ -3,6 +3,7 @@
  *
  *     Put, DeleteRange   check -> command -> backend.propose -> kv_result -> response
  *     Range              check -> [backend.read ->] kv_range -> response
+ *     RangeStream        the same, with a response for each slice
  *
  * A serializable Range skips the read in brackets, and may show an old state of the store. The
  * order of the checks and the error texts are etcd's.
@@ -15,6 +16,7 @@
 #include "kept_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
+#include "range_stream.h"
 #include "rights.h"
 
 /* ---- Put and DeleteRange ---- */
@@ -94,23 +96,36 @@ int kv_delete_range_call(struct grpc_call *call, const uint8_t *message, size_t 
     return kv_propose(call, &command, delete_range_done);
 }
 
-/* ---- Range ---- */
+/* ---- Range and RangeStream ---- */
 
-/* The rights are judged at the state that the answer shows; later slices read that same state. */
+static struct range_request *range_of(struct grpc_call *call)
+{
+    _Static_assert(sizeof(struct range_request) <= GRPC_STATE_BYTES,
+                   "a call has room for the request of a read");
+    return (struct range_request *)(void *)call->state;
+}
+
+/* The rights are judged at the state that the answer shows; later slices read that same state. Returns false if the
+ * call is refused, or waits. */
+static bool range_is_permitted(struct grpc_call *call)
+{
+    const struct range_request *request = range_of(call);
+    enum etcd_error verdict = rights_on_keys(call, AUTH_READ, request->key, request->range_end);
+
+    if (verdict != ETCD_OK && (!request->serializable || !rights_postpone(call, verdict)))
+        etcd_fail(call, verdict);
+    return verdict == ETCD_OK;
+}
+
 static void reply_range(struct grpc_call *call)
 {
-    const struct range_request *request = (const struct range_request *)(const void *)call->state;
-    enum etcd_error verdict = rights_on_keys(call, AUTH_READ, request->key, request->range_end);
     struct answer answer;
     enum kv_error error;
 
-    if (verdict != ETCD_OK) {
-        if (!request->serializable || !rights_postpone(call, verdict))
-            etcd_fail(call, verdict);
+    if (!range_is_permitted(call))
         return;
-    }
     answer_begin(&answer, call, kv_revision(call_kv(call)));
-    error = answer_range(&answer, request, 0);
+    error = answer_range(&answer, range_of(call), 0);
     if (error == KV_OK)
         answer_end(&answer, reply_range);
     else
@@ -122,25 +137,55 @@ static void range_done(struct grpc_call *call)
     grpc_answer_in_turn(call, reply_range);
 }
 
-int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
+/* Returns false if the call is refused. */
+static bool range_take_request(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    struct range_request *request = (struct range_request *)(void *)call->state;
     enum etcd_error error;
 
-    _Static_assert(sizeof(*request) <= GRPC_STATE_BYTES,
-                   "a call has room for the request of a read");
-    if (!range_request_read(message, size, request)) {
+    if (!range_request_read(message, size, range_of(call))) {
         grpc_fail_malformed(call);
-        return 0;
+        return false;
     }
-    error = check_range(request);
-    if (error != ETCD_OK) {
+    error = check_range(range_of(call));
+    if (error != ETCD_OK)
         etcd_fail(call, error);
+    return error == ETCD_OK;
+}
+
+int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    if (!range_take_request(call, message, size))
         return 0;
-    }
-    if (request->serializable) {
+    if (range_of(call)->serializable) {
         reply_range(call);
         return 0;
     }
     return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
+}
+
+static void reply_range_stream(struct grpc_call *call)
+{
+    if (range_is_permitted(call))
+        range_stream_begin(call, range_of(call), reply_range_stream);
+}
+
+static void range_stream_done(struct grpc_call *call)
+{
+    grpc_answer_in_turn(call, reply_range_stream);
+}
+
+int kv_range_stream_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const char *refusal;
+
+    if (!range_take_request(call, message, size))
+        return 0;
+    refusal = range_stream_refusal(range_of(call));
+    if (refusal != NULL)
+        grpc_fail(call, GRPC_UNIMPLEMENTED, refusal);
+    else if (range_of(call)->serializable)
+        reply_range_stream(call);
+    else if (!learner_gate_refuses(call))
+        return kept_call_read(call, range_stream_done);
+    return 0;
 }

@@ -23,8 +23,8 @@
 
 /* ---- peer URLs ----
  *
- * Between the peer URLs of etcd's API and the contact of a member. Members connect to
- * the first URL; the others are only listed.
+ * Between the peer URLs of etcd's API and the contact of a member. Its host and port are
+ * those of the first URL; members try the others when that fails.
  */
 
 #define PEER_URLS_MAX 16u
@@ -143,10 +143,10 @@ static void listed_member_init(struct listed_member *listed, struct backend *bac
     message->peerurls = listed->peer_urls.list;
     message->n_peerurls = listed->peer_urls.count;
     message->clienturls = listed->client_urls;
-    if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
-        message->name = (char *)(uintptr_t)member->contact.name;
-    else if (published != NULL)
+    if (published != NULL) /* the roster names founders from the DNS by their addresses */
         message->name = (char *)(uintptr_t)published->name.data;
+    else if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
+        message->name = (char *)(uintptr_t)member->contact.name;
     if (published == NULL && member->public_id == backend->member_id)
         listed_member_add_client_url(listed, backend->client_url);
     for (size_t i = 0; published != NULL && i < published->url_count; i++)

@@ -48,6 +48,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     enum peer_network network; /* between members that have an address; default tcp */
     const char *listen_host;   /* for the other members; NULL: at this one's own address */
     uint16_t listen_port;
+    const struct peer_address *more_listen; /* as in peer_links.h */
+    uint32_t more_listen_count;
     struct tls_policy tls;  /* between the members; the owner keeps the context current */
     struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */

@@ -11,15 +11,15 @@
 
 static void contact_set_address(struct roster_contact *contact, const struct cluster_member *entry)
 {
+    struct roster_contact given;
+
     if (entry->port == 0 ||
         (entry->port == contact->port && strcmp(entry->host, contact->host) == 0 &&
-         entry->is_https == roster_contact_is_https(contact)))
+         entry->is_https == roster_contact_is_https(contact) && entry->more_urls[0] == '\0'))
         return;
-    memcpy(contact->host, entry->host, sizeof(contact->host));
-    contact->port = entry->port;
-    contact->urls[0] = '\0';
-    if (entry->is_https)
-        cluster_address_write(entry->host, entry->port, true, contact->urls);
+    cluster_member_contact(entry, &given);
+    memcpy(given.name, contact->name, sizeof(given.name));
+    *contact = given;
 }
 
 /* The cache has the addresses that this node uses, which depend on its settings. */

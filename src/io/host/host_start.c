@@ -63,7 +63,7 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
 
         if (i + 1 != options->self)
             addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
-                                                       entry->is_https};
+                                                       entry->is_https, entry->more_urls};
     }
     peers->tls_peer = 0;
     peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;

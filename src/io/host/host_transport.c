@@ -51,7 +51,8 @@ void host_update_links(struct host *host)
         assert(contact != NULL && count < PEER_LINKS_MAX);
         if (id != host->self && contact->port != 0)
             peers[count++] = (struct peer_address){id, contact->host, contact->port,
-                                                   peer_is_https(host, contact)};
+                                                   peer_is_https(host, contact),
+                                                   strchr(contact->urls, ',')};
     }
     host->links_due = peer_links_set(host->peers, peers, count) != 0;
 }
@@ -123,6 +124,8 @@ static int open_network(struct host *host, const struct host_start *start,
         .cluster_id = host->roster->wire_id,
         .listen_host = options->listen_host != NULL ? options->listen_host : start->contact.host,
         .listen_port = options->listen_host != NULL ? options->listen_port : start->contact.port,
+        .more_listen = options->more_listen,
+        .more_listen_count = options->more_listen_count,
         .logger = options->logger,
         .roster = host->members.can_change ? &host->roster_source : NULL,
         .tls = options->tls,

@@ -34,6 +34,80 @@ static void set_link_host(struct peer_link *link, const char *host)
     (void)snprintf(link->endpoint.host, sizeof(link->endpoint.host), "%s", host);
 }
 
+/* ---- addresses ---- */
+
+/* url: "http://host:port" or "https://[host]:port", up to a comma. */
+static bool peer_url_read(const char *url, char *ret_host, struct peer_address *address)
+{
+    const char *end = url + strcspn(url, ","), *host = strstr(url, "://"), *colon = end;
+    unsigned long port;
+
+    if (host == NULL || host >= end)
+        return false;
+    host += strlen("://");
+    while (colon > host && *colon != ':')
+        colon--;
+    port = colon > host ? strtoul(colon + 1, NULL, 10) : 0;
+    if (host[0] == '[' && colon[-1] == ']') {
+        host++;
+        colon--;
+    }
+    if (port == 0 || port > UINT16_MAX || colon <= host ||
+        (size_t)(colon - host) >= ENDPOINT_HOST_BYTES)
+        return false;
+    (void)snprintf(ret_host, ENDPOINT_HOST_BYTES, "%.*s", (int)(colon - host), host);
+    address->port = (uint16_t)port;
+    address->is_https = address->is_https || strncmp(url, "https:", strlen("https:")) == 0;
+    return true;
+}
+
+bool peer_address_at(const struct peer_address *address, uint32_t index,
+                     char ret_host[static ENDPOINT_HOST_BYTES], struct peer_address *ret_address)
+{
+    struct peer_address found = {address->peer, ret_host, address->port, address->is_https, NULL};
+    const char *url = address->more_urls;
+
+    for (uint32_t i = 0; i < index && url != NULL; i++) {
+        url = strchr(url, ',');
+        url = url != NULL ? url + 1 : NULL;
+    }
+    if (index == 0)
+        (void)snprintf(ret_host, ENDPOINT_HOST_BYTES, "%s", address->host);
+    else if (url == NULL || !peer_url_read(url, ret_host, &found))
+        return false;
+    *ret_address = found;
+    return true;
+}
+
+static bool link_has_more_urls(const struct peer_link *link)
+{
+    return link->more_urls[0] != '\0';
+}
+
+/* The first address follows the last. */
+static void link_take_url(struct peer_link *link, uint32_t index)
+{
+    struct peer_address address = link->address;
+
+    link->url_index = peer_address_at(&link->address, index, link->host, &address) ? index : 0;
+    if (link->url_index != index)
+        (void)peer_address_at(&link->address, 0, link->host, &address);
+    link->port = address.port;
+    link->is_https = address.is_https;
+    link->has_proved_url = false;
+    peer_link_fill_endpoint(&link->endpoint, link->host, link->port);
+    link->endpoint.tls_host = link->host;
+}
+
+/* The present address has failed. A name is looked up again. */
+static void link_move_on(struct peer_link *link)
+{
+    if (link_has_more_urls(link))
+        link_take_url(link, link->url_index + 1);
+    else
+        set_link_host(link, link->host);
+}
+
 /* ---- connecting ---- */
 
 /* Waits before the next attempt, longer each time. */
@@ -52,11 +126,12 @@ static void back_off(struct peer_link *link)
 static void give_up_connecting(struct peer_link *link, bool is_refused)
 {
     struct peer_links *links = link->links;
+    bool is_gone = is_refused && (link->has_proved_url || !link_has_more_urls(link));
 
     peer_link_note_dropped(link, send_queue_clear(&link->queue));
-    set_link_host(link, link->host);
+    link_move_on(link);
     back_off(link);
-    if (!is_refused || !link->is_urgent)
+    if (!is_gone || !link->is_urgent)
         return;
     links->counters.refused++;
     links->sink.unreachable(links->sink.context, link->peer);
@@ -169,7 +244,9 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
         link->silences = 0; /* the peer is gone, or was not there yet */
-    if (link->is_unwelcome)
+    if (link->is_unwelcome && was_up && !link->falls_back)
+        link_move_on(link);
+    else if (link->is_unwelcome)
         set_link_host(link, link->host);
     if (link->falls_back) {
         connect_link(link);
@@ -229,7 +306,7 @@ static bool is_due_for_lookup(const struct peer_link *link)
     const struct peer_links *links = link->links;
 
     return link->state == PEER_LINK_UP && link->is_unwelcome &&
-           strcmp(link->endpoint.host, link->host) != 0 &&
+           (strcmp(link->endpoint.host, link->host) != 0 || link_has_more_urls(link)) &&
            uv_now(links->loop) - link->up_since_ms >= links->config.delivery_timeout_ms;
 }
 
@@ -292,7 +369,7 @@ bool peer_link_note_answer(struct peer_link *link)
 
     if (is_first)
         peer_link_note_tls_outcome(link);
-    link->has_answered = true;
+    link->has_answered = link->has_proved_url = true;
     link->silences = 0;
     return is_first && link->is_urgent;
 }
@@ -335,12 +412,13 @@ struct peer_link *peer_link_new(struct peer_links *links, const struct peer_addr
     link->links = links;
     link->peer = address->peer;
     link->is_urgent = is_urgent;
-    link->port = address->port;
-    link->is_https = address->is_https;
     link->backoff_ms = BACKOFF_FIRST_MS;
-    (void)snprintf(link->host, sizeof(link->host), "%s", address->host);
-    peer_link_fill_endpoint(&link->endpoint, address->host, address->port);
-    link->endpoint.tls_host = link->host;
+    (void)snprintf(link->first_host, sizeof(link->first_host), "%s", address->host);
+    if (address->more_urls != NULL)
+        (void)snprintf(link->more_urls, sizeof(link->more_urls), "%s", address->more_urls);
+    link->address = (struct peer_address){address->peer, link->first_host, address->port,
+                                          address->is_https, link->more_urls};
+    link_take_url(link, 0);
     return link;
 }
 

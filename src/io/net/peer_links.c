@@ -154,7 +154,8 @@ static int peer_links_add(struct peer_links *links, const struct peer_address *a
     assert(!links->part.is_closing);
     assert(peer_links_find(links, peer) == NULL);
     if (links->pair_count == PEER_LINKS_MAX || peer == links->config.self || peer == 0 ||
-        strlen(address->host) >= ENDPOINT_HOST_BYTES)
+        strlen(address->host) >= ENDPOINT_HOST_BYTES ||
+        (address->more_urls != NULL && strlen(address->more_urls) >= PEER_MORE_URLS_BYTES))
         return DECREE_INVALID;
     pair.ordinary = peer_link_new(links, address, false);
     pair.urgent = peer_link_new(links, address, true);
@@ -172,7 +173,8 @@ static int peer_links_add(struct peer_links *links, const struct peer_address *a
 int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
                        uint16_t port)
 {
-    return peer_links_add(links_of(transport), &(struct peer_address){peer, host, port, false});
+    return peer_links_add(links_of(transport),
+                          &(struct peer_address){peer, host, port, false, NULL});
 }
 
 void peer_links_disconnect(struct transport *transport, decree_node_id peer)
@@ -189,10 +191,14 @@ void peer_links_disconnect(struct transport *transport, decree_node_id peer)
 static bool link_is_among(const struct peer_link *link, const struct peer_address *peers,
                           uint32_t count)
 {
+    const struct peer_address *own = &link->address;
+
     for (uint32_t i = 0; i < count; i++)
         if (peers[i].peer == link->peer)
-            return peers[i].port == link->port && strcmp(peers[i].host, link->host) == 0 &&
-                   peers[i].is_https == link->is_https;
+            return peers[i].port == own->port && strcmp(peers[i].host, own->host) == 0 &&
+                   peers[i].is_https == own->is_https &&
+                   strcmp(peers[i].more_urls != NULL ? peers[i].more_urls : "", own->more_urls) ==
+                       0;
     return false;
 }
 
@@ -284,6 +290,21 @@ int peer_links_listen_failed(const struct peer_links *links, int error, char *er
     return DECREE_IO;
 }
 
+struct tls_policy peer_links_more_policy(const struct peer_links *links,
+                                         const struct peer_address *address)
+{
+    return (struct tls_policy){links->config.tls.context,
+                               links->config.tls.allows_plain && !address->is_https};
+}
+
+void peer_links_more_failed(const struct peer_links *links, const struct peer_address *address,
+                            int error)
+{
+    log_warn(links->config.logger, "peer_url_unused",
+             "host=%s port=%u reason=\"cannot listen there: %s\"", address->host,
+             (unsigned)address->port, uv_strerror(error));
+}
+
 void peer_links_abandon(struct peer_links *links)
 {
     close_links(&links->transport, NULL, NULL);
@@ -315,6 +336,7 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
     char *listen_host = config->listen_host == NULL ? NULL : strdup(config->listen_host);
 
     assert(config->self != 0);
+    assert(config->more_listen_count < PEER_LISTENERS_MAX);
     assert(sink->message != NULL);
     assert(sink->unreachable != NULL);
     if (listen_host == NULL && config->listen_host != NULL)

@@ -21,6 +21,9 @@
  * the link calls sink.unreachable. A peer that gives no answer may only be slow, so it is not reported. A greeting
  * from the peer ends the wait.
  *
+ * If a peer has several addresses, a link stays with the one that works, and takes the next after each failure. Only a
+ * refusal at the address that has answered last shows that the peer is gone.
+ *
  * A connection is closed when nothing that is sent over it arrives for some seconds. So a network that works again
  * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
  * connection stays.
@@ -42,12 +45,15 @@
 #include "value_source.h"
 
 #define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX) /* members, and nodes that join or have left */
+#define PEER_LISTENERS_MAX 8u
+#define PEER_MORE_URLS_BYTES 512u
 
 struct peer_address {
     decree_node_id peer;
     const char *host; /* as listen_host below */
     uint16_t port;
-    bool is_https; /* it is never called without TLS */
+    bool is_https;         /* it is never called without TLS */
+    const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
 struct peer_links_config { /* 0 takes the default; strings are copied */
@@ -55,6 +61,10 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     uint64_t cluster_id;     /* messages of another cluster are refused */
     const char *listen_host; /* a name, or an address of IPv4 or IPv6 without brackets; NULL: all */
     uint16_t listen_port;    /* 0: any, see peer_links_port() */
+    /* Further addresses, borrowed while the transport opens. One that cannot be used causes a warning. One with
+     * is_https admits no connection without TLS. */
+    const struct peer_address *more_listen;
+    uint32_t more_listen_count; /* below PEER_LISTENERS_MAX */
     uint32_t
         message_bytes_max;    /* as encoded, both ways; default 64 MiB, 96 MiB over http and grpc */
     uint64_t queue_bytes_max; /* of a link; default 64 MiB */

@@ -83,10 +83,14 @@ struct peer_link {
     decree_node_id peer;
     /* Carries urgent messages only. This link is rarely idle, so it also reports whether the peer is reachable. */
     bool is_urgent;
+    struct peer_address address; /* as it was given; its texts are the next two */
+    char first_host[ENDPOINT_HOST_BYTES], more_urls[PEER_MORE_URLS_BYTES];
+    uint32_t url_index; /* of the address in use, which the next three have */
     char host[ENDPOINT_HOST_BYTES];
     uint16_t port;
     bool is_https;
-    bool falls_back; /* the handshake has failed, so the next connection has no TLS */
+    bool has_proved_url; /* the peer has answered at this address since the link took it */
+    bool falls_back;     /* the handshake has failed, so the next connection has no TLS */
     uint32_t tls_reason_count;
     uint64_t tls_reasons
         [PEER_LINK_TLS_REASONS_MAX]; /* checksums of those logged since the last answer */
@@ -143,6 +147,12 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
 /* Writes the text of an error of libuv into PEER_LINKS_ERROR_BYTES, and returns IO. */
 int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
 
+/* The rules of TLS for one of config.more_listen, and the warning if libuv's error keeps it from being used. */
+struct tls_policy peer_links_more_policy(const struct peer_links *links,
+                                         const struct peer_address *address);
+void peer_links_more_failed(const struct peer_links *links, const struct peer_address *address,
+                            int error);
+
 /* Closes a transport that could not listen; it frees itself later. */
 void peer_links_abandon(struct peer_links *links);
 
@@ -162,6 +172,11 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
 bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 
 /* ---- peer_link.c ---- */
+
+/* One of a peer's addresses, counted from 0, whose host is written to ret_host. It has https if the first one has.
+ * Returns false if there is no such address, or a malformed one. */
+bool peer_address_at(const struct peer_address *address, uint32_t index,
+                     char ret_host[static ENDPOINT_HOST_BYTES], struct peer_address *ret_address);
 
 void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port);
 

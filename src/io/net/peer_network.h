@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "logger.h"
+#include "peer_links.h"
 #include "tls_context.h"
 #include "transport.h"
 #include "value_source.h"
@@ -23,6 +24,8 @@ struct peer_network_config { /* as in peer_links.h; the rest is default */
     uint64_t cluster_id;
     const char *listen_host;
     uint16_t listen_port;
+    const struct peer_address *more_listen;
+    uint32_t more_listen_count;
     const struct logger *logger;
     const struct value_source *value, *roster;
     struct tls_policy tls;

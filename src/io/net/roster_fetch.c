@@ -10,9 +10,12 @@
 #include "http1_client.h"
 #include "peer_links_parts.h"
 
+#define FETCH_CALLS_MAX (PEER_LISTENERS_MAX * DECREE_MEMBERS_MAX)
+
 struct fetch_call {
     struct fetch *fetch;
-    const struct peer_address *peer;
+    struct peer_address peer; /* one of its addresses */
+    char host[ENDPOINT_HOST_BYTES];
     struct http1_client *client;             /* NULL: closed */
     char tls_reason[PEER_LINKS_ERROR_BYTES]; /* of the first failure; empty: none */
 };
@@ -23,7 +26,8 @@ struct fetch {
     struct roster_fetch_options options;
     bool is_late;
     uint32_t open; /* clients */
-    struct fetch_call calls[DECREE_MEMBERS_MAX];
+    uint32_t call_count;
+    struct fetch_call calls[FETCH_CALLS_MAX];
 };
 
 static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls);
@@ -45,10 +49,10 @@ static void fetch_on_tls_failure(struct fetch_call *call, const char *reason)
 
     if (is_first)
         (void)snprintf(call->tls_reason, sizeof(call->tls_reason), "%s", reason);
-    if (is_first && options->tls.allows_plain && !call->peer->is_https && !call->fetch->is_late)
+    if (is_first && options->tls.allows_plain && !call->peer.is_https && !call->fetch->is_late)
         fetch_begin_call(call, NULL);
     else
-        options->tls_failed(options->context, call->peer->peer, call->tls_reason);
+        options->tls_failed(options->context, call->peer.peer, call->tls_reason);
 }
 
 static void fetch_on_closed(void *context, const char *reason)
@@ -69,7 +73,7 @@ static void fetch_on_timeout(uv_timer_t *timer)
     struct fetch *fetch = timer->data;
 
     fetch->is_late = true;
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+    for (uint32_t i = 0; i < fetch->call_count; i++)
         if (fetch->calls[i].client != NULL)
             http1_client_close(fetch->calls[i].client, "no answer in time");
 }
@@ -84,8 +88,8 @@ static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
         .method = "GET", .path = "/roster", .done = fetch_on_answer, .context = call};
     struct endpoint endpoint;
 
-    assert(tls != NULL || !call->peer->is_https);
-    peer_link_fill_endpoint(&endpoint, call->peer->host, call->peer->port);
+    assert(tls != NULL || !call->peer.is_https);
+    peer_link_fill_endpoint(&endpoint, call->peer.host, call->peer.port);
     endpoint.tls = tls;
     call->client = http1_client_open(&fetch->loop, &endpoint, &options, &sink);
     if (call->client == NULL)
@@ -93,6 +97,24 @@ static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
     fetch->open++;
     if (http1_client_send(call->client, &request) != 0)
         http1_client_close(call->client, "not sent");
+}
+
+/* Asks at all of its addresses at once. */
+static void fetch_ask_peer(struct fetch *fetch, const struct peer_address *peer)
+{
+    struct tls_context *tls = fetch->options.tls.context;
+
+    for (uint32_t i = 0; i < PEER_LISTENERS_MAX; i++) {
+        struct fetch_call *call = &fetch->calls[fetch->call_count];
+
+        if (!peer_address_at(peer, i, call->host, &call->peer))
+            return;
+        if (i > 0 && call->peer.is_https && tls == NULL)
+            continue;
+        call->fetch = fetch;
+        fetch->call_count++;
+        fetch_begin_call(call, tls);
+    }
 }
 
 static void *fetch_drain_and_free(void *argument)
@@ -134,11 +156,8 @@ int roster_fetch(const struct peer_address *peers, uint32_t count,
     (void)uv_timer_init(&fetch->loop, &fetch->timer);
     fetch->timer.data = fetch;
     (void)uv_timer_start(&fetch->timer, fetch_on_timeout, options->timeout_ms, 0);
-    for (uint32_t i = 0; i < count; i++) {
-        fetch->calls[i].fetch = fetch;
-        fetch->calls[i].peer = &peers[i];
-        fetch_begin_call(&fetch->calls[i], options->tls.context);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        fetch_ask_peer(fetch, &peers[i]);
     if (fetch->open > 0)
         (void)uv_run(&fetch->loop, UV_RUN_DEFAULT);
     assert(fetch->open == 0);

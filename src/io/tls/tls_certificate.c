@@ -165,13 +165,46 @@ bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer)
     return is_signed;
 }
 
+bool tls_certificate_allow_signing(X509 *certificate)
+{
+    int at = X509_get_ext_by_NID(certificate, NID_key_usage, -1);
+    const EVP_PKEY *key = X509_get0_pubkey(certificate);
+    ASN1_OCTET_STRING *usage = at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at))
+                                       : NULL;
+    uint8_t bits[5]; /* a BIT STRING: tag, size, unused bits, one or two bytes */
+    int size = usage != NULL ? ASN1_STRING_length(usage) : 0;
+
+    if (key == NULL || !EVP_PKEY_is_a(key, "EC") || size < 4 || size > (int)sizeof(bits))
+        return false;
+    memcpy(bits, ASN1_STRING_get0_data(usage), (size_t)size);
+    if ((bits[3] & KU_DIGITAL_SIGNATURE) != 0)
+        return false;
+    bits[3] |= KU_DIGITAL_SIGNATURE;
+    return ASN1_OCTET_STRING_set(usage, bits, size) == 1;
+}
+
+X509 *tls_certificate_for_signing(X509 *certificate)
+{
+    X509 *copy = X509_dup(certificate);
+
+    if (copy != NULL && tls_certificate_allow_signing(copy) && X509_cmp(copy, certificate) == 0)
+        return copy;
+    X509_free(copy);
+    return NULL;
+}
+
 bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls)
 {
+    const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
     X509_REVOKED *entry;
 
-    for (int i = 0; i < sk_X509_CRL_num(crls); i++)
-        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(crls, i), &entry, certificate) == 1)
+    for (int i = 0; i < sk_X509_CRL_num(crls); i++) {
+        X509_CRL *crl = sk_X509_CRL_value(crls, i);
+
+        if (X509_CRL_get0_by_cert(crl, &entry, certificate) == 1 ||
+            (ASN1_STRING_length(serial) >= 8 && X509_CRL_get0_by_serial(crl, &entry, serial) == 1))
             return true;
+    }
     return false;
 }
 

@@ -31,7 +31,16 @@ bool tls_certificate_has_usage(X509 *certificate, uint32_t usage);
 
 bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer);
 
-/* Compares issuer and serial number. crls may be NULL. */
+/* Go ignores the key usage of a leaf, but in TLS 1.2 OpenSSL refuses a server's EC key without digitalSignature. This adds
+ * that usage in memory only: OpenSSL keeps the bytes that it has read, and sends and verifies those. It has no effect once
+ * OpenSSL has looked at the extensions. Returns true if it has changed the certificate. */
+bool tls_certificate_allow_signing(X509 *certificate);
+
+/* Returns such a copy of an own certificate for X509_free(), or NULL if the certificate is to be used as it is. */
+X509 *tls_certificate_for_signing(X509 *certificate);
+
+/* Compares the serial number, and the issuer if that number has less than 64 bits. etcd ignores the issuer, so lists
+ * in use may name another one, or spell it otherwise; but short numbers repeat among CAs. crls may be NULL. */
 bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls);
 
 /* Seconds since 1970. */

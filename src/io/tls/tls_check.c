@@ -52,6 +52,7 @@ static void check_read(struct tls_check *check, struct tls_files *files)
     for (size_t i = 0; check->error == 0 && i < TLS_FILE_COUNT; i++) {
         if (list[i]->path == NULL)
             continue;
+        list[i]->may_have_flaws = check->takes_flaws;
         check->error = check_read_file(check, list[i], i);
         if (check->error == 0)
             check_digest(check, list[i]->contents->data, list[i]->contents->length);

@@ -26,6 +26,7 @@ struct tls_check {
     int64_t now;
     bool is_requested;      /* by the operator, who expects a log line */
     bool must_build;        /* even if the files are as seen */
+    bool takes_flaws;       /* see tls_items_decode() */
     struct tls_digest seen; /* by the last check */
 
     /* The outcome: a set, an error, or neither if nothing has changed. */

@@ -9,6 +9,7 @@
 
 #include "tls_check.h"
 #include "tls_session_inside.h"
+#include "tls_system.h"
 
 #define RETRY_SECONDS 10 /* for refused files: their validity may begin, or a shortage may end */
 
@@ -34,6 +35,8 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
         .now = now,
         .is_requested = is_requested,
         .must_build = is_requested || now >= context->next_build,
+        /* A file that was whole before may be half written now. */
+        .takes_flaws = context->set == NULL || context->set->flaw[0] != '\0',
         .seen = context->seen,
     };
 }
@@ -59,6 +62,12 @@ static void context_install(struct tls_context *context, struct tls_check *check
 {
     int64_t due = check->set->certificate_expiry.due;
 
+    if (check->set->flaw[0] != '\0' && !tls_digest_equals(&check->digest, &context->taken)) {
+        tls_text_clean(check->set->flaw);
+        log_warn(context->shared.logger, "tls_block_skipped",
+                 "side=%s reason=\"%.900s\" effect=\"only the other blocks count\"",
+                 context->shared.label, check->set->flaw);
+    }
     tls_set_drop(context->set);
     context->set = tls_set_hold(check->set);
     context->taken = check->digest;
@@ -129,9 +138,10 @@ void tls_context_finish_check(struct tls_context *context, struct tls_check *che
 static int context_load(struct tls_context *context, char *error_text)
 {
     struct tls_check check;
+    int error = tls_system_check(error_text);
 
-    /* Nodes and libuv's pool may still work while the program exits. A failure shows in the check. */
-    (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+    if (error != 0)
+        return error;
     context->shared.label = context->rules.settings.label;
     context->shared.logger = context->rules.settings.logger;
     tls_context_begin_check(context, time(NULL), true, &check);
@@ -220,7 +230,9 @@ SSL *tls_session_accept(struct tls_context *context, bool offers_http2)
 
 SSL *tls_session_connect(struct tls_context *context, const char *host, bool wants_http2)
 {
-    return tls_session_new_connecting(context->set, host, wants_http2);
+    const char *name = context->rules.settings.server_name;
+
+    return tls_session_new_connecting(context->set, name != NULL ? name : host, wants_http2);
 }
 
 bool tls_session_is_revoked(const struct tls_context *context, const SSL *session)

@@ -26,8 +26,9 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
         *client_key_file; /* shown when connecting; default: the first pair */
     const char *ca_file;  /* default: the system's roots */
     const char *crl_file;
-    bool client_cert_auth; /* accepting demands a certificate; a ca_file alone does so too */
-    bool skip_verify;      /* connecting accepts any certificate */
+    bool client_cert_auth;   /* accepting demands a certificate; a ca_file alone does so too */
+    bool skip_verify;        /* connecting accepts any certificate */
+    const char *server_name; /* connecting demands a certificate for it; default: for the host */
     /* Lists with commas. The certificate of an accepted connection must match one entry. */
     const char *allowed_common_names, *allowed_hostnames;
     const char *cipher_suites; /* of TLS 1.2, by Go's names, with commas */

@@ -8,6 +8,7 @@
 #include <openssl/x509v3.h>
 
 #include "tls_session_inside.h"
+#include "tls_system.h"
 
 /* The words that users of etcd search their logs for. */
 #define ETCD_WRONG_NAME "client certificate authentication failed"
@@ -123,8 +124,15 @@ static void explain_certificate(struct explanation *why, X509 *certificate)
         break;
     case X509_V_ERR_EE_KEY_TOO_SMALL:
     case X509_V_ERR_CA_KEY_TOO_SMALL:
-        explain_add(why, "has too weak a key, of %d bits: use P-256, or RSA with 2048 bits or more",
-                    EVP_PKEY_get_bits(X509_get0_pubkey(certificate)));
+        explain_add(why, "has too weak a key, of %d bits: use %s",
+                    EVP_PKEY_get_bits(X509_get0_pubkey(certificate)),
+                    tls_system_key_advice(why->state->set->accepting));
+        break;
+    case X509_V_ERR_CA_MD_TOO_WEAK:
+        explain_add(why,
+                    "is refused: %s; it is signed with %s, so issue it again with a longer hash",
+                    X509_verify_cert_error_string(why->state->refusal),
+                    OBJ_nid2ln(X509_get_signature_nid(certificate)));
         break;
     default:
         explain_add(why, "is refused: %s", X509_verify_cert_error_string(why->state->refusal));
@@ -133,10 +141,17 @@ static void explain_certificate(struct explanation *why, X509 *certificate)
 
 static void explain_versions(struct explanation *why)
 {
+    SSL_CTX *side = why->state->set->accepting;
+    bool is_only_new = SSL_CTX_get_min_proto_version(side) == TLS1_3_VERSION;
+    bool is_only_old = SSL_CTX_get_max_proto_version(side) == TLS1_2_VERSION;
+
     explain_add(why, "%s has no TLS version in common with this side, which allows %s", why->other,
-                why->settings->version_min == TLS_VERSION_1_3   ? "only TLS 1.3"
-                : why->settings->version_max == TLS_VERSION_1_2 ? "only TLS 1.2"
-                                                                : "TLS 1.2 and 1.3");
+                is_only_new   ? "only TLS 1.3"
+                : is_only_old ? "only TLS 1.2"
+                              : "TLS 1.2 and 1.3");
+    if (is_only_new != (why->settings->version_min == TLS_VERSION_1_3) ||
+        is_only_old != (why->settings->version_max == TLS_VERSION_1_2))
+        explain_add(why, ", because of OpenSSL's configuration");
 }
 
 static const char *explain_pair_flags(const struct explanation *why)
@@ -255,7 +270,7 @@ static void explain_error(struct explanation *why, unsigned long error)
     else if (reason == SSL_R_NO_SHARED_CIPHER)
         explain_add(
             why,
-            "%s offers no cipher suite that is allowed here and fits our key: see --cipher-suites",
+            "%s offers no cipher suite that is allowed here and fits our key: see --cipher-suites and OpenSSL's configuration",
             why->other);
     else
         explain_add(why, "TLS with %s failed: %s", why->other,

@@ -13,7 +13,8 @@ struct tls_file {
     const char *role; /* for messages: "key file" */
     const char *path;
     BUF_MEM *contents;
-    bool is_pipe; /* so it cannot be read again */
+    bool is_pipe;        /* so it cannot be read again */
+    bool may_have_flaws; /* see tls_items_decode() */
 };
 
 /* The caller sets role and path, and releases the file even after a failure. Waits for the writer of a

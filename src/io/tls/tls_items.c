@@ -3,9 +3,10 @@
  *
  * OpenSSL's reader skips a PEM block whose first line is indented or follows a byte order mark, so a
  * bundle can lose a CA unnoticed. This reader removes all but visible ASCII, which also covers UTF-16
- * and no-break spaces, and then finds the blocks by their markers alone. */
+ * and no-break spaces, and lines that begin with #. It then finds the blocks by their markers alone. */
 #include "tls_items.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include <decree/error.h>
@@ -48,13 +49,29 @@ static bool items_add_crls(struct tls_items *items, const uint8_t *der, long siz
     return true;
 }
 
+/* OpenSSL 3.0 cannot read an Ed25519 key that has its public key behind it (RFC 5958). */
+static EVP_PKEY *key_of_version_2(const uint8_t *der, long size)
+{
+    static const uint8_t HEAD[] = {2, 1, 1, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20};
+
+    if (size < (long)(2 + sizeof(HEAD) + 32) || memcmp(der + 2, HEAD, sizeof(HEAD)) != 0)
+        return NULL;
+    return EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, der + 2 + sizeof(HEAD), 32);
+}
+
 static bool items_add_key(struct tls_items *items, const uint8_t *der, long size)
 {
-    EVP_PKEY *key = items->key_count < TLS_KEYS_MAX ? d2i_AutoPrivateKey(NULL, &der, size) : NULL;
+    EVP_PKEY *key = key_of_version_2(der, size);
 
-    if (key != NULL)
+    if (key == NULL)
+        key = d2i_AutoPrivateKey(NULL, &der, size);
+    if (key == NULL)
+        return false;
+    if (items->key_count < TLS_KEYS_MAX)
         items->keys[items->key_count++] = key;
-    return key != NULL;
+    else
+        EVP_PKEY_free(key);
+    return true;
 }
 
 static bool der_is(const ASN1_ITEM *type, const uint8_t *der, long size)
@@ -87,21 +104,10 @@ static int items_decode_der(struct tls_items *items, const struct tls_file *file
     return tls_file_refuse(file, error_text, "is truncated or damaged DER: copy it again");
 }
 
-/* Returns false if the block is damaged. der has room for the decoded text. */
-static bool items_add_block(struct tls_items *items, const char *label, const char *text,
-                            uint8_t *der)
+/* Returns the kind of the item if it is damaged, and otherwise 0. */
+static enum tls_item_kind items_add_block(struct tls_items *items, const char *label,
+                                          const uint8_t *der, int size)
 {
-    size_t length = strlen(text);
-    int size;
-
-    if (strcmp(label, "ENCRYPTEDPRIVATEKEY") == 0 || strstr(text, "4,ENCRYPTED") != NULL) {
-        items->has_encrypted_key = true;
-        return true;
-    }
-    size = EVP_DecodeBlock(der, (const uint8_t *)text, (int)length);
-    if (size < 3)
-        return false;
-    size -= (text[length - 1] == '=') + (text[length - 2] == '=');
     if (strstr(label, "REQUEST") != NULL)
         items->other = "a request for a certificate, which a CA has yet to sign";
     else if (strstr(label, "OPENSSH") != NULL)
@@ -111,12 +117,33 @@ static bool items_add_block(struct tls_items *items, const char *label, const ch
     else if (strcmp(label, "PKCS7") == 0)
         items->other = "a PKCS #7 archive, which `openssl pkcs7 -print_certs` converts";
     else if (strstr(label, "CERTIFICATE") != NULL)
-        return items_add_certificates(items, der, size, strstr(label, "TRUSTED") != NULL);
+        return items_add_certificates(items, der, size, strstr(label, "TRUSTED") != NULL)
+                   ? 0
+                   : TLS_ITEM_CERTIFICATE;
     else if (strstr(label, "PRIVATEKEY") != NULL)
-        return items_add_key(items, der, size);
+        return items_add_key(items, der, size) ? 0 : TLS_ITEM_KEY;
     else if (strcmp(label, "X509CRL") == 0)
-        return items_add_crls(items, der, size);
-    return true;
+        return items_add_crls(items, der, size) ? 0 : TLS_ITEM_CRL;
+    return 0;
+}
+
+/* Drops the lines of headers, "Name: value", and decodes the rest. der has room for it. Returns its size, or 0. */
+static int pem_decode_body(char *body, uint8_t *der)
+{
+    size_t length = 0;
+    int size;
+
+    for (const char *line = body; *line != '\0';) {
+        size_t line_size = strcspn(line, "\n");
+
+        if (memchr(line, ':', line_size) == NULL) {
+            memmove(body + length, line, line_size);
+            length += line_size;
+        }
+        line += line_size + (line[line_size] == '\n');
+    }
+    size = EVP_DecodeBlock(der, (const uint8_t *)body, (int)length);
+    return size < 3 ? 0 : size - (body[length - 1] == '=') - (body[length - 2] == '=');
 }
 
 /* Ends the text at the marker, and returns the text behind it; NULL if text is, or has no marker. */
@@ -130,24 +157,46 @@ static char *pem_cut(char *text, const char *marker)
     return found + strlen(marker);
 }
 
-static int items_decode_pem(struct tls_items *items, const struct tls_file *file, char *text,
-                            uint8_t *der, char *error_text)
+/* block: the text between two markers of a beginning. Writes its flaw, if it has one. Returns false if that must not
+ * be skipped. */
+static bool items_read_block(struct tls_items *items, enum tls_item_kind wanted, char *block,
+                             unsigned number, uint8_t *der, char flaw[static sizeof(items->flaw)])
 {
-    char *label;
+    char *body = pem_cut(block, DASHES);
+    enum tls_item_kind damaged = 0;
+    int size;
 
-    for (unsigned number = 1; (label = pem_cut(text, BEGIN)) != NULL; number++) {
-        char *body = pem_cut(label, DASHES);
+    if (pem_cut(body, END) == NULL) {
+        (void)snprintf(flaw, sizeof(items->flaw), "is truncated: its PEM block %u has no line " END,
+                       number);
+    } else if (strstr(body, "\\n") != NULL) {
+        (void)snprintf(flaw, sizeof(items->flaw),
+                       "has escaped line ends, as in JSON: replace them with real ones");
+    } else if (strcmp(block, "ENCRYPTEDPRIVATEKEY") == 0 || strstr(body, "4,ENCRYPTED") != NULL) {
+        items->has_encrypted_key = true;
+    } else if ((size = pem_decode_body(body, der)) == 0 ||
+               (damaged = items_add_block(items, block, der, size)) != 0) {
+        (void)snprintf(flaw, sizeof(items->flaw), "is damaged in its PEM block %u: copy it again",
+                       number);
+    }
+    return damaged != wanted;
+}
 
-        text = pem_cut(body, END);
-        if (text == NULL || strstr(body, BEGIN) != NULL)
-            return tls_file_refuse(file, error_text,
-                                   "is truncated: its PEM block %u has no line " END, number);
-        if (strstr(body, "\\n") != NULL)
-            return tls_file_refuse(
-                file, error_text, "has escaped line ends, as in JSON: replace them with real ones");
-        if (!items_add_block(items, label, body, der))
-            return tls_file_refuse(file, error_text,
-                                   "is damaged in its PEM block %u: copy it again", number);
+static int items_decode_pem(struct tls_items *items, const struct tls_file *file,
+                            enum tls_item_kind wanted, char *text, uint8_t *der, char *error_text)
+{
+    bool takes_flaws = file->may_have_flaws && wanted != TLS_ITEM_CRL;
+    char *block = pem_cut(text, BEGIN);
+
+    for (unsigned number = 1; block != NULL; number++) {
+        char *next = pem_cut(block, BEGIN), flaw[sizeof(items->flaw)] = "";
+        bool may_skip = items_read_block(items, wanted, block, number, der, flaw);
+
+        if (flaw[0] != '\0' && !(may_skip && takes_flaws))
+            return tls_file_refuse(file, error_text, "%s", flaw);
+        if (items->flaw[0] == '\0')
+            memcpy(items->flaw, flaw, sizeof(flaw));
+        block = next;
     }
     return 0;
 }
@@ -172,6 +221,8 @@ static int items_require(const struct tls_items *items, const struct tls_file *f
             "is encrypted: remove the password with `openssl pkey -in FILE -out NEW`");
     if (has[wanted])
         return 0;
+    if (items->flaw[0] != '\0')
+        return tls_file_refuse(file, error_text, "%s", items->flaw);
     for (int kind = TLS_ITEM_CERTIFICATE; kind <= TLS_ITEM_CRL; kind++)
         if (has[kind])
             return tls_file_refuse(file, error_text,
@@ -183,9 +234,21 @@ static int items_require(const struct tls_items *items, const struct tls_file *f
 
 static void pem_squeeze(const BUF_MEM *contents, char *ret_text)
 {
-    for (size_t i = 0; i < contents->length; i++)
-        if ((uint8_t)contents->data[i] > ' ' && (uint8_t)contents->data[i] < 0x80)
-            *ret_text++ = contents->data[i];
+    bool is_line_start = true, is_comment = false;
+
+    for (size_t i = 0; i < contents->length; i++) {
+        uint8_t byte = (uint8_t)contents->data[i];
+
+        if (byte == '\n' || byte == '\r') {
+            *ret_text++ = '\n';
+            is_line_start = true;
+        } else if (byte > ' ' && byte < 0x80) {
+            is_comment = is_line_start ? byte == '#' : is_comment;
+            is_line_start = false;
+            if (!is_comment)
+                *ret_text++ = (char)byte;
+        }
+    }
     *ret_text = '\0';
 }
 
@@ -202,8 +265,9 @@ int tls_items_decode(struct tls_items *items, const struct tls_file *file,
         error = sentence_explain(error_text, DECREE_NOMEM);
     } else {
         pem_squeeze(file->contents, text);
-        error = strstr(text, BEGIN) != NULL ? items_decode_pem(items, file, text, der, error_text)
-                                            : items_decode_der(items, file, error_text);
+        error = strstr(text, BEGIN) != NULL
+                    ? items_decode_pem(items, file, wanted, text, der, error_text)
+                    : items_decode_der(items, file, error_text);
     }
     OPENSSL_clear_free(text, size);
     OPENSSL_clear_free(der, size);

@@ -18,10 +18,12 @@ struct tls_items { /* in the order of the file */
     size_t key_count;
     bool has_encrypted_key;
     const char *other; /* describes an item of no use, or is NULL */
+    char flaw[80]; /* of the first PEM block that was skipped, as the end of a sentence; or empty */
 };
 
-/* Fails if any item is damaged, or if none is of the wanted kind. Never asks for a password. The caller
- * releases the items even after a failure. Errors: INVALID, NOMEM. */
+/* Fails if any item is damaged, or if none is of the wanted kind. Go skips blocks that are no proper PEM, and those
+ * that it does not need; so does this if the file may have flaws, unless revocations would be lost. Never asks for a
+ * password. The caller releases the items even after a failure. Errors: INVALID, NOMEM. */
 int tls_items_decode(struct tls_items *items, const struct tls_file *file,
                      enum tls_item_kind wanted, char *error_text);
 

@@ -126,6 +126,7 @@ static bool rules_copy_strings(struct tls_rules *rules)
         &own->client_key_file,
         &own->ca_file,
         &own->crl_file,
+        &own->server_name,
         &own->allowed_common_names,
         &own->allowed_hostnames,
         &own->cipher_suites,

@@ -50,6 +50,8 @@ static int session_verify(X509_STORE_CTX *store, void *argument)
     struct tls_session *state = session_state(session);
 
     (void)argument;
+    if (!SSL_is_server(session) && SSL_version(session) == TLS1_2_VERSION)
+        (void)tls_certificate_allow_signing(X509_STORE_CTX_get0_cert(store));
     if (SSL_get_verify_mode(session) == SSL_VERIFY_NONE) {
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED); /* so its name never counts */
         return 1;

@@ -6,14 +6,8 @@
 #include <openssl/err.h>
 
 #include "sentence.h"
+#include "tls_system.h"
 #include "tls_tickets.h"
-
-#define SUITES_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
-
-static int set_protocol(enum tls_version version)
-{
-    return version == TLS_VERSION_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
-}
 
 static const char *set_openssl_reason(void)
 {
@@ -22,7 +16,7 @@ static const char *set_openssl_reason(void)
     return reason != NULL ? reason : "out of memory";
 }
 
-static bool set_configure(SSL_CTX *side, const struct tls_rules *rules)
+static bool set_configure(SSL_CTX *side)
 {
     if (side == NULL)
         return false;
@@ -30,22 +24,25 @@ static bool set_configure(SSL_CTX *side, const struct tls_rules *rules)
                                         SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     (void)SSL_CTX_set_mode(side, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     /* As in Go, each certificate of the CA file is trusted, even if it is no root. */
-    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(side), X509_V_FLAG_PARTIAL_CHAIN) &&
-           SSL_CTX_set_min_proto_version(side, set_protocol(rules->settings.version_min)) &&
-           SSL_CTX_set_max_proto_version(side, set_protocol(rules->settings.version_max)) &&
-           SSL_CTX_set_cipher_list(side, rules->ciphers) &&
-           SSL_CTX_set_ciphersuites(side, SUITES_1_3);
+    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(side), X509_V_FLAG_PARTIAL_CHAIN);
 }
 
 static int set_make_sides(struct tls_set *set, char *error_text)
 {
+    int error;
+
     set->accepting = SSL_CTX_new(TLS_server_method());
     set->connecting = SSL_CTX_new(TLS_client_method());
     set->tickets = tls_tickets_new();
-    if (set->tickets == NULL || !set_configure(set->accepting, set->rules) ||
-        !set_configure(set->connecting, set->rules) || !tls_tickets_enable(set->accepting))
+    if (set->tickets == NULL || !set_configure(set->accepting) || !set_configure(set->connecting) ||
+        !tls_tickets_enable(set->accepting))
         return sentence_fail(error_text, DECREE_INVALID, "OpenSSL refuses the settings: %s",
                              set_openssl_reason());
+    error = tls_system_restrict(set->accepting, set->rules, error_text);
+    if (error == 0)
+        error = tls_system_restrict(set->connecting, set->rules, error_text);
+    if (error != 0)
+        return error;
     if (set->rules->verifies_clients)
         SSL_CTX_set_verify(set->accepting, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     if (set->rules->verifies_servers)
@@ -70,6 +67,51 @@ static int set_note_times(struct tls_set *set, const struct tls_file *file, cons
     return 0;
 }
 
+/* Decodes a file, and notes a block that was skipped. */
+static int set_decode(struct tls_set *set, struct tls_items *items, const struct tls_file *file,
+                      enum tls_item_kind wanted, char *error_text)
+{
+    int error = tls_items_decode(items, file, wanted, error_text);
+
+    if (error == 0 && items->flaw[0] != '\0')
+        (void)tls_file_refuse(file, set->flaw, "%s", items->flaw);
+    return error;
+}
+
+static int set_refuse_weak(const SSL_CTX *side, const struct tls_file *file, X509 *certificate,
+                           char *error_text)
+{
+    const EVP_PKEY *key = X509_get0_pubkey(certificate);
+
+    return tls_file_refuse(
+        file, error_text,
+        "is too weak or unsupported (%s): '%s' has a key of %d bits and a signature with %s; use SHA-256 or better, and %s",
+        set_openssl_reason(), tls_words_subject(certificate).text,
+        key != NULL ? EVP_PKEY_get_bits(key) : 0, OBJ_nid2ln(X509_get_signature_nid(certificate)),
+        tls_system_key_advice(side));
+}
+
+/* Bundles often end with old roots that nobody needs. A weak one is left out, unless it has signed the leaf. */
+static int set_use_pair(SSL_CTX *side, const struct tls_file *file, X509 *leaf, EVP_PKEY *key,
+                        const STACK_OF(X509) *chain, char *error_text)
+{
+    X509 *signing = tls_certificate_for_signing(leaf);
+    bool is_taken = SSL_CTX_use_cert_and_key(side, signing != NULL ? signing : leaf, key, NULL,
+                                             1) == 1;
+
+    X509_free(signing);
+    if (!is_taken)
+        return set_refuse_weak(side, file, leaf, error_text);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        X509 *other = sk_X509_value(chain, i);
+
+        if (SSL_CTX_add1_chain_cert(side, other) != 1 && tls_certificate_is_signed_by(leaf, other))
+            return set_refuse_weak(side, file, other, error_text);
+        ERR_clear_error();
+    }
+    return 0;
+}
+
 /* Gives a pair to one side, and to a second one unless that is NULL. */
 static int set_load_pair(struct tls_set *set, const struct tls_file *cert_file,
                          const struct tls_file *key_file, SSL_CTX *const sides[static 2],
@@ -77,13 +119,17 @@ static int set_load_pair(struct tls_set *set, const struct tls_file *cert_file,
 {
     struct tls_items chain = {0}, key = {0};
     X509 *leaf = NULL;
-    int error = tls_items_decode(&chain, cert_file, TLS_ITEM_CERTIFICATE, error_text);
+    int error = set_decode(set, &chain, cert_file, TLS_ITEM_CERTIFICATE, error_text);
 
     if (error == 0)
-        error = tls_items_decode(&key, key_file, TLS_ITEM_KEY, error_text);
+        error = set_decode(set, &key, key_file, TLS_ITEM_KEY, error_text);
     if (error != 0)
         goto out;
     leaf = sk_X509_delete(chain.certificates, tls_items_find(&chain, key.keys[0]));
+    if (leaf == NULL && chain.flaw[0] != '\0') {
+        error = tls_file_refuse(cert_file, error_text, "%s", chain.flaw);
+        goto out;
+    }
     if (leaf == NULL) {
         error = tls_file_refuse(key_file, error_text,
                                 "does not match the certificate in %s: both must be of one pair",
@@ -92,11 +138,8 @@ static int set_load_pair(struct tls_set *set, const struct tls_file *cert_file,
     }
     error = set_note_times(set, cert_file, leaf, chain.certificates, now, error_text);
     for (int i = 0; error == 0 && i < 2 && sides[i] != NULL; i++)
-        if (SSL_CTX_use_cert_and_key(sides[i], leaf, key.keys[0], chain.certificates, 1) != 1)
-            error = tls_file_refuse(
-                cert_file, error_text,
-                "is too weak or unsupported (%s): use SHA-256 with P-256 or RSA 2048",
-                set_openssl_reason());
+        error = set_use_pair(sides[i], cert_file, leaf, key.keys[0], chain.certificates,
+                             error_text);
 out:
     X509_free(leaf);
     tls_items_release(&chain);
@@ -123,7 +166,7 @@ static int set_load_pairs(struct tls_set *set, const struct tls_files *files, in
 static int set_load_cas(struct tls_set *set, const struct tls_file *file, int64_t now,
                         char *error_text)
 {
-    int error = tls_items_decode(&set->trusted, file, TLS_ITEM_CERTIFICATE, error_text);
+    int error = set_decode(set, &set->trusted, file, TLS_ITEM_CERTIFICATE, error_text);
     int64_t last_end = 0;
 
     for (int i = 0; error == 0 && i < sk_X509_num(set->trusted.certificates); i++) {
@@ -144,7 +187,7 @@ static int set_load_cas(struct tls_set *set, const struct tls_file *file, int64_
 static int set_load_system_roots(struct tls_set *set, char *error_text)
 {
     if ((set->rules->verifies_clients || set->rules->verifies_servers) &&
-        SSL_CTX_set_default_verify_paths(set->accepting) != 1)
+        !tls_system_load_roots(set->accepting))
         return sentence_explain(error_text, DECREE_NOMEM);
     return 0;
 }

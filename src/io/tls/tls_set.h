@@ -8,6 +8,7 @@
 
 #include <openssl/ssl.h>
 
+#include "sentence.h"
 #include "tls_expiry.h"
 #include "tls_items.h"
 #include "tls_rules.h"
@@ -25,6 +26,7 @@ struct tls_set {
     struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
     int64_t start; /* of the own certificate that begins last */
     const char *start_path;
+    char flaw[SENTENCE_BYTES]; /* of a file in which a block was skipped; mostly empty */
 };
 
 /* Returns a set with one reference. Errors: INVALID, NOMEM. */

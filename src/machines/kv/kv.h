@@ -244,6 +244,13 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
  * pairs again, from the first. The store must be pinned since then. */
 void kv_reader_rewind(struct kv_reader *reader);
 
+/* Before a step: makes the slices smaller. A slice still has one key, however large its pair is. */
+void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
+
+/* Right after a step that left more to do: the key at which another reader can go on. Its bytes are valid as a
+ * visitor's are. */
+struct kv_bytes kv_reader_next_key(const struct kv_reader *reader);
+
 /* After the last step. */
 struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 

@@ -152,6 +152,21 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
     return more;
 }
 
+void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes)
+{
+    assert(keys > 0 && bytes > 0);
+    if (keys < reader->keys_per_step)
+        reader->keys_per_step = keys;
+    if (bytes < reader->bytes_per_step)
+        reader->bytes_per_step = bytes;
+}
+
+struct kv_bytes kv_reader_next_key(const struct kv_reader *reader)
+{
+    assert(reader->has_place);
+    return store_key(&reader->kv->store, reader->place);
+}
+
 void kv_reader_rewind(struct kv_reader *reader)
 {
     reader->left = wanted(&reader->request);

@@ -115,6 +115,7 @@ void cluster_address_write(const char *host, uint16_t port, bool is_https, char 
 
 int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence)
 {
+    member->more_urls[0] = '\0';
     member->is_https = strncmp(text, HTTPS, strlen(HTTPS)) == 0;
     if (member->is_https)
         text += strlen(HTTPS);
@@ -127,13 +128,19 @@ void cluster_member_contact(const struct cluster_member *member, struct roster_c
 {
     _Static_assert(CLUSTER_NAME_BYTES == ROSTER_NAME_BYTES &&
                        CLUSTER_HOST_BYTES == ROSTER_HOST_BYTES &&
-                       CLUSTER_ADDRESS_BYTES <= ROSTER_URLS_BYTES,
+                       CLUSTER_ADDRESS_BYTES + CLUSTER_MORE_URLS_BYTES <= ROSTER_URLS_BYTES,
                    "the texts fit");
     *ret_contact = (struct roster_contact){.port = member->port};
     memcpy(ret_contact->name, member->name, sizeof(member->name));
     memcpy(ret_contact->host, member->host, sizeof(member->host));
-    if (member->is_https)
-        cluster_address_write(member->host, member->port, true, ret_contact->urls);
+    if (!member->is_https && member->more_urls[0] == '\0')
+        return;
+    if (!member->is_https)
+        memcpy(ret_contact->urls, HTTP, sizeof(HTTP));
+    cluster_address_write(member->host, member->port, member->is_https,
+                          ret_contact->urls + strlen(ret_contact->urls));
+    memcpy(ret_contact->urls + strlen(ret_contact->urls), member->more_urls,
+           strlen(member->more_urls) + 1);
 }
 
 static bool has_port(const char *text)

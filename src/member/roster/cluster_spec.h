@@ -20,6 +20,7 @@
 #define CLUSTER_HOST_BYTES 254u
 #define CLUSTER_IDENTITY_BYTES 128u
 #define CLUSTER_ADDRESS_BYTES (CLUSTER_HOST_BYTES + sizeof("https://[]:65535"))
+#define CLUSTER_MORE_URLS_BYTES 240u
 #define CLUSTER_ENTRY_BYTES 600u /* of name=address */
 #define CLUSTER_NAME_RULE \
     "up to 253 bytes of UTF-8: letters of any script, digits and - _ . : @ + /, without spaces"
@@ -29,6 +30,8 @@ struct cluster_member {
     char host[CLUSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                 /* 0: it has no address */
     bool is_https;                 /* it is never called without TLS */
+    char more_urls
+        [CLUSTER_MORE_URLS_BYTES]; /* further addresses, each behind a comma; mostly empty */
 };
 
 struct cluster_spec {

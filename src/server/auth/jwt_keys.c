@@ -2,6 +2,7 @@
 /* jwt_keys.c -- reads the options of --auth-token jwt and the files that they name. */
 #include "jwt_keys.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 
 #include "secret_file.h"
 #include "sentence.h"
+#include "tls_system.h"
 
 #define FLAG "--auth-token"
 #define INVALID_OPTIONS FLAG ": invalid auth options: "
@@ -34,7 +36,7 @@ static const struct jwt_method METHODS[] = {
 };
 
 struct jwt_options { /* NULL: not given */
-    const char *method, *private_file, *public_file, *life;
+    const char *method, *private_file, *public_file, *life, *audience, *short_key;
 };
 
 /* ---- options ---- */
@@ -47,6 +49,10 @@ static const char **jwt_option_place(struct jwt_options *options, const char *na
         return &options->private_file;
     if (strcmp(name, "pub-key") == 0)
         return &options->public_file;
+    if (strcmp(name, "aud") == 0)
+        return &options->audience;
+    if (strcmp(name, "short-key") == 0)
+        return &options->short_key;
     return strcmp(name, "ttl") == 0 ? &options->life : NULL;
 }
 
@@ -214,9 +220,28 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
     return error;
 }
 
+/* RFC 7518 demands a secret as long as the hash. Whoever has one token can try secrets at his own speed. */
+static void jwt_keys_judge_secret(struct jwt_keys *keys, const struct jwt_options *options)
+{
+    size_t size = 0, wanted = strtoul(keys->method->name + strlen("HS"), NULL, 10) / 8;
+
+    (void)EVP_PKEY_get_raw_private_key(keys->key, NULL, &size);
+    keys->has_short_secret = size < JWT_SECRET_BYTES_MIN &&
+                             (options->short_key == NULL ||
+                              strcmp(options->short_key, "allow") != 0);
+    if (size < wanted)
+        log_warn(
+            keys->logger, "jwt_key_short",
+            "bytes=%zu reason=\"%s needs a secret of %zu bytes; whoever guesses it can make tokens of root\" "
+            "hint=\"give all members a new one, from `openssl rand %zu`\"",
+            size, keys->method->name, wanted, wanted);
+}
+
 static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options *options,
                                  char *error_text)
 {
+    int error;
+
     keys->method = jwt_method_named(options->method);
     if (keys->method == NULL)
         return sentence_fail(
@@ -228,7 +253,15 @@ static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options
     if (keys->life_seconds == 0)
         return sentence_fail(error_text, DECREE_INVALID,
                              INVALID_OPTIONS "ttl must be a second or more, such as ttl=10m");
-    return jwt_keys_load(keys, options, error_text);
+    if (options->audience != NULL && snprintf(keys->audience, sizeof(keys->audience), "%s",
+                                              options->audience) >= (int)sizeof(keys->audience))
+        return sentence_fail(error_text, DECREE_INVALID, INVALID_OPTIONS "aud is too long");
+    error = tls_system_check(error_text);
+    if (error == 0)
+        error = jwt_keys_load(keys, options, error_text);
+    if (error == 0 && keys->method->family == JWT_HMAC)
+        jwt_keys_judge_secret(keys, options);
+    return error;
 }
 
 int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
@@ -238,7 +271,7 @@ int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logge
     char *copy = strdup(options);
     int error;
 
-    *keys = (struct jwt_keys){0};
+    *keys = (struct jwt_keys){.logger = logger};
     if (copy == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     error = jwt_options_split(&given, copy, logger, error_text);

@@ -8,6 +8,8 @@
 #include "command.h"
 #include "logger.h"
 
+#define JWT_AUDIENCE_BYTES 256u
+#define JWT_SECRET_BYTES_MIN 14u      /* 112 bits, as for all other keys */
 #define JWT_SIGNATURE_BYTES_MAX 1024u /* RSA with 8192 bits */
 
 enum jwt_family { JWT_HMAC = 1, JWT_RSA, JWT_RSA_PSS, JWT_ECDSA, JWT_EDDSA };
@@ -25,6 +27,9 @@ struct jwt_keys { /* constant once read, so any thread may use them */
     EVP_PKEY *key;
     bool can_sign;
     uint64_t life_seconds;
+    char audience[JWT_AUDIENCE_BYTES]; /* of the option aud; empty: etcd or decree; "*": any */
+    bool has_short_secret;             /* ... and the options do not allow that */
+    const struct logger *logger;
 };
 
 /* options: "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are logged. The keys are to

@@ -7,6 +7,7 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/rsa.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -266,6 +267,37 @@ static bool jwt_claims_read(const json_t *object, uint64_t now_seconds, struct j
            now_seconds < claims->expires_seconds;
 }
 
+static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audience)
+{
+    const char *name = json_string_value(audience);
+
+    if (name == NULL)
+        return false;
+    return keys->audience[0] != '\0' ? strcmp(name, keys->audience) == 0
+                                     : strcmp(name, "etcd") == 0 || strcmp(name, "decree") == 0;
+}
+
+/* An issuer may sign tokens for other services with the same key. Clients expect etcd's one error for a token, so the log
+ * gets the cause, once a minute. */
+static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object,
+                                uint64_t now_seconds)
+{
+    static atomic_uint logged_minute;
+    const json_t *audience = json_object_get(object, "aud");
+    bool is_ours = audience == NULL || json_is_null(audience) || strcmp(keys->audience, "*") == 0 ||
+                   jwt_audience_is_ours(keys, audience);
+    unsigned minute = (unsigned)(now_seconds / 60);
+
+    for (size_t i = 0; !is_ours && i < json_array_size(audience); i++)
+        is_ours = jwt_audience_is_ours(keys, json_array_get(audience, i));
+    if (!is_ours && atomic_exchange(&logged_minute, minute) != minute)
+        log_warn(keys->logger, "jwt_refused",
+                 "reason=\"the claim aud of a token does not name %s\" "
+                 "hint=\"if the token is meant for this cluster, add aud=NAME to --auth-token\"",
+                 keys->audience[0] != '\0' ? keys->audience : "etcd or decree");
+    return is_ours;
+}
+
 /* The signature comes last, so an expired token costs little. */
 bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                       struct jwt_claims *ret_claims)
@@ -282,7 +314,8 @@ bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_
     is_valid = jwt_claims_read(object, now_seconds, &claims) &&
                jwt_signature_is_valid(
                    keys, (struct kv_bytes){text.data, text.size - parts.signature.size - 1},
-                   (struct kv_bytes){signature, jwt_decode(parts.signature, signature)});
+                   (struct kv_bytes){signature, jwt_decode(parts.signature, signature)}) &&
+               jwt_is_meant_for_us(keys, object, now_seconds);
     json_decref(object);
     if (is_valid)
         *ret_claims = claims;

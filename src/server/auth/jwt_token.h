@@ -18,7 +18,8 @@ char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claim
 
 bool jwt_token_has_form(struct kv_bytes text);
 
-/* Returns true if the token has all three claims, is valid now, and is signed by the method and key. */
+/* Returns true if the token has all three claims, is valid now, is signed by the method and key, and names
+ * no audience or ours. */
 bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                       struct jwt_claims *ret_claims);
 

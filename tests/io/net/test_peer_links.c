@@ -361,7 +361,8 @@ static void a_name_is_looked_up_again_when_calls_are_refused(void **state)
     loop_node_open(&other, open_of(state), &loop, &(struct peer_links_config){.self = 3});
     resolve_to("127.0.0.1", other.port);
     assert_int_equal(
-        peer_links_set(b.transport, &(struct peer_address){1, "127.0.0.1", a.port, false}, 1), 0);
+        peer_links_set(b.transport, &(struct peer_address){1, "127.0.0.1", a.port, false, NULL}, 1),
+        0);
     loop_node_connect(&a, 2, "peer.test", other.port);
     while (!loop_node_is_connected(&a, 2) ||
            loop.active_reqs.count > 0) /* no lookup is under way */
@@ -391,8 +392,8 @@ static void a_fetch_does_not_wait_for_silent_peers_or_name_servers(void **state)
     resolve_to("127.0.0.1", silent.port);
     fake_resolver_pause();
     assert_int_equal(
-        roster_fetch((struct peer_address[]){{1, "127.0.0.1", silent.port, false},
-                                             {2, "peer.test", silent.port, false}},
+        roster_fetch((struct peer_address[]){{1, "127.0.0.1", silent.port, false, NULL},
+                                             {2, "peer.test", silent.port, false, NULL}},
                      2,
                      &(struct roster_fetch_options){.timeout_ms = 50, .fetched = expect_no_answer}),
         0);

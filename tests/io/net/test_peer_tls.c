@@ -75,7 +75,7 @@ static void open_node(void **state, struct loop_node *node, struct tls_policy tl
 
 static void call(const char *host, bool is_https)
 {
-    struct peer_address address = {2, host, called.port, is_https};
+    struct peer_address address = {2, host, called.port, is_https, NULL};
 
     assert_int_equal(peer_links_set(caller.transport, &address, 1), 0);
 }

@@ -243,33 +243,43 @@ static int open_grpc(struct call_transport *transport)
     return grpc_open(&transport->grpc, transport->links.loop, &options, &port);
 }
 
-/* Finds the address to listen on, as text of HOST_TEXT_BYTES. Returns 0 or an error of libuv. */
-static int find_listen_host(const struct peer_links *links, char *ret_host)
+/* Returns 0 or an error of libuv. */
+static int call_server_listen(struct call_transport *transport, const char *host, uint16_t port,
+                              struct tls_policy tls, uint16_t *ret_port)
 {
-    const struct peer_links_config *config = &links->config;
+    char numeric[HOST_TEXT_BYTES];
     struct sockaddr_storage address;
-    int error = listen_address_find(links->loop, config->listen_host, config->listen_port,
-                                    &address);
+    int error = listen_address_find(transport->links.loop, host, port, &address);
 
-    return error != 0 ? error
-                      : uv_ip_name((const struct sockaddr *)&address, ret_host, HOST_TEXT_BYTES);
+    if (error == 0)
+        error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));
+    return error != 0 ? error : grpc_listen(transport->grpc, numeric, port, &tls, ret_port);
 }
 
 int call_server_open(struct call_transport *transport, char *error_text)
 {
     struct peer_links *links = &transport->links;
-    char host[HOST_TEXT_BYTES];
+    const struct peer_links_config *config = &links->config;
     int error = open_http1(transport);
 
     if (error == 0)
         error = open_grpc(transport);
     if (error != 0)
         return error;
-    error = find_listen_host(links, host);
-    if (error == 0)
-        error = grpc_listen(transport->grpc, host, links->config.listen_port, &links->config.tls,
-                            &links->port);
-    return error == 0 ? 0 : peer_links_listen_failed(links, error, error_text);
+    error = call_server_listen(transport, config->listen_host, config->listen_port, config->tls,
+                               &links->port);
+    if (error != 0)
+        return peer_links_listen_failed(links, error, error_text);
+    for (uint32_t i = 0; i < config->more_listen_count; i++) {
+        const struct peer_address *more = &config->more_listen[i];
+        uint16_t port;
+
+        error = call_server_listen(transport, more->host, more->port,
+                                   peer_links_more_policy(links, more), &port);
+        if (error != 0)
+            peer_links_more_failed(links, more, error);
+    }
+    return 0;
 }
 
 static void on_server_closed(void *context)

@@ -228,7 +228,7 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
         ;
 }
 
-int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp)
+int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener)
 {
     struct inbound *inbound = calloc(1, sizeof(*inbound));
     int error;
@@ -241,13 +241,13 @@ int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp)
     assert(error == 0);
     loop_part_hold(&tcp->links.part);
     inbound->channel.tcp.data = inbound;
-    error = uv_accept((uv_stream_t *)&tcp->listener, (uv_stream_t *)&inbound->channel.tcp);
+    error = uv_accept((uv_stream_t *)&listener->socket, (uv_stream_t *)&inbound->channel.tcp);
     if (error == 0)
         error = uv_tcp_keepalive(&inbound->channel.tcp, 1, KEEPALIVE_S);
     if (error == 0)
         error = uv_tcp_nodelay(&inbound->channel.tcp, 1);
     if (error == 0)
-        error = channel_accept(&inbound->channel, &tcp->links.config.tls, false);
+        error = channel_accept(&inbound->channel, &listener->tls, false);
     if (error == 0)
         error = channel_read_start(&inbound->channel, on_inbound_alloc, on_inbound_read);
     if (error == 0) {

@@ -57,21 +57,22 @@ static void set_listener_timer(struct tcp *tcp)
 
         delay_ms = end_ms > now_ms ? end_ms - now_ms : 0;
     }
-    if (tcp->is_accept_due && delay_ms > ACCEPT_AGAIN_MS)
-        delay_ms = ACCEPT_AGAIN_MS;
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        if (tcp->listeners[i].is_accept_due && delay_ms > ACCEPT_AGAIN_MS)
+            delay_ms = ACCEPT_AGAIN_MS;
     if (delay_ms == UINT64_MAX)
         loop_part_stop_timer(&tcp->links.part);
     else
         loop_part_set_timer(&tcp->links.part, delay_ms, 0);
 }
 
-static void accept_one(struct tcp *tcp)
+static void accept_one(struct tcp *tcp, struct tcp_listener *listener)
 {
     struct inbound *inbound;
-    int error = inbound_accept(&inbound, tcp);
+    int error = inbound_accept(&inbound, tcp, listener);
 
     assert(!tcp->links.part.is_closing);
-    tcp->is_accept_due = error == DECREE_NOMEM;
+    listener->is_accept_due = error == DECREE_NOMEM;
     if (error != 0)
         return;
     tcp->links.counters.accepted++;
@@ -85,8 +86,9 @@ static void on_listener_timer(void *context)
     struct tcp *tcp = context;
     uint64_t now_ms = uv_now(tcp->links.loop);
 
-    if (tcp->is_accept_due)
-        accept_one(tcp);
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        if (tcp->listeners[i].is_accept_due)
+            accept_one(tcp, &tcp->listeners[i]);
     while (tcp->strangers.first != NULL &&
            tcp->strangers.first->since_ms + tcp->links.config.hello_timeout_ms <= now_ms)
         inbound_reject(tcp->strangers.first, "no hello in time");
@@ -95,15 +97,16 @@ static void on_listener_timer(void *context)
 
 static void on_connection(uv_stream_t *stream, int status)
 {
+    struct tcp_listener *listener = (struct tcp_listener *)(void *)stream;
     struct tcp *tcp = stream->data;
     uint32_t suppressed;
 
     if (status == 0)
-        accept_one(tcp);
+        accept_one(tcp, listener);
     else if (peer_links_may_log(&tcp->links, &suppressed))
         log_warn(tcp->links.config.logger, "accept_failed", "reason=\"%s\" suppressed=%u",
                  uv_strerror(status), suppressed);
-    if (tcp->is_accept_due || !loop_part_has_timer(&tcp->links.part))
+    if (listener->is_accept_due || !loop_part_has_timer(&tcp->links.part))
         set_listener_timer(tcp);
 }
 
@@ -143,28 +146,42 @@ void tcp_listener_forget(struct inbound *inbound)
     list_remove_inbound(inbound->peer == 0 ? &tcp->strangers : &tcp->members, inbound);
 }
 
-static int listen_on_own_address(struct tcp *tcp)
+/* Returns 0 or an error of libuv. */
+static int add_listener(struct tcp *tcp, const char *host, uint16_t port, struct tls_policy tls,
+                        uint16_t *ret_port)
 {
-    const struct peer_links_config *config = &tcp->links.config;
+    struct tcp_listener *listener = &tcp->listeners[tcp->listener_count++];
     struct sockaddr_storage address;
-    int error = listen_address_find(tcp->links.loop, config->listen_host, config->listen_port,
-                                    &address);
+    int error = uv_tcp_init(tcp->links.loop, &listener->socket);
 
-    if (error == 0)
-        error = listen_address_open(&tcp->listener, &address, BACKLOG, on_connection,
-                                    &tcp->links.port);
-    return error;
+    assert(error == 0);
+    loop_part_hold(&tcp->links.part);
+    listener->socket.data = tcp;
+    listener->tls = tls;
+    error = listen_address_find(tcp->links.loop, host, port, &address);
+    return error != 0
+               ? error
+               : listen_address_open(&listener->socket, &address, BACKLOG, on_connection, ret_port);
 }
 
 int tcp_listener_open(struct tcp *tcp, char *error_text)
 {
-    int error = uv_tcp_init(tcp->links.loop, &tcp->listener);
+    const struct peer_links_config *config = &tcp->links.config;
+    int error = add_listener(tcp, config->listen_host, config->listen_port, config->tls,
+                             &tcp->links.port);
 
-    assert(error == 0);
-    loop_part_hold(&tcp->links.part);
-    tcp->listener.data = tcp;
-    error = listen_on_own_address(tcp);
-    return error == 0 ? 0 : peer_links_listen_failed(&tcp->links, error, error_text);
+    if (error != 0)
+        return peer_links_listen_failed(&tcp->links, error, error_text);
+    for (uint32_t i = 0; i < config->more_listen_count; i++) {
+        const struct peer_address *more = &config->more_listen[i];
+        uint16_t port;
+
+        error = add_listener(tcp, more->host, more->port, peer_links_more_policy(&tcp->links, more),
+                             &port);
+        if (error != 0)
+            peer_links_more_failed(&tcp->links, more, error);
+    }
+    return 0;
 }
 
 static void on_listener_closed(uv_handle_t *handle)
@@ -182,7 +199,8 @@ void tcp_listener_close(struct peer_links *links)
         inbound_close(tcp->strangers.first);
     while (tcp->members.first != NULL)
         inbound_close(tcp->members.first);
-    uv_close((uv_handle_t *)&tcp->listener, on_listener_closed);
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        uv_close((uv_handle_t *)&tcp->listeners[i].socket, on_listener_closed);
 }
 
 const struct loop_part_calls tcp_listener_calls = {.timer = on_listener_timer};

@@ -31,13 +31,19 @@ struct inbounds {
     uint32_t count;
 };
 
+struct tcp_listener {
+    uv_tcp_t socket; /* its data is the transport */
+    struct tls_policy tls;
+    /* There was no memory for a connection, and libuv brings no other before that one. */
+    bool is_accept_due;
+};
+
 struct tcp {
     struct peer_links links; /* first: the two addresses are one */
     struct encoder encoder;
     struct decoder decoder;
-    uv_tcp_t listener;
-    bool
-        is_accept_due; /* there was no memory for a connection, and libuv brings no other before that one */
+    struct tcp_listener listeners[PEER_LISTENERS_MAX];
+    uint32_t listener_count; /* one that has failed keeps its place */
     struct inbounds strangers, members;
     uint64_t tls_line_due_ms; /* until then, an unwanted handshake is not logged again */
 };
@@ -59,7 +65,7 @@ void tcp_listener_forget(struct inbound *inbound); /* it is closing */
 /* ---- tcp_inbound.c ---- */
 
 /* Errors: NOMEM: the connection still waits to be accepted; IO: it is gone. */
-int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp);
+int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
 void inbound_reject(struct inbound *inbound, const char *reason); /* logs, counts, closes */

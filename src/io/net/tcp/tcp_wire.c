@@ -26,6 +26,7 @@
 struct tcp_link {
     struct peer_link base;         /* first: the two addresses are one */
     struct address_list addresses; /* to try; count 0: not looked up yet */
+    uint32_t url_index;            /* that they belong to */
     struct dial *dial;             /* NULL: there is a socket, or nothing */
     struct channel channel;
     uv_write_t write;
@@ -251,6 +252,9 @@ static bool tcp_wire_connect(struct peer_link *base)
     const char *host = base->endpoint.host;
 
     assert(send_queue_is_empty(&link->flight));
+    if (link->url_index != base->url_index)
+        link->addresses.count = 0;
+    link->url_index = base->url_index;
     if (link->addresses.count == 0)
         (void)address_list_parse(&link->addresses, host, base->port);
     link->dial = dial_start(base->links->loop, host, base->port, &link->addresses, on_dialled,

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT */
+/* log_file.h -- a file for the log, which may be rotated by the rules of etcd's library, lumberjack:
+ *
+ *     etcd.log --full--> etcd-2025-01-31T12-00-00.123.log --compress--> etcd-2025-01-31T12-00-00.123.log.gz
+ *
+ * The functions wait for the disk, so one thread of its own calls them.
+ */
+#ifndef DECREE_CMD_LOG_FILE_H
+#define DECREE_CMD_LOG_FILE_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct log_rotation {
+    uint64_t bytes_max;             /* 0: the file is not rotated */
+    uint32_t days_max, backups_max; /* 0: no limit */
+    bool has_local_time, compresses;
+};
+
+struct log_file {
+    char path[PATH_MAX];
+    struct log_rotation rotation;
+    int descriptor; /* -1: not open */
+    uint64_t size;
+    bool is_regular;
+    bool is_torn;   /* it ends inside a line */
+    bool is_tidied; /* the backups obey the rules */
+};
+
+/* Reads the text of --log-rotation-config-json, which may be NULL. If that has a mistake, returns a static sentence, and
+ * the rules are the default. */
+const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotation);
+
+/* Opens the path, unless the open file is still there; a tool may have moved it. Never waits for the reader of a pipe.
+ * This and the next function return 0 or an errno. */
+int log_file_open(struct log_file *file);
+
+int log_file_append(struct log_file *file, const char *line, size_t size);
+
+/* After a start or a rotation, deletes and compresses backups. This may take seconds. */
+void log_file_tidy(struct log_file *file);
+
+void log_file_close(struct log_file *file);
+
+#endif

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: MIT */
+/* log_outputs.c -- see log_outputs.h. A queue holds lines with their newlines, each behind one byte for its level. */
+#include "log_outputs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#define QUEUE_BYTES ((size_t)256 << 10)
+#define STACK_BYTES ((size_t)256 << 10)
+#define ERROR_WAIT_NS UINT64_C(50000000)
+#define CLOSE_WAIT_NS UINT64_C(1000000000)
+#define JOURNAL_SOCKET "/run/systemd/journal/socket"
+#define FILE_SCHEME "file://"
+
+enum output_kind { OUTPUT_STDOUT = 1, OUTPUT_JOURNAL, OUTPUT_FILE };
+
+struct log_output {
+    enum output_kind kind;
+    enum log_format format;
+    const char *program;
+    uv_thread_t thread;
+    uv_mutex_t mutex;
+    uv_cond_t changed;
+    /* Under the mutex: */
+    char *waiting; /* one of the queues; the thread has the other */
+    size_t waiting_size;
+    uint64_t dropped;
+    bool is_writing, is_behind, is_closing, has_ended;
+    /* For the thread: */
+    struct log_file file; /* the other kinds use its path for messages, and its descriptor */
+    uint64_t lost;
+    bool is_failing;
+    char queues[2][QUEUE_BYTES];
+};
+
+static size_t log_format_now(char *line, enum log_format format, enum decree_log_level level,
+                             const char *event, const char *details)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return log_line_format(line, format, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000, level,
+                           event, details);
+}
+
+/* ---- the thread of a place ---- */
+
+static int journal_send(const struct log_output *output, enum decree_log_level level,
+                        const char *line, size_t size)
+{
+    static const int PRIORITIES[] = {[DECREE_LOG_DEBUG] = 7,
+                                     [DECREE_LOG_INFO] = 6,
+                                     [DECREE_LOG_WARN] = 4,
+                                     [DECREE_LOG_ERROR] = 3};
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = JOURNAL_SOCKET};
+    char entry[LOG_LINE_BYTES + 128];
+    int entry_size = snprintf(entry, sizeof(entry),
+                              "PRIORITY=%d\nSYSLOG_IDENTIFIER=%.32s\nMESSAGE=%.*s",
+                              PRIORITIES[level], output->program, (int)size, line);
+
+    return sendto(output->file.descriptor, entry, (size_t)entry_size, MSG_NOSIGNAL,
+                  (const struct sockaddr *)&address, sizeof(address)) < 0
+               ? errno
+               : 0;
+}
+
+/* Returns 0 or an errno. */
+static int output_put(struct log_output *output, enum decree_log_level level, const char *line,
+                      size_t size)
+{
+    return output->kind == OUTPUT_JOURNAL ? journal_send(output, level, line, size)
+                                          : log_file_append(&output->file, line, size);
+}
+
+static void output_report_loss(struct log_output *output)
+{
+    char details[128], line[LOG_LINE_BYTES];
+
+    (void)snprintf(details, sizeof(details),
+                   "count=%" PRIu64 " reason=\"this place was too slow, or could not be written\"",
+                   output->lost);
+    if (output_put(output, DECREE_LOG_WARN, line,
+                   log_format_now(line, output->format, DECREE_LOG_WARN, "log_lines_dropped",
+                                  details)) == 0)
+        output->lost = 0;
+}
+
+static void warn_on_stderr(enum log_format format, const char *place, const char *reason,
+                           const char *effect)
+{
+    struct logger_stderr plain;
+
+    logger_stderr_init(&plain, DECREE_LOG_WARN, format);
+    log_warn(&plain.logger, "log_output_failed", "place=\"%.500s\" reason=\"%s\" effect=\"%s\"",
+             place, reason, effect);
+}
+
+/* dropped: lines that came behind these, and found no room. */
+static void output_write_queue(struct log_output *output, const char *queue, size_t size,
+                               uint64_t dropped)
+{
+    int open_error = output->kind == OUTPUT_FILE ? log_file_open(&output->file) : 0;
+
+    for (const char *at = queue, *end; at < queue + size; at = end + 1) {
+        int error = open_error;
+
+        end = memchr(at, '\n', (size_t)(queue + size - at));
+        if (error == 0 && output->lost > 0)
+            output_report_loss(output);
+        if (error == 0)
+            error = output_put(output, (enum decree_log_level)at[0], at + 1, (size_t)(end - at));
+        if (error != 0 && !output->is_failing)
+            warn_on_stderr(output->format, output->file.path, strerror(error),
+                           "lines are lost until it works again");
+        output->is_failing = error != 0;
+        output->lost += error != 0;
+    }
+    output->lost += dropped;
+    if (dropped > 0 && !output->is_failing)
+        output_report_loss(output);
+    if (output->kind == OUTPUT_FILE)
+        log_file_tidy(&output->file);
+}
+
+static void output_run(void *argument)
+{
+    struct log_output *output = argument;
+
+    uv_mutex_lock(&output->mutex);
+    while (output->waiting_size > 0 || !output->is_closing) {
+        const char *queue = output->waiting;
+        size_t size = output->waiting_size;
+        uint64_t dropped = output->dropped;
+
+        if (size == 0) {
+            uv_cond_wait(&output->changed, &output->mutex);
+            continue;
+        }
+        output->waiting = output->queues[queue == output->queues[0]];
+        output->waiting_size = 0;
+        output->dropped = 0;
+        output->is_writing = true;
+        uv_mutex_unlock(&output->mutex);
+        output_write_queue(output, queue, size, dropped);
+        uv_mutex_lock(&output->mutex);
+        output->is_writing = false;
+        output->is_behind = output->is_behind && output->waiting_size > 0;
+        uv_cond_broadcast(&output->changed);
+    }
+    output->has_ended = true;
+    uv_cond_broadcast(&output->changed);
+    uv_mutex_unlock(&output->mutex);
+}
+
+/* ---- logging ---- */
+
+/* With the mutex. Returns false if the time is up. */
+static bool output_wait(struct log_output *output, uint64_t until_ns)
+{
+    uint64_t now_ns = uv_hrtime();
+
+    return now_ns < until_ns &&
+           uv_cond_timedwait(&output->changed, &output->mutex, until_ns - now_ns) == 0;
+}
+
+/* The process may end right after an error, so that line gets a moment to be written, unless the place is behind. */
+static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
+                       size_t size)
+{
+    uint64_t until_ns = uv_hrtime() + ERROR_WAIT_NS;
+
+    uv_mutex_lock(&output->mutex);
+    if (1 + size > QUEUE_BYTES - output->waiting_size) {
+        output->dropped++;
+    } else {
+        output->waiting[output->waiting_size] = (char)level;
+        memcpy(output->waiting + output->waiting_size + 1, line, size);
+        output->waiting_size += 1 + size;
+        uv_cond_broadcast(&output->changed);
+    }
+    while (level == DECREE_LOG_ERROR && !output->is_behind &&
+           (output->waiting_size > 0 || output->is_writing))
+        output->is_behind = !output_wait(output, until_ns);
+    uv_mutex_unlock(&output->mutex);
+}
+
+static void outputs_write(void *context, enum decree_log_level level, const char *event,
+                          const char *details)
+{
+    static const char ERROR_LEVEL[] = "\"level\":\"error\"", FATAL_LEVEL[] = "\"level\":\"fatal\"";
+    const struct log_outputs *outputs = context;
+    char line[LOG_LINE_BYTES];
+    size_t size = log_format_now(line, outputs->format, level, event, details);
+    char *found = outputs->format == LOG_FORMAT_JSON && strcmp(event, LOG_EVENT_FATAL) == 0
+                      ? memmem(line, size, ERROR_LEVEL, strlen(ERROR_LEVEL))
+                      : NULL;
+
+    if (found != NULL)
+        memcpy(found, FATAL_LEVEL, sizeof(FATAL_LEVEL) - 1);
+    if (outputs->has_stderr)
+        (void)!write(STDERR_FILENO, line, size);
+    for (size_t i = 0; i < outputs->count; i++)
+        output_add(outputs->list[i], level, line, size);
+}
+
+/* ---- opening and closing ---- */
+
+/* Returns 0 or an errno. A pipe may get its reader later. */
+static int output_open_place(struct log_output *output)
+{
+    int error;
+
+    switch (output->kind) {
+    case OUTPUT_STDOUT:
+        output->file.descriptor = STDOUT_FILENO;
+        return 0;
+    case OUTPUT_JOURNAL:
+        if (access(JOURNAL_SOCKET, W_OK) == 0)
+            output->file.descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        return output->file.descriptor < 0 ? errno : 0;
+    case OUTPUT_FILE:
+        break;
+    }
+    error = log_file_open(&output->file);
+    return error == ENXIO ? 0 : error;
+}
+
+/* The thread takes no signals, so a closed pipe only fails its write. */
+static int output_start(struct log_output *output)
+{
+    const uv_thread_options_t small = {UV_THREAD_HAS_STACK_SIZE, STACK_BYTES};
+    sigset_t all, before;
+    int error;
+
+    if (uv_mutex_init(&output->mutex) != 0 || uv_cond_init(&output->changed) != 0)
+        abort(); /* neither allocates on Linux */
+    output->waiting = output->queues[0];
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    error = uv_thread_create_ex(&output->thread, &small, output_run, output);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return error != 0 ? EAGAIN : 0;
+}
+
+static void output_free(struct log_output *output)
+{
+    if (output != NULL && output->kind != OUTPUT_STDOUT)
+        log_file_close(&output->file);
+    free(output);
+}
+
+static int outputs_add(struct log_outputs *outputs, const struct log_outputs_options *options,
+                       enum output_kind kind, const char *place)
+{
+    struct log_output *output;
+    int error;
+
+    for (size_t i = 0; i < outputs->count; i++)
+        if (strcmp(outputs->list[i]->file.path, place) == 0)
+            return 0;
+    if (outputs->count == LOG_OUTPUTS_MAX)
+        return EMFILE;
+    output = calloc(1, sizeof(*output));
+    if (output == NULL)
+        return ENOMEM;
+    output->kind = kind;
+    output->format = options->format;
+    output->program = options->program;
+    output->file.descriptor = -1;
+    if (kind == OUTPUT_FILE)
+        output->file.rotation = options->rotation;
+    (void)snprintf(output->file.path, sizeof(output->file.path), "%s", place);
+    error = output_open_place(output);
+    if (error == 0)
+        error = output_start(output);
+    if (error == 0)
+        outputs->list[outputs->count++] = output;
+    else
+        output_free(output);
+    return error;
+}
+
+/* /dev/stdout cannot be opened if it is a socket, as under systemd. */
+static int outputs_take_place(struct log_outputs *outputs,
+                              const struct log_outputs_options *options, const char *place)
+{
+    if (strncmp(place, FILE_SCHEME, strlen(FILE_SCHEME)) == 0)
+        place += strlen(FILE_SCHEME);
+    if (strcmp(place, "stdout") == 0 || strcmp(place, "/dev/stdout") == 0)
+        return outputs_add(outputs, options, OUTPUT_STDOUT, "stdout");
+    if (strcmp(place, "systemd/journal") == 0)
+        return outputs_add(outputs, options, OUTPUT_JOURNAL, place);
+    if (strcmp(place, "stderr") == 0 || strcmp(place, "/dev/stderr") == 0 ||
+        strcmp(place, "default") == 0) {
+        outputs->has_stderr = true;
+        return 0;
+    }
+    return place[0] == '\0' ? ENOENT : outputs_add(outputs, options, OUTPUT_FILE, place);
+}
+
+void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options)
+{
+    *outputs = (struct log_outputs){
+        .logger = {.context = outputs, .level = options->level, .write = outputs_write},
+        .format = options->format};
+    for (const char *at = options->places; *(at += strspn(at, ", ")) != '\0';
+         at += strcspn(at, ",")) {
+        char place[PATH_MAX];
+        int size = (int)strcspn(at, ","), error;
+
+        while (at[size - 1] == ' ')
+            size--;
+        error = snprintf(place, sizeof(place), "%.*s", size, at) < PATH_MAX
+                    ? outputs_take_place(outputs, options, place)
+                    : ENAMETOOLONG;
+        if (error != 0)
+            warn_on_stderr(options->format, place, strerror(error),
+                           "the log goes to standard error instead");
+        outputs->has_stderr = outputs->has_stderr || error != 0;
+    }
+    outputs->has_stderr = outputs->has_stderr || outputs->count == 0;
+}
+
+/* A thread that hangs keeps its place until the process ends. */
+static void output_close(struct log_output *output)
+{
+    uint64_t until_ns = uv_hrtime() + CLOSE_WAIT_NS;
+    bool has_ended;
+
+    uv_mutex_lock(&output->mutex);
+    output->is_closing = true;
+    uv_cond_broadcast(&output->changed);
+    while (!output->has_ended && output_wait(output, until_ns)) {}
+    has_ended = output->has_ended;
+    uv_mutex_unlock(&output->mutex);
+    if (!has_ended) {
+        (void)pthread_detach(output->thread);
+        return;
+    }
+    (void)uv_thread_join(&output->thread);
+    uv_cond_destroy(&output->changed);
+    uv_mutex_destroy(&output->mutex);
+    output_free(output);
+}
+
+void log_outputs_close(struct log_outputs *outputs)
+{
+    while (outputs->count > 0)
+        output_close(outputs->list[--outputs->count]);
+}

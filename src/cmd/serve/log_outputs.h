@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* log_outputs.h -- the log of a member, at the places that --log-outputs names.
+ *
+ *     any thread --> stderr: at once
+ *                \-> a queue for each other place --> its thread --> stdout, systemd's journal, or a file
+ *
+ * A queue is bounded. So a place that is slow or full loses lines, says how many when it works again, and delays neither the
+ * member nor the other places.
+ */
+#ifndef DECREE_CMD_LOG_OUTPUTS_H
+#define DECREE_CMD_LOG_OUTPUTS_H
+
+#include "log_file.h"
+#include "logger_stderr.h"
+
+#define LOG_OUTPUTS_MAX 8u
+#define LOG_EVENT_FATAL "fatal" /* in JSON, its level is etcd's "fatal" */
+
+struct log_outputs_options {
+    const char *places;  /* with commas */
+    const char *program; /* for the journal; borrowed for ever */
+    enum decree_log_level level;
+    enum log_format format;
+    struct log_rotation rotation;
+};
+
+struct log_output;
+
+struct log_outputs {
+    struct logger logger; /* give this to others */
+    enum log_format format;
+    bool has_stderr;
+    size_t count;
+    struct log_output *list[LOG_OUTPUTS_MAX];
+};
+
+/* Standard error replaces a place that cannot be used, with a warning. */
+void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
+
+/* Waits up to a second for each place. Nobody may log afterwards. */
+void log_outputs_close(struct log_outputs *outputs);
+
+#endif

@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: MIT */
+/* range_stream.c -- see range_stream.h. The call is a kept one that sends its messages in pieces. */
+#include "range_stream.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "answer.h"
+#include "kept_call.h"
+#include "kv_propose.h"
+#include "range_sort.h"
+#include "rights.h"
+#include "spool.h"
+
+#define FIRST_CHUNK_KEYS 10u /* as in etcd, so that the client begins early */
+#define CHUNK_BYTES_MAX ((size_t)256 << 10)
+
+enum { FIELD_RESPONSE = 1, FIELD_PAIRS, FIELD_MORE, FIELD_COUNT };
+
+struct range_stream {
+    struct deferred_call deferred;
+    struct byte_buffer key, range_end; /* of the part that is not read yet */
+    int64_t revision, header_revision;
+    uint64_t left;  /* pairs that the limit still allows */
+    uint64_t count; /* keys before that part */
+    uint64_t shown; /* pairs in all chunks so far */
+    bool keys_only, count_only, has_begun, is_read;
+    struct spool chunk; /* what the client has not taken of the last one */
+};
+
+struct chunk {
+    struct byte_buffer out;
+    uint64_t pairs;
+    bool keys_only;
+};
+
+const char *range_stream_refusal(const struct range_request *request)
+{
+    if (request->sort_order != SORT_NONE &&
+        (request->sort_order != SORT_ASCEND || request->sort_target != SORT_KEY))
+        return "RangeStream does not support custom sort orders";
+    if (request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
+        request->min_create_revision != 0 || request->max_create_revision != 0)
+        return "RangeStream does not support revision filters";
+    return NULL;
+}
+
+/* ---- reading ---- */
+
+static struct kv_bytes bytes_of_buffer(const struct byte_buffer *buffer)
+{
+    return (struct kv_bytes){buffer->data, buffer->size};
+}
+
+static void chunk_add_pair(void *context, const struct kv_pair *pair)
+{
+    struct chunk *chunk = context;
+
+    pair_write(&chunk->out, FIELD_PAIRS, pair, chunk->keys_only);
+    chunk->pairs++;
+}
+
+static size_t chunk_bytes_max(const struct grpc_call *call)
+{
+    const struct member_memory *memory = call_backend(call)->memory;
+
+    return memory != NULL && memory->budget.stream_answers < CHUNK_BYTES_MAX
+               ? (size_t)memory->budget.stream_answers
+               : CHUNK_BYTES_MAX;
+}
+
+/* Reads one slice. Behind the limit, slices only count. */
+static enum kv_error range_stream_read(struct range_stream *stream, struct chunk *chunk)
+{
+    const struct grpc_call *call = stream->deferred.call;
+    const struct kv_range_request request = {.key = bytes_of_buffer(&stream->key),
+                                             .range_end = bytes_of_buffer(&stream->range_end),
+                                             .limit = stream->left,
+                                             .revision = stream->revision,
+                                             .keys_only = stream->keys_only,
+                                             .count_only = stream->left == 0};
+    struct kv_reader reader;
+    enum kv_error error = kv_reader_init(&reader, call_kv(call), &request);
+
+    if (error != KV_OK)
+        return error;
+    kv_reader_narrow(&reader, stream->has_begun ? UINT32_MAX : FIRST_CHUNK_KEYS,
+                     chunk_bytes_max(call));
+    stream->has_begun = true;
+    stream->is_read = !kv_reader_step(&reader, chunk_add_pair, chunk);
+    stream->left -= chunk->pairs;
+    stream->shown += chunk->pairs;
+    /* A reader that has more pairs to show may have counted them already. */
+    stream->count += stream->is_read || stream->left == 0 ? kv_reader_result(&reader).count
+                                                          : chunk->pairs;
+    if (!stream->is_read) {
+        struct kv_bytes next = kv_reader_next_key(&reader);
+
+        stream->key.size = 0;
+        byte_buffer_append(&stream->key, next.data, next.size);
+    }
+    return KV_OK;
+}
+
+static void chunk_add_totals(struct chunk *chunk, const struct range_stream *stream)
+{
+    struct response_header header = kv_header(stream->deferred.call, stream->header_revision);
+
+    response_header_write(&chunk->out, &header);
+    number_write(&chunk->out, FIELD_MORE, !stream->count_only && stream->count > stream->shown);
+    number_write(&chunk->out, FIELD_COUNT, stream->count);
+}
+
+/* A slice without pairs makes no message, unless it is the last. */
+static enum etcd_error range_stream_fill(struct range_stream *stream)
+{
+    struct chunk chunk = {.keys_only = stream->keys_only};
+    size_t begun = message_begin(&chunk.out, FIELD_RESPONSE);
+    enum etcd_error error = rights_on_keys(stream->deferred.call, AUTH_READ,
+                                           bytes_of_buffer(&stream->key),
+                                           bytes_of_buffer(&stream->range_end));
+
+    if (error == ETCD_OK)
+        error = etcd_error_of_kv(range_stream_read(stream, &chunk));
+    if (error == ETCD_OK && stream->is_read)
+        chunk_add_totals(&chunk, stream);
+    message_end(&chunk.out, begun);
+    if (error == ETCD_OK && (chunk.out.failed || stream->key.failed))
+        error = ETCD_NO_MEMORY;
+    if (error == ETCD_OK && (chunk.pairs > 0 || stream->is_read))
+        spool_append(&stream->chunk, chunk.out.data, chunk.out.size);
+    byte_buffer_release(&chunk.out);
+    return error;
+}
+
+/* ---- sending ---- */
+
+static void range_stream_free(struct range_stream *stream)
+{
+    spool_release(&stream->chunk);
+    byte_buffer_release(&stream->key);
+    byte_buffer_release(&stream->range_end);
+    free(stream);
+}
+
+static enum deferred_state range_stream_end(struct range_stream *stream, bool stop,
+                                            enum etcd_error error)
+{
+    if (deferred_call_resume(&stream->deferred, stop)) {
+        if (error == ETCD_OK)
+            grpc_reply_pieces_end(stream->deferred.call);
+        else
+            etcd_fail(stream->deferred.call, error);
+    }
+    range_stream_free(stream);
+    return DEFERRED_DONE;
+}
+
+static enum deferred_state range_stream_step(struct deferred_call *deferred, bool stop)
+{
+    struct range_stream *stream = list_owner(deferred, struct range_stream, deferred);
+    enum etcd_error error = ETCD_OK;
+    int result;
+
+    if (!stop && stream->chunk.first == NULL) {
+        if (!grpc_may_answer(deferred->call))
+            return DEFERRED_WAITS;
+        error = range_stream_fill(stream);
+    }
+    if (stop || error != ETCD_OK)
+        return range_stream_end(stream, stop, error);
+    result = spool_send(&stream->chunk, deferred->call, stream->chunk.size);
+    if (result == DECREE_FULL)
+        return DEFERRED_WAITS;
+    if (result < 0)
+        return range_stream_end(stream, false, ETCD_ANSWER_NO_ROOM);
+    if (result == 0 && stream->is_read)
+        return range_stream_end(stream, false, ETCD_OK);
+    if (result == 0)
+        spool_release(&stream->chunk);
+    return DEFERRED_WORKS;
+}
+
+/* The request in the call's state is not needed any more when the stream begins. */
+static struct range_stream **range_stream_of(struct grpc_call *call)
+{
+    return (struct range_stream **)(void *)call->state;
+}
+
+static void range_stream_on_room(struct grpc_call *call)
+{
+    struct task *task = &(*range_stream_of(call))->deferred.task;
+
+    call->answer = range_stream_on_room;
+    if (task_is_queued(task))
+        tasks_add(call_tasks(call), task);
+}
+
+/* ---- beginning ---- */
+
+/* etcd admits a target without an order, which Range sorts. No part of that answer is known before its end. */
+static void range_stream_answer_whole(struct grpc_call *call, const struct range_request *request,
+                                      void (*again)(struct grpc_call *call))
+{
+    struct response_header header = kv_header(call, kv_revision(call_kv(call)));
+    struct answer answer = {.call = call, .out = grpc_reply_begin(call)};
+    size_t begun = message_begin(answer.out, FIELD_RESPONSE);
+    enum kv_error error;
+
+    response_header_write(answer.out, &header);
+    error = answer_range(&answer, request, 0);
+    if (error != KV_OK) {
+        answer_fail(&answer, error);
+        return;
+    }
+    answer_message_end(&answer, begun);
+    answer_end(&answer, again);
+}
+
+/* NULL: there is no memory. */
+static struct range_stream *range_stream_new(struct grpc_call *call,
+                                             const struct range_request *request)
+{
+    const struct member_memory *memory = call_backend(call)->memory;
+    struct range_stream *stream = malloc(sizeof(*stream));
+    int64_t revision = kv_revision(call_kv(call));
+
+    if (stream == NULL)
+        return NULL;
+    *stream = (struct range_stream){.deferred = {.call = call, .step = range_stream_step},
+                                    .revision = request->revision > 0 ? request->revision
+                                                                      : revision,
+                                    .header_revision = revision,
+                                    .left = request->count_only  ? 0
+                                            : request->limit > 0 ? (uint64_t)request->limit
+                                                                 : UINT64_MAX,
+                                    .keys_only = request->keys_only,
+                                    .count_only = request->count_only,
+                                    .chunk.heap = memory != NULL ? &memory->spool_heap : NULL};
+    byte_buffer_append(&stream->key, request->key.data, request->key.size);
+    if (request->range_end.size > 0)
+        byte_buffer_append(&stream->range_end, request->range_end.data, request->range_end.size);
+    if (!stream->key.failed && !stream->range_end.failed)
+        return stream;
+    range_stream_free(stream);
+    return NULL;
+}
+
+void range_stream_begin(struct grpc_call *call, const struct range_request *request,
+                        void (*again)(struct grpc_call *call))
+{
+    struct range_stream *stream;
+
+    assert(range_stream_refusal(request) == NULL);
+    if (range_is_sorted(request) || !grpc_takes_pieces(call)) {
+        range_stream_answer_whole(call, request, again);
+        return;
+    }
+    stream = range_stream_new(call, request);
+    if (stream == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    *range_stream_of(call) = stream;
+    call->answer = range_stream_on_room;
+    grpc_keep(call);
+    grpc_lift_own_deadline(call);
+    deferred_call_add(&stream->deferred);
+}

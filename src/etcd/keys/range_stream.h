@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* range_stream.h -- the answer of KV.RangeStream: a range in chunks, all at one revision.
+ *
+ *     RangeStreamResponse{kvs} ... RangeStreamResponse{header, kvs, more, count}
+ *
+ * The chunks merge into the answer of Range. The store is not pinned between them: each chunk searches for its first key
+ * again. So a client that does not read holds one chunk and delays no compaction, and as in etcd, its stream fails if
+ * the revision is compacted meanwhile.
+ */
+#ifndef DECREE_ETCD_RANGE_STREAM_H
+#define DECREE_ETCD_RANGE_STREAM_H
+
+#include "grpc.h"
+#include "kv_messages.h"
+
+/* Returns etcd's text for a request that has no stream, or NULL. */
+const char *range_stream_refusal(const struct range_request *request);
+
+/* Answers a call whose rights are checked, from the store as it is now. again: as for answer_end(). */
+void range_stream_begin(struct grpc_call *call, const struct range_request *request,
+                        void (*again)(struct grpc_call *call));
+
+#endif

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* tls_system.h -- what the machine says about TLS: the policy in OpenSSL's configuration, and its trusted roots. */
+#ifndef DECREE_TLS_TLS_SYSTEM_H
+#define DECREE_TLS_TLS_SYSTEM_H
+
+#include <openssl/ssl.h>
+
+#include "sentence.h"
+#include "tls_rules.h"
+
+/* Errors, with a sentence that names the configuration: INVALID, if OpenSSL offers no SHA-256. Then it can do
+ * nothing else either, and its failures look like a lack of memory. */
+int tls_system_check(char *error_text);
+
+/* Gives a new context the versions and ciphers that both the rules and the system's policy allow, and demands 112
+ * bits of security unless the policy demands more. Errors: INVALID, NOMEM. */
+int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules, char *error_text);
+
+/* The keys that are strong enough for such a context, as advice. */
+const char *tls_system_key_advice(const SSL_CTX *side);
+
+/* Trusts the roots that OpenSSL or Go would find. Returns false if there is no memory. */
+bool tls_system_load_roots(SSL_CTX *side);
+
+#endif

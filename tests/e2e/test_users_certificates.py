@@ -1,0 +1,176 @@
+# SPDX-License-Identifier: MIT
+"""test_users_certificates.py -- files with which etcd works, and the system's policy for OpenSSL. Runs in sandbox.py."""
+import base64
+import pathlib
+import socket
+import ssl
+import subprocess
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+
+from certificates import Authority, in_days, subject_of
+from nodes import DECREE
+from test_certificate_forms import CA, HOST, issue
+
+pytest_plugins = ["as_etcd"]
+
+HTTPS = "https://127.0.0.1:4001"
+HALF = "-----BEGIN CERTIFICATE-----\nMIIB\n"
+
+
+def text(path):
+    return pathlib.Path(path).read_text()
+
+
+def written(path, contents):
+    path.write_text(contents)
+    return path
+
+
+def serving(cert, key, ca=None):
+    return ["--listen-client-urls", HTTPS, "--cert-file", cert, "--key-file", key, *(["--trusted-ca-file", ca] if ca else [])]
+
+
+def as_client(ca, pair):
+    return ["--cacert", ca, "--cert", pair.cert, "--key", pair.key]
+
+
+@pytest.fixture
+def ca(tmp_path):
+    return Authority(tmp_path)
+
+
+@pytest.mark.parametrize("version", ["TLS1.2", "TLS1.3"])
+def test_the_openssl_recipe_of_kubernetes_between_peers(etcd, etcdctl, tmp_path, version):
+    """Its key usage lacks digitalSignature, which OpenSSL demands of an EC key in TLS 1.2."""
+    written(tmp_path / "ca.pem", issue(tmp_path, "my", [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"]))
+    cluster = "--initial-cluster=m1=https://127.0.0.1:7001,m2=https://127.0.0.1:7002"
+    flags = [f"--{side}{name}" for side in ("", "peer-") for name in ("cert-file=my.pem", "key-file=my.key", "trusted-ca-file=ca.pem")]
+    members = [etcd(i, cluster, f"--initial-advertise-peer-urls=https://127.0.0.1:700{i}", f"--tls-max-version={version}",
+                    f"--listen-client-urls=https://127.0.0.1:400{i}", *flags) for i in (1, 2)]
+    assert "certificate_unfit" not in members[0].serves().log
+    assert etcdctl("put", "a", "b", "--cacert=ca.pem", "--cert=my.pem", "--key=my.key", at=HTTPS).stdout == "OK\n"
+
+
+def test_blocks_that_go_skips(etcd, etcdctl, ca, tmp_path):
+    pair, former = ca.issue("pair"), Authority(tmp_path, "former")
+    weak = Authority(tmp_path, "weak", private_key=rsa.generate_private_key(65537, 1024))
+    with_header = text(ca.cert).replace("-----\n", "-----\nComment: ours\n\n", 1)
+    bundle = written(tmp_path / "bundle", "Paste from -----BEGIN on.\n#" + text(former.cert) + HALF + with_header + HALF)
+    own = written(tmp_path / "own", text(pair.cert) + text(weak.cert) + HALF.replace("CERTIFICATE", "PRIVATE KEY"))
+    member = etcd(1, *serving(own, written(tmp_path / "keys", text(pair.key) * 5), bundle)).serves().says("tls_block_skipped")
+    assert etcdctl("put", "a", "b", *as_client(bundle, pair), at=HTTPS).stdout == "OK\n"
+    assert etcdctl("put", "a", "b", *as_client(ca.cert, former.issue("old")), "--command-timeout=1s", at=HTTPS).returncode != 0
+    member.says("unknown CA 'former'")
+    below = weak.issue("below")
+    assert "'weak' has a key of 1024 bits" in etcd(2, *serving(written(own.with_name("chain"), text(below.cert) + text(weak.cert)),
+                                                               below.key)).refusal()
+    assert "is truncated" in etcd(2, *serving(pair.cert, pair.key, ca.cert), "--client-crl-file",
+                                  written(tmp_path / "list", text(ca.crl("crl", der=False)) + HALF)).refusal()
+
+
+def test_an_ed25519_key_with_its_public_key(etcd, ca, tmp_path):
+    key = ed25519.Ed25519PrivateKey.generate()
+    der = (bytes.fromhex("3051020101300506032b657004220420") + key.private_bytes(Encoding.Raw, PrivateFormat.Raw, NoEncryption()) +
+           bytes.fromhex("812100") + key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
+    pem = f"-----BEGIN PRIVATE KEY-----\n{base64.b64encode(der).decode()}\n-----END PRIVATE KEY-----\n"
+    etcd(1, *serving(ca.issue("pair", private_key=key).cert, written(tmp_path / "key", pem))).serves()
+
+
+def test_a_list_that_spells_its_issuer_otherwise_revokes(etcd, etcdctl, ca, tmp_path):
+    pair = ca.issue("pair")
+    entry = x509.RevokedCertificateBuilder().serial_number(pair.certificate.serial_number).revocation_date(in_days(-1)).build()
+    crl = x509.CertificateRevocationListBuilder(subject_of("CA, as Go writes it"), in_days(-1), in_days(99), [], [entry])
+    (tmp_path / "crl").write_bytes(crl.sign(ca.private_key, hashes.SHA256()).public_bytes(Encoding.DER))
+    member = etcd(1, *serving(pair.cert, pair.key, ca.cert), "--client-crl-file=crl").serves()
+    assert etcdctl("put", "a", "b", *as_client(ca.cert, pair), "--command-timeout=1s", at=HTTPS).returncode != 0
+    member.says("is revoked")
+
+
+def test_any_file_among_the_systems_roots_counts(etcd, etcdctl, ca, tmp_path):
+    pair = ca.issue("pair", folder=tmp_path / "elsewhere")
+    etcd(1, *serving(pair.cert, pair.key)).serves()
+    (tmp_path / "roots").mkdir()
+    written(tmp_path / "roots/ours.crt", text(ca.cert))
+    assert etcdctl("put", "a", "b", at=HTTPS, SSL_CERT_FILE="none", SSL_CERT_DIR="none:roots").stdout == "OK\n"
+
+
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_to_skip_verification_alone_suits_both_kinds_of_servers(etcd, etcdctl, has_tls):
+    etcd(1, *(["--auto-tls", "--listen-client-urls", HTTPS] if has_tls else [])).serves()
+    assert etcdctl("endpoint", "health", "--insecure-skip-tls-verify").returncode == 0
+    assert etcdctl("get", "a", "--stream", "--insecure-skip-tls-verify", at="127.0.0.1:9,127.0.0.1:4001").returncode == 0
+
+
+def test_certificates_that_no_url_uses(etcd, etcdctl, ca):
+    old = ca.issue("old", days=(-9, -1))
+    clients, peers = ["--cert-file", old.cert, "--key-file", old.key], ["--peer-cert-file=none", "--peer-key-file=none"]
+    member = etcd(1, *clients, *peers, "--client-cert-auth", "--trusted-ca-file", ca.cert).serves()
+    assert [word in line for line in member.log.splitlines() if " warn certificate_unused " in line
+            for word in ("expired at", "No such file")] == [True, False, False, True]
+    assert etcdctl("put", "a", "b").stdout == "OK\n"
+    for flags in [[*clients, "--listen-metrics-urls=https://127.0.0.1:4003"], [*clients, "--log-listen=127.0.0.1:4003"],
+                  [*peers, "--initial-advertise-peer-urls=https://127.0.0.1:7002"], [*peers, "--cluster=m2=127.0.0.1:7002"],
+                  [*peers, "--listen-peer-urls=http://127.0.0.1:7002,https://127.0.0.1:7003"]]:
+        assert "certificate_unused" not in etcd(2, *flags).refusal()
+
+
+# ---- the system's policy ----
+
+def policy(folder, *lines, algorithms=""):
+    return dict(OPENSSL_CONF=str(written(folder / "openssl.cnf", "\n".join(
+        ["openssl_conf=top", "[top]", "ssl_conf=ssl", "alg_section=algorithms", "[algorithms]", algorithms,
+         "[ssl]", "system_default=policy", "[policy]", *lines, ""]))))
+
+
+def cipher(version):
+    """The server's choice; None if it refuses."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode, context.minimum_version, context.maximum_version = False, ssl.CERT_NONE, version, version
+    try:
+        with socket.create_connection(("127.0.0.1", 4001)) as plain, context.wrap_socket(plain) as secure:
+            return secure.cipher()[0]
+    except (ssl.SSLError, ConnectionError):
+        return None
+
+
+@pytest.mark.parametrize("lines, old, new", [
+    (["MinProtocol=TLSv1"], "ECDHE-ECDSA-AES128-GCM-SHA256", "TLS_AES_128_GCM_SHA256"),
+    (["MinProtocol=TLSv1.3", "Ciphersuites=TLS_AES_256_GCM_SHA384"], None, "TLS_AES_256_GCM_SHA384"),
+    (["MaxProtocol=TLSv1.2", "CipherString=AES256"], "ECDHE-ECDSA-AES256-GCM-SHA384", None)])
+def test_the_stricter_rule_counts(etcd, ca, tmp_path, lines, old, new):
+    pair = ca.issue("pair")
+    member = etcd(1, *serving(pair.cert, pair.key), **policy(tmp_path, *lines)).serves()
+    assert [cipher(ssl.TLSVersion.TLSv1_2), cipher(ssl.TLSVersion.TLSv1_3)] == [old, new]
+    if old is None:
+        member.says("only TLS 1.3, because of OpenSSL's configuration")
+
+
+@pytest.mark.parametrize("line, flags, bits, words", [
+    ("MinProtocol=TLSv1.3", ["--tls-max-version=TLS1.2"], 0, "openssl.cnf allows no version of TLS"),
+    ("CipherString=AES256-SHA", ["--tls-max-version=TLS1.2"], 0, "openssl.cnf allows no cipher suite"),
+    ("CipherString=DEFAULT@SECLEVEL=0", [], 1024, "a key of 1024 bits"), ("CipherString=DEFAULT@SECLEVEL=3", [], 2048, "3072 bits")])
+def test_refusals_by_policy(etcd, ca, tmp_path, line, flags, bits, words):
+    pair = ca.issue("pair", private_key=rsa.generate_private_key(65537, bits) if bits else None)
+    assert words in etcd(1, *serving(pair.cert, pair.key), *flags, **policy(tmp_path, line)).refusal()
+
+
+def test_fips_without_its_provider(etcd, etcdctl, ca, tmp_path):
+    pair, fips = ca.issue("pair"), policy(tmp_path, "MinProtocol=TLSv1.2", algorithms="default_properties=fips=yes")
+    etcd(1, **fips).serves().says("openssl_unusable")
+    for said in [etcd(2, *serving(pair.cert, pair.key), **fips).refusal(), etcdctl("get", "a", at=HTTPS, **fips).stderr,
+                 etcd(2, f"--auth-token=jwt,sign-method=ES256,priv-key={pair.key}", **fips).refusal(),
+                 etcdctl("snapshot", "save", "file", **fips).stderr,
+                 subprocess.run([DECREE, "cert", "init", "n1=a:1"], cwd=tmp_path, env=fips, capture_output=True, text=True).stderr]:
+        assert "openssl.cnf demands fips=yes, but no FIPS provider is loaded" in said
+
+
+def test_a_short_secret_founds_no_cluster(etcd, tmp_path):
+    flag = f"--auth-token=jwt,sign-method=HS256,priv-key={written(tmp_path / 'secret', 'x' * 13)}"
+    assert "the key of HS256 is too short" in etcd(1, flag).refusal()
+    etcd(1, flag + ",short-key=allow").serves().stop()
+    etcd(1, flag).serves().says("jwt_key_short bytes=13")
