@@ -11,6 +11,7 @@
 struct serve_security {       /* the texts that the options borrow */
     const char *fixtures_dir; /* self-signed certificates are below it; the owner sets it */
     struct tls_paths client_paths, peer_paths;
+    const char *discovered_domain; /* the caller sets it if this start has the members from there */
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };
 

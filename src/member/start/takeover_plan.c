@@ -56,6 +56,8 @@ void takeover_founders(const struct takeover_view *view, struct cluster_spec *re
         memcpy(founder->host, member->contact.host, sizeof(founder->host));
         founder->port = member->contact.port;
         founder->is_https = roster_contact_is_https(&member->contact);
+        (void)snprintf(founder->more_urls, sizeof(founder->more_urls), "%s",
+                       member->contact.urls + strcspn(member->contact.urls, ","));
         ret_ids[ret_cluster->count++] = member->id;
     }
 }
