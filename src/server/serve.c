@@ -367,6 +367,7 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
+    struct peer_address more_listen[SERVE_ADDRESSES_MAX];
     struct host_options host = {
         .cluster = options->cluster,
         .network = peer_network_find(options->settings.transport),
@@ -378,6 +379,8 @@ static int member_open_node(struct member *member, char *error_text)
         .fs = options->fs,
         .listen_host = options->peers.count > 0 ? options->peers.list[0].host : NULL,
         .listen_port = options->peers.list[0].port,
+        .more_listen = more_listen,
+        .more_listen_count = serve_more_peers(options, more_listen),
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
         .checks = store_checks_init(&member->checks, &member->store, &member->log_backend,

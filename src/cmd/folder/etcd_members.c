@@ -58,12 +58,22 @@ static void take_name(struct takeover_member *member, const json_t *object)
 
 static void take_address(struct takeover_member *member, const json_t *object)
 {
-    const char *url = json_string_value(json_array_get(json_object_get(object, "peerURLs"), 0));
+    const json_t *urls = json_object_get(object, "peerURLs");
+    const char *url = json_string_value(json_array_get(urls, 0));
     struct cluster_member parsed = {.port = 0};
     char ignored[SENTENCE_BYTES];
 
     if (url == NULL || cluster_member_parse_address(&parsed, url, ignored) != 0)
         parsed = (struct cluster_member){.port = 0};
+    for (size_t i = 1; parsed.port != 0 && i < json_array_size(urls); i++) {
+        size_t used = strlen(parsed.more_urls);
+        struct cluster_member further;
+
+        url = json_string_value(json_array_get(urls, i));
+        if (url != NULL && used + 1 + strlen(url) < sizeof(parsed.more_urls) &&
+            cluster_member_parse_address(&further, url, ignored) == 0)
+            (void)snprintf(parsed.more_urls + used, sizeof(parsed.more_urls) - used, ",%s", url);
+    }
     memcpy(parsed.name, member->contact.name, sizeof(parsed.name));
     cluster_member_contact(&parsed, &member->contact);
 }

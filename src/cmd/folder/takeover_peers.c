@@ -27,6 +27,7 @@ struct takeover_peer {
     struct roster_contact contact; /* port 0: it has only called */
     struct http1_client *client;   /* NULL: no call is under way */
     uint64_t called_ms, heard_ms;  /* heard_ms 0: it has no claim */
+    unsigned url;                  /* which of its URLs is called */
     bool has_answered;             /* the present call */
     uint64_t telling, told;        /* own->ready, as it is on its way and as the peer has it */
     char reason[REASON_BYTES];
@@ -174,22 +175,40 @@ static void answer_base(struct http_call *call)
 
 /* ---- calling ---- */
 
+/* The URLs take turns until one answers. */
+static void choose_address(struct takeover_peer *peer, struct cluster_member *ret_address)
+{
+    const struct roster_contact *contact = &peer->contact;
+    char urls[ROSTER_URLS_BYTES], ignored[SENTENCE_BYTES], *rest = urls, *url = NULL;
+
+    memcpy(urls, contact->urls, sizeof(urls));
+    for (unsigned i = 0; i <= peer->url; i++)
+        url = strsep(&rest, ",");
+    if (peer->url > 0 && url != NULL && cluster_member_parse_address(ret_address, url, ignored) == 0)
+        return;
+    peer->url = 0;
+    memcpy(ret_address->host, contact->host, sizeof(ret_address->host));
+    ret_address->port = contact->port;
+    ret_address->is_https = roster_contact_is_https(contact);
+}
+
 static struct http1_client *connect_to(struct takeover_peer *peer, void *context,
                                        void (*closed)(void *context, const char *reason))
 {
-    struct takeover_peers *peers = peer->peers;
-    const struct tls_policy *tls = &peers->options.tls;
+    const struct tls_policy *tls = &peer->peers->options.tls;
     const struct http1_client_sink sink = {.context = context, .closed = closed};
-    const struct roster_contact *contact = &peer->contact;
-    struct endpoint endpoint = {
-        .tls = roster_contact_is_https(contact) || !tls->allows_plain ? tls->context : NULL};
+    struct endpoint endpoint = {.tls = NULL};
+    struct cluster_member address;
 
-    (void)snprintf(endpoint.host, sizeof(endpoint.host), "%s", contact->host);
-    (void)snprintf(endpoint.port, sizeof(endpoint.port), "%u", (unsigned)contact->port);
+    choose_address(peer, &address);
+    if (address.is_https || !tls->allows_plain)
+        endpoint.tls = tls->context;
+    (void)snprintf(endpoint.host, sizeof(endpoint.host), "%s", address.host);
+    (void)snprintf(endpoint.port, sizeof(endpoint.port), "%u", (unsigned)address.port);
     (void)snprintf(endpoint.name, sizeof(endpoint.name),
-                   strchr(contact->host, ':') != NULL ? "[%s]:%u" : "%s:%u", contact->host,
-                   (unsigned)contact->port);
-    return http1_client_open(&peers->loop, &endpoint, NULL, &sink);
+                   strchr(address.host, ':') != NULL ? "[%s]:%u" : "%s:%u", address.host,
+                   (unsigned)address.port);
+    return http1_client_open(&peer->peers->loop, &endpoint, NULL, &sink);
 }
 
 /* A reason means that the peer has no claim any more. */
@@ -273,8 +292,10 @@ static void on_call_closed(void *context, const char *reason)
     struct takeover_peer *peer = context;
 
     peer->client = NULL;
-    if (!peer->has_answered)
-        (void)snprintf(peer->reason, sizeof(peer->reason), "it does not answer: %s", reason);
+    if (peer->has_answered)
+        return;
+    peer->url++;
+    (void)snprintf(peer->reason, sizeof(peer->reason), "it does not answer: %s", reason);
 }
 
 static void call_all(struct takeover_peers *peers)

@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "environment.h"
+#include "etcd_snapshot.h"
+#include "snapshot_file.h"
 
 /* Files in /dev, as beside /dev/stdout, would be memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
