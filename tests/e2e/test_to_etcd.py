@@ -154,6 +154,8 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
         compact(compacted, *clients)
         assert hash_of(ours) == hash_of(theirs), turn
 
+    lines = run(DECREE, "hash", "--endpoints", f"{ours.endpoint},{theirs.endpoint}").stdout.splitlines()
+    assert lines[0].split(", ")[1:] == lines[1].split(", ")[1:]
     native = call(ours, "Maintenance", "Hash").hash
     assert hash_of(ours, native=True)[0] == native != hash_of(ours)[0]
     for words, wanted in (["--json"], hash_of(ours)[0]), (["--json", "--native"], native):

@@ -262,7 +262,7 @@ static void assert_same_store(const struct kv *kv, const struct kv *copy)
     struct kv_lease lease, other;
     struct kv_user user, other_user;
     struct kv_role role, other_role;
-    uint64_t hash, other_hash;
+    uint64_t hash = 0, other_hash = 1;
 
     assert_true(kv_revision(kv) == kv_revision(copy) && kv_compacted(kv) == kv_compacted(copy));
     assert_true(kv_hash(kv, 0, &hash) == KV_OK && kv_hash(copy, 0, &other_hash) == KV_OK);

@@ -61,7 +61,10 @@ static enum grpc_status hash_ask(void *context, struct client *client,
             stderr,
             "note: %s gives the hash of --native instead of etcd's, because a member may run a release before 0.3.0\n",
             client_endpoint(client));
-    response->native = false; /* etcdctl prints no such field */
+    response->native = false;                                     /* etcdctl prints no such field */
+    if (response->hash_revision == 0 && response->header != NULL) /* etcd has it since 3.6 */
+        response->hash_revision = request.revision > 0 ? request.revision
+                                                       : response->header->revision;
     *ret_message = &response->base;
     return GRPC_OK;
 }
