@@ -18,6 +18,7 @@ class Options:
     rounds: int
     keys: int
     max_keys: int
+    file_bytes: int = 10 ** 9
 
 
 class Figure(NamedTuple):

@@ -5,12 +5,13 @@ import os
 import re
 import shutil
 import signal
+import struct
 import subprocess
 
 import pytest
 
 import rpc
-from etcd_files import PAGE, program
+from etcd_files import PAGE, database, program, put
 from etcd_members import Member, files_in
 from nodes import DECREE
 from rpc import messages
@@ -148,7 +149,7 @@ def test_damage_is_refused_with_its_place(member):
     for i in range(40):
         one.client.put(b"key/%03d" % i, b"value/%03d" % i + b"." * 200)
     one.stop()
-    database, log = one.data / "member/snap/db", next((one.data / "member/wal").glob("*.wal"))
+    file, log = one.data / "member/snap/db", next((one.data / "member/wal").glob("*.wal"))
     os.truncate(log, 1 << 20)
 
     def refusal(file, damage):
@@ -163,7 +164,7 @@ def test_damage_is_refused_with_its_place(member):
     assert 0 < whole.index(b"value/020") - place < 100
     whole, place = refusal(log, lambda data: data[:data.index(b"value/020")])
     assert 0 < whole.index(b"value/020") - place < 100
-    whole, place = refusal(database, lambda data: b"".join(
+    whole, place = refusal(file, lambda data: b"".join(
         bytes(PAGE) if b"value/020" in data[at:at + PAGE] else data[at:at + PAGE] for at in range(0, len(data), PAGE)))
     assert b"value/020" in whole[place:place + PAGE]
 
@@ -190,6 +191,60 @@ def test_a_folder_of_etcds_restore_and_a_database_that_waits_to_replace_db(membe
     restored.flags = ["--initial-cluster", f"gone=http://127.0.0.1:1,restored={restored.url}", "--initial-cluster-state", "existing"]
     assert [kv.key for kv in pairs(restored.as_decree().serves().client)] == [b"a"]
     assert members_of(restored) == {("restored", restored.url, False)}
+
+
+def test_files_from_the_middle_of_a_compaction(member, tmp_path):
+    one = member().as_etcd("--experimental-compaction-batch-limit", "1").serves()
+    puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"%d" % i, value=b"a value of some length")) for i in range(128)]
+    for _ in range(20):
+        call(one.client, "KV", "Txn", "Txn", success=puts)
+    last = one.client.delete(b"5").header.revision
+    call(one.client, "KV", "Compact", "Compaction", revision=last - 1)
+    assert one.etcdctl("snapshot", "save", tmp_path / "snapshot").returncode == 0
+    wanted = pairs(one.client), pairs(one.client, last - 1)
+    one.stop()
+    restored = member("restored")
+    run(DECREE, "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data)
+    for file in tmp_path / "snapshot", one.data / "member/snap/db":
+        assert json.loads(run(DECREE, "snapshot", "status", file, "-w", "json").stdout)["totalKey"] > 200
+    for each in one.as_decree(), restored.as_decree():
+        assert (pairs(each.serves().client), pairs(each.client, last - 1)) == wanted
+        with pytest.raises(rpc.Failure, match="has been compacted"):
+            pairs(each.client, last - 2)
+
+
+def test_since_3_6_the_database_has_the_members(member):
+    one = member().as_etcd().serves()
+    status = one.client.status()
+    one.stop()
+    listed = {status.header.member_id: {"peerURLs": [one.url], "name": "one"},
+              (1 << 64) - 1: {"peerURLs": ["http://127.0.0.1:1"], "name": "far", "isLearner": True}}
+    (one.data / "member/snap/db").write_bytes(database(
+        key=[put(2, b"a", b"1", 2, 1)],
+        members=[(b"%x" % number, json.dumps({"id": number, **rest}).encode()) for number, rest in listed.items()],
+        meta=[(b"consistent_index", struct.pack(">Q", status.raftIndex)), (b"term", bytes(8)), (b"storageVersion", b"3.6.0")]))
+    assert one.as_decree().serves().client.range(b"a").count == 1
+    wait_until(lambda: ("http://127.0.0.1:1", True) in {each[1:] for each in members_of(one)}, 60, "the learner is a member")
+
+
+def test_folders_that_etcd_has_restored_meet_over_tls(member, tmp_path):
+    a, b, empty = members = [member(name) for name in ("a", "b", "empty")]
+    (tmp_path / "db").write_bytes(database(key=[put(2, b"k", b"1", 2, 1)]))
+    for each in members:
+        each.url = each.url.replace("http:", "https:")
+    for each in members:
+        each.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in members)]
+        if each is not empty:
+            run(program("etcdutl", "etcdctl"), "snapshot", "restore", tmp_path / "db", "--skip-hash-check", "--data-dir", each.data,
+                "--name", each.name, "--initial-advertise-peer-urls", each.url, *each.flags)
+        each.flags.append("--peer-auto-tls")
+    a.as_etcd().says(a.endpoint)
+    assert "a answers as etcd does" in empty.refusal("--initial-cluster-state", "existing", status=74)
+    a.stop()
+    a.as_decree().says("takeover_waits")
+    assert "a is taking over the folder of an etcd" in empty.refusal(status=74)
+    b.as_decree("--lost-members", "empty")
+    assert a.serves().client.range(b"k").count == b.serves().client.range(b"k").count == 1
 
 
 @pytest.fixture(scope="module")

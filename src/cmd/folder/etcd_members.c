@@ -316,6 +316,18 @@ static int apply_entry(struct replay *replay, enum etcd_entry_kind kind, struct 
     return error;
 }
 
+/* A folder that etcd has restored has the names only in the changes that have added its members. */
+static void take_first_name(struct replay *replay, struct kv_bytes change)
+{
+    struct takeover_member *member = find_member(&replay->members->view,
+                                                 etcd_field_number(change, 3));
+    json_t *object = parse_json(etcd_field_bytes(change, 4));
+
+    if (member != NULL && member->contact.name[0] == '\0')
+        take_name(member, object);
+    json_decref(object);
+}
+
 static int replay_log(struct replay *replay)
 {
     const struct etcd_wal *wal = &replay->folder->wal;
@@ -326,12 +338,15 @@ static int replay_log(struct replay *replay)
 
     for (size_t i = 0; error == 0 && i < wal->entry_count; i++) {
         const struct etcd_wal_entry *entry = &wal->entries[i];
+        bool is_in_state = entry->index <= replay->index;
 
-        if (entry->kind == ETCD_ENTRY_REQUEST || entry->index <= replay->index ||
-            entry->index > commit)
+        if (entry->kind == ETCD_ENTRY_REQUEST || entry->index > commit ||
+            (is_in_state && entry->kind != ETCD_ENTRY_MEMBERS))
             continue;
         error = payloads.read(payloads.context, entry, &payload);
-        if (error == 0)
+        if (error == 0 && is_in_state)
+            take_first_name(replay, payload);
+        else if (error == 0)
             error = apply_entry(replay, entry->kind, payload);
     }
     return error;

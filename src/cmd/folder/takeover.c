@@ -410,8 +410,12 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
         return become_newcomer(takeover, roster, vacancy);
     takeover->is_done = record->role == TAKEOVER_FOUNDER && has_base(takeover, record->sum) &&
                         founds(takeover, &record->view, record->sum, roster);
-    if (takeover->is_done)
+    if (takeover->is_done) {
+        log_info(takeover->options->logger, "taken_over",
+                 "node=%s reason=\"the other members have started with the same store\"",
+                 takeover->name);
         return 0;
+    }
     if (founds(takeover, &record->claim.view, record->claim.sum, roster))
         return become_founder(takeover, &record->claim, 0);
     (void)snprintf(hint, sizeof(hint),

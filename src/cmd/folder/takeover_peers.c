@@ -9,6 +9,7 @@
 #include "http1.h"
 #include "http1_client.h"
 #include "listen_address.h"
+#include "start_plan.h"
 
 #define TICK_MS 200u
 #define CALL_MS 5000u
@@ -18,7 +19,6 @@
 #define PIECE_BYTES ((size_t)1 << 20)
 #define PIECES_UNDER_WAY 4u
 #define REASON_BYTES 200u
-#define BUSY_WORD "takeover"
 #define BINARY "application/octet-stream"
 
 struct takeover_peer {
@@ -118,7 +118,7 @@ static struct takeover_peer *take_claim(struct takeover_peers *peers, const uint
 
 static void answer_roster(struct http_call *call)
 {
-    http_call_answer(call, 503, "text/plain", BUSY_WORD, strlen(BUSY_WORD));
+    http_call_answer(call, 503, "text/plain", START_TAKEOVER_TEXT, strlen(START_TAKEOVER_TEXT));
 }
 
 static void answer_claim(struct http_call *call)
@@ -184,7 +184,8 @@ static void choose_address(struct takeover_peer *peer, struct cluster_member *re
     memcpy(urls, contact->urls, sizeof(urls));
     for (unsigned i = 0; i <= peer->url; i++)
         url = strsep(&rest, ",");
-    if (peer->url > 0 && url != NULL && cluster_member_parse_address(ret_address, url, ignored) == 0)
+    if (peer->url > 0 && url != NULL &&
+        cluster_member_parse_address(ret_address, url, ignored) == 0)
         return;
     peer->url = 0;
     memcpy(ret_address->host, contact->host, sizeof(ret_address->host));
@@ -275,7 +276,8 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
 {
     struct takeover_peer *peer = context;
 
-    if (status == 503 && size == strlen(BUSY_WORD) && memcmp(body, BUSY_WORD, size) == 0) {
+    if (status == 503 && size == strlen(START_TAKEOVER_TEXT) &&
+        memcmp(body, START_TAKEOVER_TEXT, size) == 0) {
         peer->telling = peer->peers->options.own->ready;
         ask(peer, "/takeover/claim", encode_own(peer->peers), on_claim);
     } else if (status == 200) {

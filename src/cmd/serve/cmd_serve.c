@@ -118,7 +118,8 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
     warn_of_openssl(logger);
-    error = serve_folder_run(settings, options->replicas.count != 0 ? replica_serve : serve_run, sentence);
+    error = serve_folder_run(settings, options->replicas.count != 0 ? replica_serve : serve_run,
+                             sentence);
     options->shared_flags = NULL;
     return error;
 }

@@ -40,6 +40,13 @@ static void on_peer_tls_failure(void *context, decree_node_id peer, const char *
     start->run.facts.peers.tls_peer = peer;
 }
 
+static void on_peer_refusal(void *context, decree_node_id peer, const uint8_t *text, size_t size)
+{
+    struct host_start *start = context;
+
+    start_hear_refusal(&start->run.facts.peers, peer, text, size);
+}
+
 static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
 {
     struct host_start *start = context;
@@ -47,7 +54,11 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
     struct peer_address addresses[DECREE_MEMBERS_MAX];
     struct roster_fetch_options fetch = {options->tls.context == NULL ? FOUNDER_TIMEOUT_MS
                                                                       : FOUNDER_TLS_TIMEOUT_MS,
-                                         options->tls, on_peer_answer, on_peer_tls_failure, start};
+                                         options->tls,
+                                         on_peer_answer,
+                                         on_peer_tls_failure,
+                                         start,
+                                         on_peer_refusal};
     uint32_t count = 0;
 
     if (options->members.admission != NULL) {
@@ -69,7 +80,7 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
             addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
                                                        entry->is_https, entry->more_urls};
     }
-    peers->tls_peer = 0;
+    peers->tls_peer = peers->etcd_peer = peers->takeover_peer = 0;
     peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;
     peers->error = count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
     return true;
@@ -262,6 +273,11 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
     host->erases_folder = start->run.facts.is_made;
     if (error != 0)
         return start_refusal_write(refusal, host->members.wording, error_text);
+    if (start->run.facts.peers.etcd_peer != 0)
+        log_warn(
+            host->logger, "peer_is_etcd",
+            "node=%s peer=%s reason=\"the peer answers as etcd does, and etcd cannot be in one cluster with decree\"",
+            host->name, cluster_spec_name(&host->cluster, start->run.facts.peers.etcd_peer));
     log_plan(host, &start->run.plan);
     host_take_standing(host, start);
     error = host_open_transport(host, start, error_text);

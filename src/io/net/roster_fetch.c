@@ -38,6 +38,8 @@ static void fetch_on_answer(void *context, unsigned status, const uint8_t *body,
 
     if (status == 200)
         call->fetch->options.fetched(call->fetch->options.context, body, size);
+    else if (status != 0 && call->fetch->options.refused != NULL)
+        call->fetch->options.refused(call->fetch->options.context, call->peer.peer, body, size);
     if (status != 0)
         http1_client_close(call->client, "answered");
 }

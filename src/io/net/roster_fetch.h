@@ -13,6 +13,8 @@ struct roster_fetch_options { /* arguments of the callbacks are borrowed for the
     /* The peer cannot be asked because of TLS. */
     void (*tls_failed)(void *context, decree_node_id peer, const char *reason);
     void *context;
+    /* For each answer with another status. May be NULL. */
+    void (*refused)(void *context, decree_node_id peer, const uint8_t *text, size_t size);
 };
 
 /* Blocks until each of at most DECREE_MEMBERS_MAX nodes has answered or failed, or the time is up. A peer with https

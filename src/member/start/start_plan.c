@@ -248,6 +248,20 @@ void start_hear(const struct start_settings *settings, const struct roster *answ
         roster_copy(&peers->latest, answer);
 }
 
+static bool answer_is(const uint8_t *answer, size_t size, const char *text)
+{
+    return size == strlen(text) && memcmp(answer, text, size) == 0;
+}
+
+void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const uint8_t *text,
+                        size_t size)
+{
+    if (answer_is(text, size, "404 page not found\n"))
+        peers->etcd_peer = peer;
+    if (answer_is(text, size, START_TAKEOVER_TEXT))
+        peers->takeover_peer = peer;
+}
+
 static int refuse_unmatched(struct start_refusal *refusal, const struct cluster_member *entry)
 {
     refusal->other = entry->name;
@@ -355,8 +369,17 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
     }
     if (peers->latest.count != 0)
         return plan_admission(settings, &peers->latest, plan);
+    /* Members without data must not found an empty cluster beside the one that has the data. */
+    if (peers->takeover_peer != 0 && !settings->has_base) {
+        refusal->other = cluster_spec_name(settings->cluster, peers->takeover_peer);
+        return start_refuse(refusal, REFUSAL_PEER_TAKES_OVER);
+    }
     if (!settings->join)
         return plan_founder(settings, plan);
+    if (peers->etcd_peer != 0) {
+        refusal->other = cluster_spec_name(settings->cluster, peers->etcd_peer);
+        return start_refuse(refusal, REFUSAL_PEER_IS_ETCD);
+    }
     if (peers->tls_peer == 0)
         return start_refuse(refusal, REFUSAL_NO_ANSWER);
     refusal->other = cluster_spec_name(settings->cluster, peers->tls_peer);

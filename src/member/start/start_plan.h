@@ -36,7 +36,8 @@ struct start_peers {
     int error;               /* the questions could not be sent */
     decree_node_id tls_peer; /* the last attempt could not ask it because of TLS; 0: none */
     const char *tls_reason;  /* NULL: this member has no certificate */
-    struct roster latest;    /* see start_hear(); count 0: none */
+    decree_node_id etcd_peer, takeover_peer; /* see start_hear_refusal(); 0: none */
+    struct roster latest;                    /* see start_hear(); count 0: none */
 };
 
 struct start_facts {
@@ -77,6 +78,13 @@ int start_decide(const struct start_settings *settings, const struct start_facts
 /* Keeps a peer's answer if it is the latest roster so far of a cluster that concerns this member. */
 void start_hear(const struct start_settings *settings, const struct roster *answer,
                 struct start_peers *peers);
+
+#define START_TAKEOVER_TEXT \
+    "takeover" /* the answer of a member that still takes over the folder of an etcd */
+
+/* Notes a peer that has answered with this text instead of a roster, if it is an etcd, or is taking one over. */
+void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const uint8_t *text,
+                        size_t size);
 
 /* Reading has found damage; latest is the roster so far. Returns 0 if the journal may be set aside. */
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);

@@ -84,6 +84,10 @@
     X(CANNOT_ASK, CAUSE, "cannot ask the other members: {detail}") \
     X(NO_ANSWER, DECREE_IO, "cannot fetch cluster info from peer urls: no other listed member answers; list the " \
       "peer address of a running member, whose release can change members") \
+    X(PEER_IS_ETCD, DECREE_IO, "cannot fetch cluster info from peer urls: {other} answers as etcd does, and decree " \
+      "cannot join a cluster of etcd; stop all of its members, and start decree on their folders") \
+    X(PEER_TAKES_OVER, DECREE_IO, "{other} is taking over the folder of an etcd, and {name} has no data. Give it its " \
+      "folder of etcd; if that is lost, start {other} with --lost-members {name}, and run `{replace} {name}`") \
     X(TLS_FAILS, DECREE_IO, "cannot fetch cluster info from peer urls: TLS with {other} fails: {detail}") \
     X(NO_CERTIFICATE, DECREE_IO, "cannot fetch cluster info from peer urls: TLS with {other} fails: it takes " \
       "only TLS, and this member has no peer certificate") \

@@ -52,6 +52,8 @@ static bool ask(void *context, struct start_peers *peers, unsigned attempt)
         return false;
     peers->error = bed.heard.error;
     peers->tls_peer = bed.heard.tls_peer;
+    peers->etcd_peer = bed.heard.etcd_peer;
+    peers->takeover_peer = bed.heard.takeover_peer;
     peers->tls_reason = bed.heard.tls_reason;
     if (bed.running.count != 0)
         start_hear(&bed.settings, &bed.running, peers);
@@ -577,6 +579,21 @@ static int no_answer(void)
     return start();
 }
 
+static int peer_is_etcd(void)
+{
+    static const char text[] = "404 page not found\n";
+
+    start_hear_refusal(&bed.heard, 2, (const uint8_t *)text, strlen(text));
+    return no_answer();
+}
+
+static int peer_takes_over(void)
+{
+    start_hear_refusal(&bed.heard, 2, (const uint8_t *)START_TAKEOVER_TEXT,
+                       strlen(START_TAKEOVER_TEXT));
+    return start();
+}
+
 static int tls_fails(void)
 {
     bed.heard = (struct start_peers){.tls_peer = 2, .tls_reason = "REASON"};
@@ -737,6 +754,8 @@ static const struct row {
     {REFUSAL_TOO_LITTLE, too_little, NULL},
     {REFUSAL_CANNOT_ASK, cannot_ask, NULL},
     {REFUSAL_NO_ANSWER, no_answer, NULL},
+    {REFUSAL_PEER_IS_ETCD, peer_is_etcd, NULL},
+    {REFUSAL_PEER_TAKES_OVER, peer_takes_over, NULL},
     {REFUSAL_TLS_FAILS, tls_fails, NULL},
     {REFUSAL_NO_CERTIFICATE, no_certificate, NULL},
     {REFUSAL_UNMATCHED, unmatched, NULL},
