@@ -6,7 +6,6 @@ import re
 import shutil
 import signal
 import struct
-import subprocess
 
 import pytest
 
@@ -326,12 +325,8 @@ def test_a_lost_folder_is_given_up_by_a_flag(cluster):
     c.as_decree("--lost-members", "b")
     assert pairs(a.serves().client) == wanted
     b.as_decree().says("run `decree member replace b`")
-    replace = subprocess.Popen([DECREE, "member", "replace", "b", "--endpoints", a.endpoint], stdout=subprocess.DEVNULL)
-    try:
-        assert pairs(b.serves().client) == wanted
-    finally:
-        replace.kill()
-        replace.wait()
+    run(DECREE, "member", "replace", "b", "--endpoints", a.endpoint)
+    assert pairs(b.serves().client) == wanted
 
 
 def test_one_folder_of_three_becomes_a_cluster_by_force(cluster):
