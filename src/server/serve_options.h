@@ -6,12 +6,15 @@
 #include "auto_compaction.h"
 #include "host.h"
 #include "memory_limit.h"
+#include "replica_plan.h"
 #include "serve_tls.h"
 #include "setting_table.h"
 
 #define SERVE_ADDRESSES_MAX 8u
 
+struct fs;
 struct page;
+struct takeover_view;
 
 struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
@@ -30,17 +33,21 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct settings settings;
     struct cluster_spec cluster;
     decree_node_id self;
+    const char *public_name; /* that clients see; NULL: the name in cluster */
     const char *cluster_token;
     const char *data_dir;
     bool join, join_exactly;        /* see host_members.h */
+    const struct roster *admission; /* likewise */
+    struct replicas replicas;       /* those that this member admits */
     struct serve_addresses clients; /* one at least */
     /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
     const char *client_urls;
     struct serve_addresses advertised; /* the same, parsed */
     struct serve_addresses metrics;    /* where only metrics and health are served, if anywhere */
     /* Where the other members come; count 0: at the address that the cluster has of this one. */
-    struct serve_addresses peers;     /* one at most */
-    struct memory_limit memory_limit; /* see memory_limit_find() */
+    struct serve_addresses peers;      /* one at most */
+    struct serve_addresses more_peers; /* where they may come too */
+    struct memory_limit memory_limit;  /* see memory_limit_find() */
     /* Where failpoints are armed, a loopback address; NULL: there are none. */
     const char *failpoints_host;
     uint16_t failpoints_port;   /* 0: any, see the line 'ready' */
@@ -49,6 +56,11 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL: it is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
+    const char *given_dir; /* as the user has named it; data_dir may be within it */
+    struct fs *fs;         /* of the journal; NULL: the usual one */
+    /* For the first start of a founder that takes over etcd: its members, and the id of the new cluster. NULL otherwise. */
+    const struct takeover_view *etcd_members;
+    uint64_t cluster_id;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
 };

@@ -17,6 +17,8 @@
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "memory_budget.h"
+#include "replica_start.h"
+#include "srv_members.h"
 #include "text_number.h"
 
 #define PEERS_DEFAULT "127.0.0.1:2380"
@@ -35,6 +37,7 @@ struct reading {
     struct serve_options *options;
     struct settings *values;
     char *sentence;
+    bool has_taken_over;     /* in this process */
     bool prefers_advertised; /* the list may have an earlier address of this member */
 };
 
@@ -59,12 +62,17 @@ static int read_alone(struct reading *reading)
 {
     const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
     const char *url = reading->values->advertise_peer_urls;
-    char alone[2 * CLUSTER_ENTRY_BYTES];
+    char alone[SERVE_ADDRESSES_MAX * CLUSTER_ENTRY_BYTES];
+    size_t size = 0;
 
     if (url == NULL)
         url = reading->flags->as_etcd ? ETCD_PEERS_DEFAULT : "http://" PEERS_DEFAULT;
-    url += strspn(url, ", ");
-    snprintf(alone, sizeof(alone), "%s=%.*s", name, (int)strcspn(url, ","), url);
+    do {
+        url += strspn(url, ", ");
+        size += (size_t)snprintf(alone + size, sizeof(alone) - size, "%s=%.*s,", name,
+                                 (int)strcspn(url, ","), url);
+        url += strcspn(url, ",");
+    } while (url[strspn(url, ", ")] != '\0' && size < sizeof(alone));
     return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone,
                               &reading->options->cluster, reading->sentence);
 }
@@ -119,7 +127,25 @@ static int read_listed_members(struct reading *reading)
     return error == 0 ? find_self(reading) : error;
 }
 
-/* The host compares the name with that of the folder. */
+static bool has_own_founder_flags(const struct serve_flags *flags)
+{
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
+            return true;
+    return false;
+}
+
+/* As in etcd, a folder starts under a new name. The name of another member rather shows a start with the wrong folder. */
+static bool is_renamed(const struct reading *reading, const struct folder_members *known)
+{
+    const char *name = setting_text(reading->flags, SETTING(name));
+    decree_node_id namesake = name != NULL ? cluster_spec_find(&known->cluster, name) : known->self;
+
+    return namesake != known->self && (reading->values->force_new_cluster ||
+                                       (namesake == 0 && !has_own_founder_flags(reading->flags)));
+}
+
+/* Only clients see a new name. The host compares any other with that of the folder. */
 static void use_folder_members(struct reading *reading, const struct folder_members *known)
 {
     const char *name = setting_text(reading->flags, SETTING(name));
@@ -127,7 +153,9 @@ static void use_folder_members(struct reading *reading, const struct folder_memb
 
     reading->options->cluster = known->cluster;
     reading->options->self = known->self;
-    if (name != NULL)
+    if (is_renamed(reading, known))
+        reading->options->public_name = name;
+    else if (name != NULL)
         (void)snprintf(self->name, sizeof(self->name), "%s", name);
     if (self->host[0] == '\0')
         (void)snprintf(self->host, sizeof(self->host), "localhost");
@@ -135,12 +163,30 @@ static void use_folder_members(struct reading *reading, const struct folder_memb
 
 /* etcd's flags count only at the first start. decree's own options must fit the folder until the members
  * change, which exposes a start with the wrong folder. */
-static bool folder_is_trusted(const struct serve_flags *flags, const struct folder_members *known)
+static bool folder_is_trusted(const struct reading *reading, const struct folder_members *known)
 {
-    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
-        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
-            return known->have_changed;
-    return known->have_changed || known->have_identity;
+    if (has_own_founder_flags(reading->flags))
+        return known->have_changed ||
+               (reading->values->force_new_cluster && is_renamed(reading, known));
+    return known->have_changed || known->have_identity ||
+           (known->cluster.count == 1 && reading->settings->layout.kind == LAYOUT_NESTED);
+}
+
+/* A restore that was told of no members makes a cluster of one in etcd. A member that once joined still has the flags of that day. */
+static int serve_restored_alone(struct reading *reading, int list_error)
+{
+    struct serve_options *options = reading->options;
+
+    if (list_error == 0 && options->cluster.count == 1)
+        options->join = false; /* it has nobody to join */
+    if (!options->join || reading->values->join || HAS_OWN(reading, cluster))
+        return list_error;
+    options->join = options->join_exactly = false;
+    reading->settings->restored_serves_alone = true;
+    if (list_error == 0)
+        options->cluster.members[0] = options->cluster.members[options->self - 1];
+    options->cluster.count = options->self = 1;
+    return list_error == 0 ? 0 : read_alone(reading);
 }
 
 /* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
@@ -148,9 +194,8 @@ static int read_restored_members(struct reading *reading, int list_error)
 {
     struct folder_members founders;
 
-    if (reading->options->cluster.count == 1 &&
-        data_folder_awaits_members(reading->options->data_dir))
-        reading->options->join = false; /* it has nobody to join */
+    if (data_folder_awaits_members(reading->options->data_dir))
+        list_error = serve_restored_alone(reading, list_error);
     if (HAS_OWN(reading, cluster) || HAS_OWN(reading, token) ||
         !founders_file_read(reading->options->data_dir, &founders,
                             reading->settings->restored_token))
@@ -159,6 +204,7 @@ static int read_restored_members(struct reading *reading, int list_error)
         cluster_spec_id(&reading->options->cluster, "", 1, 1) !=
             cluster_spec_id(&founders.cluster, "", 1, 1))
         use_folder_members(reading, &founders);
+    reading->prefers_advertised = founders.cluster.count == 1;
     return 0;
 }
 
@@ -167,15 +213,70 @@ static int read_restored_members(struct reading *reading, int list_error)
 static int read_members(struct reading *reading)
 {
     struct folder_members known;
-    int error = read_listed_members(reading);
+    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
 
+    if (error != 0 || reading->options->replicas.count != 0)
+        return error;
+    error = read_listed_members(reading);
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
-        !folder_is_trusted(reading->flags, &known))
+        !folder_is_trusted(reading, &known))
         return read_restored_members(reading, error);
     reading->options->join = true;
-    if (error != 0 || !has_list(reading))
+    if (error != 0 || !has_list(reading) || is_renamed(reading, &known))
         use_folder_members(reading, &known);
-    reading->prefers_advertised = known.have_changed || !has_list(reading);
+    reading->prefers_advertised = known.have_changed || !has_list(reading) ||
+                                  reading->options->public_name != NULL;
+    return 0;
+}
+
+/* The members that the takeover has agreed on, for the first start. */
+static int read_takeover(struct reading *reading, struct folder_members *known)
+{
+    struct serve_options *options = reading->options;
+    struct takeover_record *record = &reading->settings->takeover;
+    uint64_t ids[DECREE_MEMBERS_MAX];
+    int error = takeover_record_read(record, options->data_dir, reading->sentence);
+
+    if (error != 0)
+        return error;
+    *known = (struct folder_members){.self = 0};
+    takeover_founders(&record->view, &known->cluster, ids);
+    for (uint32_t i = 0; i < known->cluster.count; i++)
+        known->self = ids[i] == record->self_id ? i + 1 : known->self;
+    if (known->self == 0)
+        return sentence_fail(
+            reading->sentence, DECREE_CORRUPT,
+            "the takeover in %.1000s is incomplete; remove that folder, and start again",
+            options->data_dir);
+    takeover_token(record->claim.cluster_id, reading->settings->restored_token);
+    options->join = record->role == TAKEOVER_NEWCOMER;
+    options->etcd_members = options->join ? NULL : &record->view;
+    options->cluster_id = takeover_cluster_id(record->claim.cluster_id);
+    return 0;
+}
+
+/* etcd ignores its flags for members once it has data, so they may have been wrong for years. */
+static int read_inherited_members(struct reading *reading)
+{
+    struct serve_options *options = reading->options;
+    struct folder_members known;
+    int error = 0;
+
+    options->join = true;
+    options->self = 1;
+    if (reading->settings->layout.awaits_takeover && !reading->has_taken_over)
+        return read_alone(reading);
+    if (!data_folder_read_members(options->data_dir, &known))
+        error = read_takeover(reading, &known);
+    if (error != 0)
+        return error;
+    use_folder_members(reading, &known);
+    if (cluster_spec_find(&options->cluster, known.cluster.members[known.self - 1].name) !=
+        known.self) {
+        options->cluster = known.cluster; /* etcd allows two members of one name */
+        options->public_name = reading->values->name;
+    }
+    reading->prefers_advertised = known.cluster.count == 1;
     return 0;
 }
 
@@ -193,6 +294,79 @@ static int read_urls(struct reading *reading, enum setting setting,
     return etcd_urls_parse_clients(label.text, text, addresses, reading->sentence);
 }
 
+/* A member that was added brings its own name, and has the address that it advertises. */
+static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
+{
+    struct serve_options *options = reading->options;
+    struct cluster_member *self;
+
+    if (options->self == 0 && (!options->join || options->cluster.count == DECREE_MEMBERS_MAX))
+        return sentence_fail(
+            reading->sentence, DECREE_INVALID,
+            "cannot find local etcd member \"%s\" in SRV records: none of the %u for %s leads to %s, port %u; check "
+            "--initial-advertise-peer-urls",
+            options->public_name, options->cluster.count, reading->values->srv_domain, own->host,
+            (unsigned)own->port);
+    if (!options->join)
+        return 0;
+    if (options->self == 0)
+        options->self = ++options->cluster.count;
+    self = &options->cluster.members[options->self - 1];
+    *self = (struct cluster_member){.port = own->port, .is_https = own->has_tls};
+    memcpy(self->host, own->host, sizeof(self->host));
+    (void)snprintf(self->name, sizeof(self->name), "%s", options->public_name);
+    return 0;
+}
+
+static int discover_members(struct reading *reading)
+{
+    struct serve_options *options = reading->options;
+    struct serve_addresses advertised = {0};
+    int error = reading->values->advertise_peer_urls != NULL
+                    ? read_urls(reading, SETTING(advertise_peer_urls), &advertised)
+                    : etcd_urls_parse("", ETCD_PEERS_DEFAULT, &advertised, reading->sentence);
+
+    if (error == 0)
+        error = srv_members_find(reading->values->srv_domain, reading->values->srv_suffix,
+                                 &advertised, &options->cluster, &options->self, reading->sentence);
+    reading->settings->security.discovered_domain = reading->values->srv_domain;
+    return error == 0 ? take_place_among_discovered(reading, &advertised.list[0]) : error;
+}
+
+/* As in etcd, a member that has data does not ask the DNS. */
+static int read_or_discover_members(struct reading *reading)
+{
+    const char *domain = reading->values->srv_domain, *name = reading->values->name;
+    struct serve_options *options = reading->options;
+    struct folder_members known;
+
+    if (domain == NULL || strcmp(domain, "off") == 0 || strcmp(domain, "*") == 0)
+        return read_members(reading);
+    options->public_name = name != NULL ? name : NAME_DEFAULT;
+    if (data_folder_read_members(options->data_dir, &known) && known.have_identity) {
+        options->cluster = known.cluster;
+        options->self = known.self;
+        options->join = reading->prefers_advertised = true;
+        return 0;
+    }
+    if (data_folder_has_data(options->data_dir) &&
+        founders_file_read(options->data_dir, &known, reading->settings->restored_token))
+        return read_members(reading);
+    if (has_list(reading) &&
+        strcmp(reading->values->cluster, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0)
+        return sentence_fail(reading->sentence, DECREE_INVALID,
+                             "multiple discovery or bootstrap flags are set: give either %s or %s",
+                             LABEL(reading, srv_domain), LABEL(reading, cluster));
+    return discover_members(reading);
+}
+
+static int read_any_members(struct reading *reading)
+{
+    return reading->settings->layout.kind == LAYOUT_TAKEN_OVER && !reading->flags->is_offline
+               ? read_inherited_members(reading)
+               : read_or_discover_members(reading);
+}
+
 /* The members find each other by --initial-cluster; what is advertised should be the same. */
 static int read_advertised_peers(struct reading *reading)
 {
@@ -208,9 +382,11 @@ static int read_advertised_peers(struct reading *reading)
         self->port = advertised.list[0].port;
         self->is_https = !advertised.list[0].has_plain;
     }
-    reading->settings->advertised_otherwise = advertised.count > 1 ||
-                                              advertised.list[0].port != self->port ||
-                                              strcmp(advertised.list[0].host, self->host) != 0;
+    reading->settings->advertised_otherwise = reading->options->public_name == NULL;
+    for (size_t i = 0; i < advertised.count; i++)
+        if (advertised.list[i].port == self->port &&
+            strcmp(advertised.list[i].host, self->host) == 0)
+            reading->settings->advertised_otherwise = false;
     return 0;
 }
 
@@ -222,7 +398,8 @@ static int check_repeated_names(struct reading *reading)
     struct serve_addresses advertised = {0};
     int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
-    if (error != 0 || list == NULL || HAS_OWN(reading, cluster))
+    if (error != 0 || list == NULL || HAS_OWN(reading, cluster) ||
+        reading->settings->layout.kind == LAYOUT_TAKEN_OVER)
         return error;
     for (uint32_t i = 0; i < options->cluster.count; i++) {
         const char *name = options->cluster.members[i].name;
@@ -235,13 +412,16 @@ static int check_repeated_names(struct reading *reading)
                 reading->sentence, DECREE_INVALID,
                 "%s: %s has %zu URLs; give each member its own name, or list them all in --initial-advertise-peer-urls",
                 LABEL(reading, cluster), name, count);
-        reading->settings->adjustments[SETTING(cluster)] =
-            "a name has several URLs, and only its first is used";
+        for (const char *at = options->cluster.members[i].more_urls; *at != '\0'; at++)
+            count -= *at == ',';
+        if (count > 1)
+            reading->settings->adjustments[SETTING(cluster)] =
+                "one of a member's further URLs is repeated, malformed or beyond 240 bytes, and is not used";
     }
     return 0;
 }
 
-/* ---- the one address on which the member listens for the others ---- */
+/* ---- the addresses on which the member listens for the others ---- */
 
 static int listener_rank(const struct serve_address *address, const struct cluster_member *self)
 {
@@ -254,23 +434,20 @@ static int listener_rank(const struct serve_address *address, const struct clust
     return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
 }
 
-/* Removes the addresses that connections to self do not reach. Several remain if the choice is unclear. */
-static void listener_choose(struct serve_addresses *addresses, const struct cluster_member *self)
+/* Moves the address that connections to self most likely reach from all to chosen. The start fails only for that one,
+ * and it decides whether members may come without TLS. */
+static void listener_choose(struct serve_addresses *all, const struct cluster_member *self,
+                            struct serve_addresses *chosen)
 {
-    size_t count = 0;
-    int best = 0;
+    size_t best = 0;
 
-    for (size_t i = 0; i < addresses->count; i++) {
-        int rank = listener_rank(&addresses->list[i], self);
-
-        if (rank > best) {
-            best = rank;
-            count = 0;
-        }
-        if (rank == best)
-            addresses->list[count++] = addresses->list[i];
-    }
-    addresses->count = count;
+    for (size_t i = 1; i < all->count; i++)
+        if (2 * listener_rank(&all->list[i], self) + !all->list[i].has_plain >
+            2 * listener_rank(&all->list[best], self) + !all->list[best].has_plain)
+            best = i;
+    chosen->list[chosen->count++] = all->list[best];
+    all->count--;
+    memmove(&all->list[best], &all->list[best + 1], (all->count - best) * sizeof(all->list[0]));
 }
 
 static bool listener_can_bind(const char *host)
@@ -308,18 +485,19 @@ void serve_settings_fall_back(struct serve_settings *settings)
         "this machine lacks the advertised address, so the member listens on 127.0.0.1; set the flag before adding members";
 }
 
+/* Without --listen-peer-urls, the member listens on all addresses that it advertises. */
 static int read_peers(struct reading *reading)
 {
-    struct serve_addresses *peers = &reading->options->peers;
-    int error = read_urls(reading, SETTING(listen_peer_urls), peers);
+    struct serve_options *options = reading->options;
+    struct serve_addresses own = {0};
+    bool is_given = reading->values->listen_peer_urls != NULL;
+    int error = read_urls(reading,
+                          is_given ? SETTING(listen_peer_urls) : SETTING(advertise_peer_urls),
+                          &options->more_peers);
 
-    reading->settings->skips_peer_urls = peers->count > 1;
-    listener_choose(peers, &reading->options->cluster.members[reading->options->self - 1]);
-    if (error == 0 && peers->count > 1)
-        error = sentence_fail(
-            reading->sentence, DECREE_INVALID,
-            "%s has %zu URLs; decree supports one for the other members, such as http://0.0.0.0:2380",
-            LABEL(reading, listen_peer_urls), peers->count);
+    if (error == 0 && options->more_peers.count > 0)
+        listener_choose(&options->more_peers, &options->cluster.members[options->self - 1],
+                        is_given ? &options->peers : &own);
     return error;
 }
 
@@ -376,15 +554,23 @@ static int read_token(struct reading *reading)
     return 0;
 }
 
+/* Self-signed certificates are where etcd has them, but those of an etcd stay as they are. */
 static int read_data(struct reading *reading)
 {
     struct serve_settings *settings = reading->settings;
+    struct folder_layout *layout = &settings->layout;
+    bool is_given = setting_text(reading->flags, SETTING(data)) != NULL;
+    const char *given = reading->values->data;
 
-    reading->options->data_dir = reading->values->data;
-    if (reading->flags->as_etcd && setting_text(reading->flags, SETTING(data)) == NULL) {
+    if (reading->flags->as_etcd && !is_given) {
         snprintf(settings->data_dir, sizeof(settings->data_dir), "%s.etcd", reading->values->name);
-        reading->options->data_dir = settings->data_dir;
+        given = settings->data_dir;
     }
+    folder_layout_find(layout, given, reading->flags->is_offline ? NULL : reading->values->wal_dir,
+                       !HAS_OWN(reading, data) && (reading->flags->as_etcd || is_given));
+    reading->options->given_dir = given;
+    reading->options->data_dir = layout->home;
+    settings->security.fixtures_dir = layout->kind == LAYOUT_TAKEN_OVER ? layout->home : given;
     return 0;
 }
 
@@ -572,13 +758,23 @@ static int read_format(struct reading *reading)
     return 0;
 }
 
+/* A mistake is no error, because earlier releases have ignored the flag. */
+static int read_rotation(struct reading *reading)
+{
+    if (reading->values->log_rotates)
+        reading->settings->adjustments[SETTING(log_rotation)] = log_rotation_parse(
+            reading->values->log_rotation, &reading->settings->rotation);
+    return 0;
+}
+
 /* A step may need those before it. */
 static int (*const STEPS[])(struct reading *) = {read_level,
                                                  read_format,
+                                                 read_rotation,
                                                  check_name,
                                                  read_data,
                                                  read_state,
-                                                 read_members,
+                                                 read_any_members,
                                                  read_clients,
                                                  read_metrics,
                                                  read_advertised_peers,
@@ -592,14 +788,15 @@ static int (*const STEPS[])(struct reading *) = {read_level,
                                                  read_memory_limit,
                                                  read_spin};
 
-int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
-                        char *sentence)
+static int read_settings(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                         bool has_taken_over, char *sentence)
 {
     struct serve_options *options = &ret_settings->options;
     struct reading reading = {.flags = flags,
                               .settings = ret_settings,
                               .options = options,
                               .values = &options->settings,
+                              .has_taken_over = has_taken_over,
                               .sentence = sentence};
     int error;
 
@@ -612,4 +809,16 @@ int serve_settings_read(struct serve_settings *ret_settings, const struct serve_
     if (error != 0 || flags->is_offline)
         return error;
     return serve_security_read(&ret_settings->security, options, flags, sentence);
+}
+
+int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
+                        char *sentence)
+{
+    return read_settings(ret_settings, flags, false, sentence);
+}
+
+int serve_settings_read_taken_over(struct serve_settings *ret_settings,
+                                   const struct serve_flags *flags, char *sentence)
+{
+    return read_settings(ret_settings, flags, true, sentence);
 }

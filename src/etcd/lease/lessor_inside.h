@@ -36,6 +36,7 @@ enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED 
 struct lessor {
     struct tasks *tasks;
     struct task turn, tick; /* the first is queued while the next turn has work */
+    struct task room;       /* queued after the backend had no room for an expiry */
     struct backend *backend;
     bool has_work;     /* besides new renewals */
     uint64_t clock_ms; /* the machine's */
@@ -77,6 +78,7 @@ struct lessor {
     unsigned checkpoints_under_way; /* likewise */
     size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
     bool checkpointing_all;
+    int64_t slack_seconds; /* of a record that needs no checkpoint then */
 
     /* ---- questions ---- */
     struct list_link questions;

@@ -161,13 +161,13 @@ static int take_change(void *context, const struct kv_change *change)
 static bool walk(struct copy *copy, bool takes_changes, struct etcd_database *database)
 {
     const struct bolt_file file = {copy, copy->file.size, read_counting};
-    const struct etcd_changes changes = {copy, takes_changes ? take_change : NULL};
+    const struct etcd_database_options options = {.skips_changes = !takes_changes, .take = take_change, .taker = copy};
     int error;
 
     kv_free(copy->rest);
     copy->rest = kv_new(NULL);
     copy->mover->progress.done_bytes = 0;
-    error = copy->rest != NULL ? etcd_database_stream(file, database, copy->rest, &changes)
+    error = copy->rest != NULL ? etcd_database_read(file, &options, database, copy->rest)
                                : DECREE_NOMEM;
     if (error == 0 || error == DECREE_CLOSED)
         return error == 0;

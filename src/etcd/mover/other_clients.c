@@ -51,7 +51,7 @@ static bool has_seen_all(struct other_clients *clients, const struct metrics_pag
 static bool look_at_members(struct mover *mover, const char **ret_busy)
 {
     struct other_clients *clients = &mover->work.clients;
-    struct metrics_page pages[METRICS_PEERS_MAX + 1];
+    struct metrics_page pages[METRICS_PEERS_MAX + 1] = {{0}};
     size_t count = 0;
 
     for (size_t i = 0; i < clients->count; i++)

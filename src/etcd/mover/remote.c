@@ -92,12 +92,15 @@ static void fail_call(struct remote_call *call, enum grpc_status status, const c
     (void)snprintf(call->wire.text, sizeof(call->wire.text), "%s", text);
 }
 
+/* Every response has a header as its first field, and callers rely on that. etcd 3.4 leaves some out, so each answer begins with an
+ * empty one, which the real one replaces. */
 static bool pack_call(struct remote_call *call)
 {
     size_t size = protobuf_c_message_get_packed_size(call->request);
     uint8_t *room = byte_buffer_reserve(&call->wire.request, size);
 
     (void)find_method(call->request, call->wire.path);
+    byte_buffer_append(&call->wire.answer, "\x0a", 2);
     if (room != NULL)
         byte_buffer_grew(&call->wire.request, protobuf_c_message_pack(call->request, room));
     else
@@ -105,19 +108,13 @@ static bool pack_call(struct remote_call *call)
     return room != NULL;
 }
 
-/* Every response of etcd has a header as its first field, and the callers rely on that. */
 static void unpack_call(struct remote_call *call)
 {
     const ProtobufCMessageDescriptor *type = find_method(call->request, call->wire.path);
+    struct byte_buffer *answer = &call->wire.answer;
 
-    if (call->wire.status == GRPC_OK)
-        call->response = protobuf_c_message_unpack(type, NULL, call->wire.answer.size,
-                                                   call->wire.answer.data);
-    if (call->response != NULL &&
-        ((Etcdserverpb__CompactionResponse *)call->response)->header == NULL) {
-        remote_free(call->response);
-        call->response = NULL;
-    }
+    if (call->wire.status == GRPC_OK && !answer->failed)
+        call->response = protobuf_c_message_unpack(type, NULL, answer->size, answer->data);
     if (call->wire.status == GRPC_OK && call->response == NULL)
         fail_call(call, GRPC_INTERNAL, "the answer is malformed");
     if (call->wire.request.size > 0) /* it may hold a password */

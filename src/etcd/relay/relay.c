@@ -173,25 +173,25 @@ static void passage_on_end(void *owner, enum grpc_status status, const char *tex
     passage_wake(passage);
 }
 
-/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. */
+/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. The messages of
+ * RangeStream are joined, which gives one message with the same meaning. */
 static void passage_on_message(void *owner, const uint8_t *message, size_t size)
 {
     struct passage *passage = owner;
-    size_t waiting = passage->queue.size - passage->taken;
-    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX ||
-                                   passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
-    uint8_t *room = is_full ? NULL : byte_buffer_reserve(&passage->queue, GRPC_ROOM_BYTES + size);
+    struct byte_buffer *queue = &passage->queue;
+    size_t before = queue->size, waiting = passage->is_stream ? before - passage->taken : 0;
+    size_t prefix_at = passage->is_stream ? before : 0;
+    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 
-    if (room == NULL) {
+    if (is_full || byte_buffer_reserve(queue, GRPC_ROOM_BYTES + size) == NULL) {
         passage_leave_etcd(passage);
-        passage_on_end(passage, GRPC_UNAVAILABLE,
-                       "decree: there is no room for more answers of etcd; try again");
+        passage_on_end(passage, GRPC_UNAVAILABLE, "decree: there is no room for more answers of etcd; try again");
         return;
     }
-    grpc_prefix_write(room, (uint32_t)size);
-    memcpy(room + GRPC_ROOM_BYTES, message, size);
-    byte_buffer_grew(&passage->queue, GRPC_ROOM_BYTES + size);
-    passage->relay->queued_bytes += GRPC_ROOM_BYTES + size;
+    byte_buffer_grew(queue, prefix_at == before ? GRPC_ROOM_BYTES : 0);
+    byte_buffer_append(queue, message, size);
+    grpc_prefix_write(queue->data + prefix_at, (uint32_t)(queue->size - prefix_at - GRPC_ROOM_BYTES));
+    passage->relay->queued_bytes += queue->size - before;
     if (passage->is_stream)
         passage_wake(passage);
 }
