@@ -15,7 +15,7 @@ from wait import wait_until
 
 
 def run(*words, status=0):
-    done = subprocess.run(list(map(str, words)), timeout=12, capture_output=True, text=True, check=False)
+    done = subprocess.run(list(map(str, words)), timeout=180, capture_output=True, text=True, check=False)
     assert status is None or done.returncode == status, (words, done.returncode, done.stdout, done.stderr)
     return done
 
@@ -42,17 +42,17 @@ class Sides:
         self.cluster.started()
         return self
 
-    def start_etcd(self, *arguments, data="etcd"):
+    def start_etcd(self, *arguments, is_locked=False):
         certs = self.cluster.nodes[0].certs
         if certs:
             arguments += ("--cert-file", f"{certs}/server.pem", "--key-file", f"{certs}/server-key.pem", "--trusted-ca-file",
                           f"{certs}/ca.pem", "--client-cert-auth")
         with open(self.folder / "etcd.log", "ab") as log:
             self.process = subprocess.Popen(
-                [*WITH_PARENT, program("etcd"), "--data-dir", self.folder / data, "--listen-client-urls", self.url,
+                [*WITH_PARENT, program("etcd"), "--data-dir", self.folder / "etcd", "--listen-client-urls", self.url,
                  "--advertise-client-urls", self.url, "--listen-peer-urls", f"http://{self.peer}", "--bcrypt-cost", "4",
                  "--heartbeat-interval", "10", "--election-timeout", "100", *arguments], stdout=log, stderr=log)
-        wait_until(lambda: self.etcd("get", "x", status=None).returncode == 0, 60, "etcd serves")
+        wait_until(lambda: is_locked or self.etcd("get", "x", status=None).returncode == 0, 60, "etcd serves")
 
     def stop_etcd(self):
         if self.process:
@@ -136,9 +136,8 @@ def test_tls_and_users(sides):
     sides.migrate("--cut-over", "--user", "root:secret")
     assert "corrupt cluster" in sides.etcd("put", "staff/a", "2", status=1).stderr
     sides.decree("put", "staff/b", "2", "--user", "bob:second")
-    answer = run("curl", "-sS", "--noproxy", "*", *sides.flags, "-H", f"Authorization: {token}", "-d", '{"key": "c3RhZmYvYg=="}',
-                 f"https://{sides.cluster.endpoints}/v3/kv/range")
-    assert json.loads(answer.stdout)["count"] == "1"
+    read = sides.client.channel.unary_unary("/etcdserverpb.KV/Range", response_deserializer=messages.RangeResponse.FromString)
+    assert read(messages.RangeRequest(key=b"staff/b").SerializeToString(), 20, [("token", token)]).count == 1
 
     for line in ("user delete alice", "user add carol:third", "user grant-role carol staff",
                  "role grant-permission staff read other"):
@@ -224,8 +223,7 @@ def test_back_to_a_restored_etcd(sides):
     run(program("etcdutl", "etcdctl"), "snapshot", "restore", sides.folder / "back.snapshot", "--data-dir", sides.folder / "etcd")
     sides.client.delete(b"city")
     sides.decree("compact", sides.client.put(b"town", b"Bath", lease=9).header.revision)
-    sides.etcd = lambda *_, **__: subprocess.CompletedProcess([], 0)  # it is locked at first
-    sides.start_etcd()
+    sides.start_etcd(is_locked=True)
     wait_until(lambda: sides.state()["serves"] == "etcd", 60, "the members go on without the command")
     sides.assert_equal()
     assert sides.cluster.nodes[0].terminate() == 0

@@ -233,6 +233,18 @@ func (m *move) judge() {
 			m.t.Errorf("revision %d was acknowledged for %s, and watched for %q", revision, key, m.watched[revision])
 		}
 	}
+	sure(direct.Compact(ctx, revision-1))
+	m.await("etcd's members have one hash", func() bool {
+		hashes := map[uint32]bool{}
+		for _, member := range m.etcd.members {
+			response, err := direct.HashKV(ctx, member.endpoint, revision)
+			if err != nil {
+				return false
+			}
+			hashes[response.Hash] = true
+		}
+		return len(hashes) == 1
+	})
 	if !sure(direct.Txn(ctx).If(m.lock.IsOwner()).Commit()).Succeeded {
 		m.t.Error("the lock is lost")
 	}

@@ -161,7 +161,8 @@ static int take_change(void *context, const struct kv_change *change)
 static bool walk(struct copy *copy, bool takes_changes, struct etcd_database *database)
 {
     const struct bolt_file file = {copy, copy->file.size, read_counting};
-    const struct etcd_database_options options = {.skips_changes = !takes_changes, .take = take_change, .taker = copy};
+    const struct etcd_database_options options = {
+        .skips_changes = !takes_changes, .take = take_change, .taker = copy};
     int error;
 
     kv_free(copy->rest);

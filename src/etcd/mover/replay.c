@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* replay.c -- sends each of decree's revisions to etcd as one txn, so that revisions and versions come out equal.
  *
- * A txn takes effect only if etcd is at the revision before it. It reads at that revision, which fails if etcd is not there yet.
- * And it compares one of its keys with the state before, which fails if etcd is further. So many txns can be under way at once,
- * and one that comes twice does no harm.
+ * A txn takes effect only if etcd is at the revision before it. It compares a key of that revision, which fails if etcd is not there
+ * yet. And it compares one of its own keys with the state before, which fails if etcd is further. So many txns can be under way at
+ * once, and one that comes twice does no harm. A read at the revision before would be a simpler guard, but most versions of etcd
+ * check it only on the member that answers, and the others would apply the txn.
  *
  * etcd takes 128 ops in a txn, and 1.5 MiB. A larger revision has nested txns, and a large deletion is sent as what it was: the
  * deletion of a range, or the end of a lease.
@@ -194,7 +195,6 @@ static bool grant_leases(struct mover *mover, const struct portion *portion)
 struct op {
     Etcdserverpb__RequestOp op;
     union {
-        Etcdserverpb__RangeRequest range;
         Etcdserverpb__PutRequest put;
         Etcdserverpb__DeleteRangeRequest deletion;
         Etcdserverpb__TxnRequest txn;
@@ -204,10 +204,11 @@ struct op {
 struct revision_txn {
     const struct kv_change *changes;
     size_t count;
-    const struct kv_change *before; /* a put of the revision before; NULL: none is known */
+    const struct kv_change
+        *before; /* a change of the revision before; NULL: none is needed or known */
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
-    Etcdserverpb__Compare compares[2], *compare_list[2];
+    Etcdserverpb__Compare compares[3], *compare_list[3];
     Etcdserverpb__LeaseRevokeRequest revoke;
     const ProtobufCMessage *request;
 };
@@ -222,9 +223,7 @@ static struct op *op_new(struct arena *arena, Etcdserverpb__RequestOp__RequestCa
     etcdserverpb__request_op__init(&op->op);
     op->op.request_case = kind;
     op->op.request_txn = &op->u.txn; /* and so each member of the union */
-    if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
-        etcdserverpb__range_request__init(&op->u.range);
-    else if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
+    if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
         etcdserverpb__put_request__init(&op->u.put);
     else if (kind == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE)
         etcdserverpb__delete_range_request__init(&op->u.deletion);
@@ -294,26 +293,24 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
 }
 
 /* A key that exists and is older than the revision has not been changed by it, now or ever. A key that is missing could have been
- * deleted again, so a txn that only creates keys also compares the change before it. */
+ * deleted again; then only the change before it stops a txn that comes very late. */
 static void add_guards(struct revision_txn *txn)
 {
     const struct kv_change *change = txn->changes;
     int64_t revision = change->pair.mod_revision;
 
-    while (change < txn->changes + txn->count - 1 && change->pair.version == 1)
-        change++;
-    if (change->pair.version != 1) {
-        add_compare(txn, change->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION,
-                    ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER, 0);
-        add_compare(txn, change->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
-                    ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS, revision);
-        return;
-    }
-    add_compare(txn, change->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION,
-                ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL, 0);
     if (txn->before != NULL)
         add_compare(txn, txn->before->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
-                    ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL, revision - 1);
+                    ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL,
+                    txn->before->deleted ? 0 : revision - 1);
+    while (change < txn->changes + txn->count - 1 && change->pair.version == 1)
+        change++;
+    add_compare(txn, change->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION,
+                change->pair.version == 1 ? ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL
+                                          : ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER,
+                0);
+    add_compare(txn, change->pair.key, ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
+                ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS, revision);
 }
 
 /* The number of deletions of rising keys from this change on. */
@@ -376,18 +373,13 @@ static bool make_revocation(struct mover *mover, struct revision_txn *txn)
 static bool make_txn(struct mover *mover, struct portion *portion, struct revision_txn *txn)
 {
     struct arena *arena = &portion->arena;
-    Etcdserverpb__RequestOp **ops = arena_alloc(arena, (txn->count + 1) *
-                                                           sizeof(Etcdserverpb__RequestOp *));
-    struct op *guard = op_new(arena, ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE);
+    Etcdserverpb__RequestOp **ops = arena_alloc(arena,
+                                                txn->count * sizeof(Etcdserverpb__RequestOp *));
     struct kv_bytes end = {0};
     size_t count = 0;
 
-    if (ops == NULL || guard == NULL)
+    if (ops == NULL)
         return mover_fail_memory(mover);
-    guard->u.range.key = remote_bytes(REMOTE_ZERO);
-    guard->u.range.revision = txn->changes[0].pair.mod_revision - 1;
-    guard->u.range.count_only = true;
-    ops[0] = &guard->op;
     for (size_t at = 0, run; at < txn->count; at += run) {
         run = txn->changes[at].deleted ? run_at(txn, at) : 1;
         end.size = 0;
@@ -396,11 +388,11 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
             !find_range(mover, portion, txn, at, run, &end))
             return false;
         for (size_t i = 0; i < (end.size > 0 ? 1 : run); i++)
-            ops[++count] = op_of_change(arena, &txn->changes[at + i], end);
+            ops[count++] = op_of_change(arena, &txn->changes[at + i], end);
     }
     etcdserverpb__txn_request__init(&txn->txn);
     txn->txn.success = ops;
-    txn->txn.n_success = 1 + nest(arena, ops + 1, count);
+    txn->txn.n_success = nest(arena, ops, count);
     add_guards(txn);
     txn->request = &txn->txn.base;
     if (arena->exhausted)
@@ -426,9 +418,7 @@ static bool judge_answer(struct mover *mover, const struct remote_call *call, bo
         work->position++;
         return true;
     }
-    if (!is_first && !has_run &&
-        (response != NULL ? response->header->revision <= work->position
-                          : strstr(call->wire.text, "future revision") != NULL))
+    if (!is_first && !has_run && response != NULL && response->header->revision <= work->position)
         return true;
     work->knows_position = false;
     if (has_run || (response != NULL && response->header->revision == work->position))
@@ -454,7 +444,16 @@ static bool judge_answer(struct mover *mover, const struct remote_call *call, bo
                       call->wire.text[0] != '\0' ? call->wire.text : mover->remote.text);
 }
 
-/* A revision with many changes goes alone, because its txn depends on what etcd has then. */
+/* A missing key shows that its deletion has come only if the key exists at the start of the window and all through it. */
+static bool shows_its_revision(const struct kv_change *start, const struct kv_change *change)
+{
+    for (const struct kv_change *earlier = start; change->deleted && earlier < change; earlier++)
+        if (key_compare(earlier->pair.key, change->pair.key) == 0)
+            return false;
+    return true;
+}
+
+/* etcd is at the revision before the window. A revision with many changes goes alone, because its txn depends on what etcd has. */
 static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
     struct revision_txn txns[REMOTE_BATCH];
@@ -470,13 +469,14 @@ static bool send_window(struct mover *mover, struct portion *portion, size_t at)
         while (end < portion->count &&
                portion->changes[end].pair.mod_revision == first->pair.mod_revision)
             end++;
-        if (end - at > FLAT_OPS_MAX && count > 0)
+        if (count > 0 &&
+            (end - at > FLAT_OPS_MAX || !shows_its_revision(txns[0].changes, first - 1)))
             break;
-        txns[count] = (struct revision_txn){
-            .changes = first,
-            .count = end - at,
-            .before = at > 0 && !first[-1].deleted ? first - 1 : NULL,
-            .skipped = end == portion->count ? portion->skipped : 0};
+        txns[count] = (struct revision_txn){.changes = first,
+                                            .count = end - at,
+                                            .before = at > 0 ? first - 1 : NULL,
+                                            .skipped = end == portion->count ? portion->skipped
+                                                                             : 0};
         if (!make_txn(mover, portion, &txns[count]))
             return false;
         calls[count].request = txns[count].request;

@@ -181,16 +181,19 @@ static void passage_on_message(void *owner, const uint8_t *message, size_t size)
     struct byte_buffer *queue = &passage->queue;
     size_t before = queue->size, waiting = passage->is_stream ? before - passage->taken : 0;
     size_t prefix_at = passage->is_stream ? before : 0;
-    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
+    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX ||
+                                   passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 
     if (is_full || byte_buffer_reserve(queue, GRPC_ROOM_BYTES + size) == NULL) {
         passage_leave_etcd(passage);
-        passage_on_end(passage, GRPC_UNAVAILABLE, "decree: there is no room for more answers of etcd; try again");
+        passage_on_end(passage, GRPC_UNAVAILABLE,
+                       "decree: there is no room for more answers of etcd; try again");
         return;
     }
     byte_buffer_grew(queue, prefix_at == before ? GRPC_ROOM_BYTES : 0);
     byte_buffer_append(queue, message, size);
-    grpc_prefix_write(queue->data + prefix_at, (uint32_t)(queue->size - prefix_at - GRPC_ROOM_BYTES));
+    grpc_prefix_write(queue->data + prefix_at,
+                      (uint32_t)(queue->size - prefix_at - GRPC_ROOM_BYTES));
     passage->relay->queued_bytes += queue->size - before;
     if (passage->is_stream)
         passage_wake(passage);
