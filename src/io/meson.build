@@ -19,3 +19,8 @@ host_lib = static_library('host',
   'system/memory_limit.c', 'system/spill_heap.c', 'system/unnamed_file.c',
   include_directories: host_rooms, dependencies: host_needs, kwargs: library_rules)
 host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_rooms], dependencies: host_needs)
+
+# Only the server has --auto-join.
+replicas_lib = static_library('replicas', 'replicas/replica_admit.c', 'replicas/replica_call.c', 'replicas/replica_wait.c',
+  dependencies: host_dep, build_by_default: false, pic: true)
+replicas_dep = declare_dependency(link_with: replicas_lib, include_directories: include_directories('replicas'), dependencies: host_dep)

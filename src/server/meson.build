@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-server_rooms = include_directories('.', 'auth', 'lines', 'replicas', 'web')
+server_rooms = include_directories('.', 'auth', 'lines', 'web')
 zlib_dep = dependency('zlib')
-server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep]
+server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep,
+  replicas_dep]
 server_lib = static_library('server',
   'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c', 'member_memory.c',
   'notify.c', 'request_inflate.c', 'serve.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'sha256.c',
@@ -10,7 +11,6 @@ server_lib = static_library('server',
   'lines/line_server.c', 'lines/log_backend.c', 'lines/log_gather.c',
   'lines/log_member.c', 'lines/log_protocol.c', 'lines/log_rights.c', 'lines/log_roster.c', 'lines/log_service.c',
   'lines/log_session.c',
-  'replicas/replica_admit.c', 'replicas/replica_call.c', 'replicas/replica_wait.c',
   'web/console.c', 'web/gateway.c', 'web/gateway_large.c', 'web/gateway_pieces.c', 'web/gateway_stream.c', 'web/gateway_wait.c',
   'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c',
   'web/metrics_node.c', 'web/metrics_process.c', 'web/metrics_space.c', 'web/metrics_text.c',

@@ -101,6 +101,34 @@ static enum replica_folder replica_look(const char *folder)
     return data_folder_has_data(folder) ? FOLDER_USED : FOLDER_EMPTY;
 }
 
+static int replica_await(const struct serve_options *options, enum replica_folder folder,
+                         enum replica_step *ret_step, struct roster *ret_roster, char *error_text)
+{
+    const struct cluster_member *self = &options->cluster.members[options->self - 1];
+    const struct serve_address *given = options->peers.count > 0 ? &options->peers.list[0] : NULL;
+    struct replica_wait_options wait = {.replicas = &options->replicas,
+                                        .self = options->self - 1,
+                                        .is_restored = folder == FOLDER_RESTORED,
+                                        .network = peer_network_find(options->settings.transport),
+                                        .listen_host = given != NULL ? given->host : self->host,
+                                        .listen_port = given != NULL ? given->port : self->port,
+                                        .logger = options->logger};
+    struct serve_tls tls;
+    int error;
+
+    if (self->is_https && !serve_tls_is_on(&options->tls.peers))
+        return sentence_fail(
+            error_text, DECREE_INVALID,
+            "--auto-join has https://, but this member has no peer certificate; give --certs, or --peer-cert-file");
+    error = serve_tls_open(&tls, &options->tls, options->logger, error_text);
+    if (error != 0)
+        return error;
+    wait.tls = tls.peers;
+    error = replica_wait(&wait, ret_step, ret_roster, error_text);
+    serve_tls_release(&tls);
+    return error;
+}
+
 /* With a roster in its options, even an empty one, the member asks no peer. With join, it founds no cluster. */
 static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
                               struct roster *roster, char *error_text)
@@ -116,7 +144,7 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
             "this one with an empty folder",
             options->data_dir, options->cluster.members[0].name);
     if (folder != FOLDER_USED)
-        error = replica_wait(options, folder == FOLDER_RESTORED, &step, roster, error_text);
+        error = replica_await(options, folder, &step, roster, error_text);
     if (error != 0 || step == REPLICA_WAIT)
         return error;
     options->admission = roster;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* replica_plan.h -- the decisions of --auto-join, with which numbered replicas found, join and mend their cluster
- * without an operator. These functions are pure; src/server/replicas/ makes the calls.
+ * without an operator. These functions are pure; src/io/replicas/ makes the calls.
  *
  * A replica without data is no member yet. It opens only its peer port, and asks the others in rounds:
  *

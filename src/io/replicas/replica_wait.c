@@ -9,8 +9,8 @@
 
 #include "arithmetic.h"
 #include "listen_address.h"
-#include "peer_network.h"
 #include "replica_call.h"
+#include "tls_watch.h"
 
 #define PAUSE_STEP_MS 50u /* each pause between two rounds is so much longer than the last */
 #define PAUSE_MS_MAX 1000u
@@ -20,10 +20,10 @@ struct waiting {
     uv_loop_t loop;
     uv_timer_t timer;
     uv_signal_t signals[2];
-    const struct serve_options *options;
+    const struct replica_wait_options *options;
     const char *name;
-    struct serve_tls tls;
-    struct transport *port; /* NULL: not open yet */
+    struct tls_watch *watch; /* NULL: none */
+    struct transport *port;  /* NULL: not open yet */
     struct decree_value *notice;
     struct value_source source;
     struct replica_caller caller;
@@ -31,7 +31,7 @@ struct waiting {
     uint32_t open_calls;
     uint64_t pause_ms, logged_ms;
     char logged[SENTENCE_BYTES];
-    enum replica_step step; /* 0: it goes on */
+    enum replica_step step; /* 0: not decided yet */
     int error;
     char *error_text;
 };
@@ -45,7 +45,8 @@ static void waiting_end(struct waiting *waiting, enum replica_step step)
 {
     waiting->step = step;
     replica_calls_cancel(&waiting->caller);
-    serve_tls_unwatch(&waiting->tls);
+    if (waiting->watch != NULL)
+        tls_watch_close(waiting->watch, NULL, NULL);
     if (waiting->port != NULL)
         waiting->port->ops->close(waiting->port, waiting_on_port_closed, waiting);
     uv_close((uv_handle_t *)&waiting->timer, NULL);
@@ -146,17 +147,14 @@ static void waiting_on_unreachable(void *context, decree_node_id peer)
 /* No cluster has the id 0, so the port refuses the messages of all members. Returns false if it is not open. */
 static bool waiting_listen(struct waiting *waiting)
 {
-    const struct serve_options *options = waiting->options;
-    const struct cluster_member *self = &options->cluster.members[options->self - 1];
+    const struct replica_wait_options *options = waiting->options;
     const struct transport_sink sink = {waiting, waiting_on_message, waiting_on_unreachable};
-    bool is_given = options->peers.count > 0;
-    struct peer_network_config config = {
-        .network = peer_network_find(options->settings.transport),
-        .self = options->self,
-        .listen_host = is_given ? options->peers.list[0].host : self->host,
-        .listen_port = is_given ? options->peers.list[0].port : self->port,
-        .roster = &waiting->source,
-        .tls = waiting->tls.peers};
+    struct peer_network_config config = {.network = options->network,
+                                         .self = options->self + 1,
+                                         .listen_host = options->listen_host,
+                                         .listen_port = options->listen_port,
+                                         .roster = &waiting->source,
+                                         .tls = options->tls};
     struct sockaddr_storage address;
 
     if (listen_address_find(&waiting->loop, config.listen_host, config.listen_port, &address) !=
@@ -181,14 +179,16 @@ static void waiting_on_timer(uv_timer_t *timer)
 
 /* ---- the whole ---- */
 
-static void waiting_run(struct waiting *waiting)
+static int waiting_run(struct waiting *waiting)
 {
     static const int numbers[] = {SIGTERM, SIGINT};
 
+    if (uv_loop_init(&waiting->loop) != 0)
+        return sentence_fail(waiting->error_text, DECREE_IO, "cannot set up an event loop");
     waiting->source = (struct value_source){.context = waiting, .value = waiting_notice};
     waiting->caller = (struct replica_caller){.loop = &waiting->loop,
-                                              .replicas = &waiting->options->replicas,
-                                              .tls = waiting->tls.peers.context,
+                                              .replicas = waiting->options->replicas,
+                                              .tls = waiting->options->tls.context,
                                               .done = waiting_on_answer,
                                               .context = waiting};
     for (size_t i = 0; i < 2; i++) {
@@ -199,37 +199,19 @@ static void waiting_run(struct waiting *waiting)
     (void)uv_timer_init(&waiting->loop, &waiting->timer);
     waiting->timer.data = waiting;
     (void)uv_timer_start(&waiting->timer, waiting_on_timer, 0, 0);
-    waiting->error = sentence_explain(waiting->error_text,
-                                      serve_tls_watch(&waiting->tls, &waiting->loop));
-    if (waiting->error != 0)
-        waiting_end(waiting, REPLICA_WAIT);
+    /* Without memory for the watch, the replica waits with the certificates that it has. */
+    if (waiting->caller.tls != NULL)
+        waiting->watch = tls_watch_start(&waiting->loop, waiting->caller.tls);
     (void)uv_run(&waiting->loop, UV_RUN_DEFAULT);
-}
-
-static int waiting_open_and_run(struct waiting *waiting)
-{
-    const struct serve_options *options = waiting->options;
-
-    if (options->cluster.members[0].is_https && !serve_tls_is_on(&options->tls.peers))
-        return sentence_fail(
-            waiting->error_text, DECREE_INVALID,
-            "--auto-join has https://, but this member has no peer certificate; give --certs, or --peer-cert-file");
-    if (uv_loop_init(&waiting->loop) != 0)
-        return sentence_fail(waiting->error_text, DECREE_IO, "cannot set up an event loop");
-    waiting->error = serve_tls_open(&waiting->tls, &options->tls, options->logger,
-                                    waiting->error_text);
-    if (waiting->error == 0)
-        waiting_run(waiting);
-    serve_tls_release(&waiting->tls);
     (void)uv_loop_close(&waiting->loop);
     return waiting->error;
 }
 
-int replica_wait(const struct serve_options *options, bool is_restored, enum replica_step *ret_step,
+int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
                  struct roster *ret_roster, char *error_text)
 {
     char text[REPLICA_NOTICE_BYTES];
-    size_t size = replica_notice_write(&options->replicas, options->self - 1, text);
+    size_t size = replica_notice_write(options->replicas, options->self, text);
     struct decree_value *notice = decree_value_copy(text, (uint32_t)size);
     struct waiting *waiting = calloc(1, sizeof(*waiting));
     int error;
@@ -240,13 +222,13 @@ int replica_wait(const struct serve_options *options, bool is_restored, enum rep
     }
     signal(SIGPIPE, SIG_IGN);
     waiting->options = options;
-    waiting->name = cluster_spec_name(&options->cluster, options->self);
+    waiting->name = options->replicas->all.members[options->self].name;
     waiting->notice = notice;
     waiting->error_text = error_text;
-    waiting->round.replicas = &options->replicas;
-    waiting->round.self = options->self - 1;
-    waiting->round.is_restored = is_restored;
-    error = waiting_open_and_run(waiting);
+    waiting->round.replicas = options->replicas;
+    waiting->round.self = options->self;
+    waiting->round.is_restored = options->is_restored;
+    error = waiting_run(waiting);
     if (error == 0) {
         *ret_step = waiting->step;
         roster_copy(ret_roster, &waiting->round.peers.latest);

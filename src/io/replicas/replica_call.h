@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* replica_call.h -- sends GET /roster to one replica, on a loop that has other work too. */
-#ifndef DECREE_SERVER_REPLICA_CALL_H
-#define DECREE_SERVER_REPLICA_CALL_H
+#ifndef DECREE_IO_REPLICA_CALL_H
+#define DECREE_IO_REPLICA_CALL_H
 
 #include <uv.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* replica_admit.h -- the leader's side of replica_plan.h: it calls a replica that has asked, and proposes the change. */
-#ifndef DECREE_SERVER_REPLICA_ADMIT_H
-#define DECREE_SERVER_REPLICA_ADMIT_H
+#ifndef DECREE_IO_REPLICA_ADMIT_H
+#define DECREE_IO_REPLICA_ADMIT_H
 
 #include "host.h"
 #include "replica_call.h"
