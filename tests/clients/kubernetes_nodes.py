@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""kubernetes_nodes.py -- a control plane from kubeadm's manifests: etcd on three hosts, the API server and its controllers on one."""
+"""kubernetes_nodes.py -- a control plane from kubeadm's manifests: etcd on three hosts, the other programs on the first."""
 import http.client
 import json
 import os
@@ -37,7 +37,7 @@ class Host:
     def run(self, command, **variables):
         """Runs a command of an administrator."""
         image = {name: shutil.which(name) for name in ("bash", "sed", "mv")}
-        image.update(decree=DECREE, kubeadm=kubernetes_program("kubeadm"))
+        image.update(decree=DECREE, kubeadm=kubernetes_program("kubeadm"), kubectl=kubernetes_program("kubectl"))
         spec = {"command": ["bash", "-ec", command], "volumeMounts": [{"name": "etc", "mountPath": "/etc/kubernetes"},
                                                                       {"name": "var", "mountPath": "/var/lib"}]}
         volumes = {"etc": self.folder("/etc/kubernetes"), "var": self.folder("/var/lib")}

@@ -67,7 +67,7 @@ class Network:
         address = f"10.244.0.{number}"
         ip(f"netns add {address}")
         ip(f"link add pod{number} master pods up type veth peer name eth0 netns {address}")
-        for line in (f"address add {address}/24 dev eth0", "link set eth0 up", "link set lo up", f"route add default via {GATEWAY}"):
+        for line in (f"addr add {address}/24 dev eth0", "link set eth0 up", "link set lo up", f"route add default via {GATEWAY}"):
             ip(f"-n {address} {line}")
         return address
 

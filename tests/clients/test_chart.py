@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_chart.py -- the pods and jobs of the Helm chart, as helm renders them. test_kubernetes.py gives the chart to an API server.
+"""test_chart.py -- the pods and jobs of the Helm chart, as helm renders them; test_kubernetes.py has an API server.
 
 The class Release stands in for the controllers and for DNS. A pod that is made anew gets another address.
 """
@@ -43,7 +43,7 @@ class Release:
         return self.network.folder / name
 
     def run(self, name, pod, spec, address):
-        volumes = {it["name"]: self.store(it["secret"]["secretName"] if "secret" in it else it["persistentVolumeClaim"]["claimName"])
+        volumes = {it["name"]: self.store(it.get("secret", {}).get("secretName") or it["persistentVolumeClaim"]["claimName"])
                    for it in pod.get("volumes", [])}
         variables = {}
         for variable in spec.get("env", []):
@@ -51,7 +51,8 @@ class Release:
             if source.get("fieldRef") == {"fieldPath": "metadata.name"}:
                 variables[variable["name"]] = name
             elif source:
-                variables[variable["name"]] = (self.store(source["secretKeyRef"]["name"]) / source["secretKeyRef"]["key"]).read_text()
+                secret = source["secretKeyRef"]
+                variables[variable["name"]] = (self.store(secret["name"]) / secret["key"]).read_text()
         return Container(self.network, address, name, spec, IMAGE, {"data": self.store(f"data-{name}"), **volumes}, variables,
                          pod["securityContext"]["runAsUser"])
 
@@ -110,7 +111,8 @@ def make_secrets(release):
     certs = release.network.folder / "certs"
     for words in (["init"], ["member", "db", f"*.{DOMAIN}", SERVICE]):
         subprocess.run([DECREE, "cert", *words, "--dir", certs], check=True, capture_output=True)
-    for secret, pair, ca in (("server", "db/server", "db/ca"), ("peer", "db/peer", "db/peer-ca"), ("root", "root/client", "root/ca")):
+    for secret, pair, ca in (("server", "db/server", "db/ca"), ("peer", "db/peer", "db/peer-ca"),
+                             ("root", "root/client", "root/ca")):
         for key, file in {"tls.crt": pair, "tls.key": pair + "-key", "ca.crt": ca}.items():
             shutil.copy(certs / f"{file}.pem", release.store(f"db-{secret}") / key)
 
@@ -210,7 +212,8 @@ def test_a_lost_majority_without_tls(network):
 
 @pytest.mark.parametrize("values, complaint", [
     ("replicas=0", "replicas"), ("replicaCount=3", "replicaCount"), ("storage.size=10", "size"),
-    ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "such as db-2"), ("recoverPod=db-1,restoreFile=x", "not both")])
+    ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "such as db-2"),
+    ("recoverPod=db-1,restoreFile=x", "not both")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
     assert done.returncode != 0 and complaint in done.stderr

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_kubernetes.py -- a control plane moves from etcd to decree and back by the commands of docs/migrating.md, while objects are
-written and watched. On decree it loses members, runs its controllers, and takes the Helm chart.
+"""test_kubernetes.py -- a control plane moves from etcd to decree and back by the commands of docs/migrating.md, while objects
+are written and watched. On decree it loses members, runs its controllers, and takes the Helm chart.
 
 It is one test, because each start of the API server is costly.
 """
@@ -67,7 +67,7 @@ class Watch:
 
     def has_told(self, writers):
         acknowledged = dict(writers.acknowledged).items()
-        wait_until(lambda: acknowledged <= set(self.told) or not self.thread.is_alive(), SECONDS, "the watch tells all", pause=0.2)
+        wait_until(lambda: acknowledged <= set(self.told) or not self.thread.is_alive(), SECONDS, "it tells all", pause=0.2)
         return self.thread.is_alive() and len(set(self.told)) == len(self.told)
 
 
@@ -116,7 +116,12 @@ def take_chart(kubernetes):
         return kubernetes.run("helm", *line.split(), CHART, "--namespace=chart")
 
     def has_pods(count):
-        wait_until(lambda: len(kubernetes.kubectl("-n chart get pods -o name").split()) == count, SECONDS, f"{count} pods", pause=1)
+        wait_until(lambda: len(kubernetes.kubectl("-n chart get pods -o name").split()) == count, SECONDS, "pods", pause=1)
+
+    block = re.search(r"```sh\n(decree cert init.*?)```", text_of("docs/running/kubernetes.md"), re.DOTALL)[1]
+    kubernetes.first.run("cd /var/lib\n" + block, KUBECONFIG="/etc/kubernetes/super-admin.conf")
+    secrets = json.loads(kubernetes.kubectl("get secret db-server db-peer db-root -o json"))["items"]
+    assert [sorted(secret["data"]) for secret in secrets] == [["ca.crt", "tls.crt", "tls.key"]] * 3
 
     kubernetes.kubectl("create namespace chart")
     kubernetes.kubectl("label namespace chart pod-security.kubernetes.io/enforce=restricted")

@@ -39,7 +39,7 @@ def test_a_kill_at_each_step(replicas, step, call):
             replicas.lose(1, 2)
             replicas.run(1, 2)
         if step == "restoring":
-            subprocess.run([DECREE, "snapshot", "restore", backup, "--data", replicas.nodes[0].data], check=True, capture_output=True)
+            subprocess.run([DECREE, "snapshot", "restore", backup, "--data", replicas.nodes[0].data], check=True)
         has_died = start_and_die(replicas, 0, call, count)
         replicas.run(0)
         replicas.voters(0, 1, 2)

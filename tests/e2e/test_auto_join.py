@@ -33,7 +33,7 @@ def test_found_replace_grow_and_shrink_with_tls_and_users(replicas):
 
     # A certificate of another CA is not enough, although name and address fit.
     replicas.count, own = 5, replicas.nodes[3].certs
-    subprocess.run([DECREE, "cert", "init", "db-3=127.0.0.13", "--dir", replicas.folder / "other"], check=True, capture_output=True)
+    subprocess.run([DECREE, "cert", "init", "db-3=127.0.0.13", "--dir", replicas.folder / "other"], check=True)
     replicas.nodes[3].certs = replicas.folder / "other/db-3"
     replicas.run(3)
     replicas.logs(3, "TLS fails")

@@ -151,10 +151,11 @@ uint32_t replica_round_begin(struct replica_round *round)
 {
     uint32_t beyond = replicas_below(round->replicas, round->replicas->count + REPLICAS_BEYOND);
 
+    round->is_last = round->self == 0 && (round_needed(round) & ~round->empty) == 0;
     round->empty = round->members = 0;
     round->peers.latest.count = 0;
     memset(round->failures, 0, sizeof(round->failures));
-    return round_needed(round) | (round->self == 0 && round->known == 0 ? beyond & ~1u : 0);
+    return round_needed(round) | (round->is_last ? beyond & ~1u : 0);
 }
 
 /* The text goes into a log line, between quotes. */
@@ -223,7 +224,7 @@ static enum replica_step round_without_cluster(const struct replica_round *round
             round, silent,
             "no cluster answers, and a new one begins only when all replicas have answered that they have no data",
             reason);
-    if (round->self == 0)
+    if (round->is_last)
         return REPLICA_FOUND;
     (void)snprintf(reason, SENTENCE_BYTES, "no replica has data, so %s will found the cluster",
                    round->replicas->all.members[0].name);

@@ -34,7 +34,8 @@
 #define REPLICA_QUERY "replica="
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
 #define REPLICA_FAILURE_BYTES 200u
-/* Replica 0 also asks so many replicas beyond the count, because the others may have a higher count than it has. */
+/* Just before a founding, so many replicas beyond the count are asked too, because the count may be outdated. Their
+ * names need not exist, so it does not wait for them. */
 #define REPLICAS_BEYOND 4u
 
 struct replicas {            /* all zero: the member is no replica */
@@ -63,6 +64,7 @@ struct replica_round { /* in a set, bit i stands for replica i */
     bool is_restored; /* the folder has a snapshot, with which only a new cluster can begin */
     uint32_t known;   /* members of any roster so far, also of earlier rounds */
 
+    bool is_last;             /* replica 0 founds the cluster if the answers stay as they were */
     uint32_t empty, members;  /* these have answered in this round; all others count as silent */
     struct start_peers peers; /* the latest roster of this round */
     struct roster answer;

@@ -79,7 +79,7 @@ static void answer(uint32_t number, char letter, const char *members, const char
     }
 }
 
-static enum replica_step play(const char *answers, const char *members, const char *older)
+static enum replica_step play_once(const char *answers, const char *members, const char *older)
 {
     uint32_t asked = replica_round_begin(&asker);
 
@@ -91,6 +91,13 @@ static enum replica_step play(const char *answers, const char *members, const ch
     }
     reason[0] = '\0';
     return replica_round_decide(&asker, reason);
+}
+
+/* The first round never founds a cluster of several. */
+static enum replica_step play(const char *answers, const char *members, const char *older)
+{
+    assert_true(play_once(answers, members, older) != REPLICA_FOUND || replicas.count == 1);
+    return play_once(answers, members, older);
 }
 
 static void begin(uint32_t count, uint32_t self, bool is_restored)
