@@ -9,14 +9,14 @@ e2e_environment = {
 }
 pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider']
 
-foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'transports', 'watch', 'watch_command']
+foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'to_etcd', 'transports', 'watch', 'watch_command']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     priority: name in ['etcdctl_habits', 'kill', 'lease', 'lock', 'register', 'synod'] ? 1 : 0, # what takes long begins first
     args: [pytest, files('test_' + name + '.py')])
 endforeach
 
 # These need ports and mounts of their own.
-foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'partition', 'readme', 'synod_partition']
+foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'partition', 'readme', 'start_scripts', 'synod_partition', 'users_certificates']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, decree_archive, decree_shared], env: e2e_environment,
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
@@ -36,6 +36,11 @@ test('e2e-manual', e2e_python, suite: 'e2e', timeout: 180, depends: [manual, dec
   args: [pytest, files('test_manual.py')])
 
 foreach name, prefix : {'etcdctl_scripts': [], 'finding_servers': files('sandbox.py')}
+  test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
+    args: [prefix, pytest, files('test_' + name + '.py')])
+endforeach
+
+foreach name, prefix : {'takeover': [], 'folders': files('sandbox.py')}
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     args: [prefix, pytest, files('test_' + name + '.py')])
 endforeach

@@ -27,9 +27,9 @@ static const struct argp_option options[] = {
 static const char help[] =
     "Usage: decree snapshot restore FILE [OPTION...]\n"
     "Creates the data directory for a member of a new cluster from a snapshot. The\n"
-    "new store begins with the snapshot's keys and leases. Restore every member from\n"
-    "the same file: members with different snapshots refuse to connect. A snapshot\n"
-    "does not contain the ordered log and the registers.\n"
+    "new cluster begins with the snapshot's keys, leases, users, registers and\n"
+    "ordered log. Restore every member from the same file: members with different\n"
+    "snapshots refuse to connect.\n"
     "\n"
     "FILE may also be a snapshot of etcd 3.4 to 3.7, or the file member/snap/db of an\n"
     "etcd that has stopped cleanly. Keys, history, revisions, leases, users and\n"
@@ -57,6 +57,9 @@ static const char help[] =
     "\n"
     " For a snapshot of etcd:\n"
     "      --skip-hash-check      Restore it although its SHA-256 is wrong\n"
+    "      --drop-unapplied-writes\n"
+    "                             Restore member/snap/db although the log in\n"
+    "                             member/wal has writes that it lacks\n"
     "\n"
     " Accepted without effect, like the options for servers and TLS:\n"
     "      --wal-dir=DIR, --initial-memory-map-size=N\n"
@@ -70,7 +73,8 @@ static const char help[] =
     "  decree serve --name n1 --cluster $C --data ./n1 --listen 127.0.0.1:2379\n"
     "\n"
     "Exit status: 0 success; 64 wrong command line, or FILE is not a snapshot;\n"
-    "74 the disk failed, or the directory is not empty; 78 FILE is damaged.\n";
+    "74 the disk failed, or the directory is not empty; 78 FILE is damaged, or lacks\n"
+    "writes of its log.\n";
 
 static error_t restore_parse_option(int key, char *argument, struct argp_state *state)
 {
@@ -155,5 +159,5 @@ void restore_arguments_parse(struct restore_arguments *arguments, int argc, char
     if (arguments->serve.snapshot != NULL)
         return;
     fprintf(stderr, COMMAND ": the file is missing: " COMMAND " FILE --name ... --data ...\n");
-    exit(EXIT_USAGE);
+    exit(etcdctl_usual_status(EXIT_USAGE));
 }

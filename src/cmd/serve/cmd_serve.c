@@ -10,14 +10,17 @@
 #include "busy_port.h"
 #include "commands.h"
 #include "data_folder.h"
+#include "etcd_lines.h"
 #include "etcd_version.h"
 #include "failpoint_port.h"
 #include "member_memory.h"
 #include "replica_start.h"
 #include "serve_arguments.h"
+#include "serve_folder.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
 #include "system_ports.h"
+#include "tls_system.h"
 #include "version.h"
 
 static int serve_complain(const char *command, int error, const char *sentence)
@@ -48,10 +51,11 @@ static void log_settings(const struct serve_settings *settings, const struct ser
                  options->settings.advertise_peer_urls,
                  serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
-    if (settings->skips_peer_urls)
-        log_info(logger, "peer_url_unused",
-                 "used=%s:%u reason=\"decree listens for members on one address\"",
-                 options->peers.list[0].host, (unsigned)options->peers.list[0].port);
+    if (settings->restored_serves_alone)
+        log_warn(
+            logger, "flag_adjusted",
+            "flag=%s reason=\"the folder was restored without a list of members, so this member serves alone, as in etcd\"",
+            setting_label(flags, SETTING(cluster)).text);
     serve_security_warn(options, flags);
     data_folder_log_other(options);
 }
@@ -84,32 +88,85 @@ static void explain_busy_port(const struct serve_flags *flags, const struct serv
                                 is_etcd ? "--initial-cluster" : "--cluster");
 }
 
+static bool is_founding(const struct serve_options *options)
+{
+    return !options->join && !data_folder_has_data(options->data_dir);
+}
+
+/* Without TLS and JWTs, a member can work although OpenSSL cannot. */
+static void warn_of_openssl(const struct logger *logger)
+{
+    char sentence[SENTENCE_BYTES];
+
+    if (tls_system_check(sentence) != 0)
+        log_warn(logger, "openssl_unusable",
+                 "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
+}
+
+static int serve_from_folder(struct serve_settings *settings, const struct serve_flags *flags,
+                             const struct logger *logger, char *sentence)
+{
+    struct serve_options *options = &settings->options;
+    char shared_flags[SHARED_FLAGS_BYTES];
+    int error = serve_folder_take_over(settings, flags, sentence);
+
+    if (error != 0)
+        return error;
+    if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)
+        serve_settings_fall_back(settings);
+    shared_flags_write(options, flags, shared_flags);
+    options->shared_flags = shared_flags;
+    log_settings(settings, flags, logger);
+    warn_of_openssl(logger);
+    error = serve_folder_run(settings, options->replicas.count != 0 ? replica_serve : serve_run, sentence);
+    options->shared_flags = NULL;
+    return error;
+}
+
+/* Runs the member with its log. */
+static int serve_logged(struct serve_settings *settings, const struct serve_flags *flags,
+                        char *sentence)
+{
+    const struct log_outputs_options places = {.places = settings->options.settings.log_outputs,
+                                               .program = flags->as_etcd ? "etcd" : "decree",
+                                               .level = settings->level,
+                                               .format = settings->format,
+                                               .rotation = settings->rotation};
+    struct log_outputs outputs;
+    struct etcd_lines lines;
+    int error;
+
+    log_outputs_open(&outputs, &places);
+    etcd_lines_init(&lines, &outputs, &settings->options);
+    settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
+    error = serve_from_folder(settings, flags, &outputs.logger, sentence);
+    if (error != 0 && outputs.count > 0)
+        log_error(&outputs.logger, "ended", "reason=\"%.900s\"", sentence);
+    if (flags->as_etcd)
+        etcd_lines_tell_failure(&lines, error, sentence);
+    log_outputs_close(&outputs);
+    settings->options.logger = NULL;
+    return error;
+}
+
 static int serve_with(const struct serve_flags *flags, const char *command)
 {
     struct serve_settings settings;
-    struct logger_stderr logger;
-    char sentence[SENTENCE_BYTES], shared_flags[SHARED_FLAGS_BYTES];
+    char sentence[SENTENCE_BYTES];
     int error = serve_settings_read(&settings, flags, sentence), status;
 
     if (error == 0 && settings.options.failpoints_host != NULL &&
         !failpoint_host_is_safe(settings.options.failpoints_host, sentence))
         error = DECREE_INVALID;
     if (error == 0)
-        error = data_folder_check(settings.options.data_dir, sentence);
+        error = folder_layout_check(&settings.layout, sentence);
     if (error == 0)
-        error = system_ports_check(&settings.options.settings, sentence);
+        error = system_ports_check(&settings.options.settings, is_founding(&settings.options),
+                                   sentence);
     if (error != 0)
         return serve_complain(command, error, sentence);
-    if (!setting_has_own(flags, SETTING(cluster)) && settings.options.replicas.count == 0)
-        serve_settings_fall_back(&settings);
-    logger_stderr_init(&logger, settings.level, settings.format);
-    settings.options.logger = &logger.logger;
-    shared_flags_write(&settings.options, flags, shared_flags);
-    settings.options.shared_flags = shared_flags;
-    log_settings(&settings, flags, &logger.logger);
     member_memory_prepare_process(&settings.options.memory_limit);
-    error = settings.options.replicas.count != 0 ? replica_serve(&settings.options, sentence)
-                                                 : serve_run(&settings.options, sentence);
+    error = serve_logged(&settings, flags, sentence);
     if (error == 0)
         return EXIT_OK;
     status = serve_complain(command, error, sentence);
