@@ -5,7 +5,8 @@ import urllib.request
 
 import pytest
 
-from nodes import DECREE
+from etcd_files import program
+from nodes import DECREE, WITH_PARENT
 from replicas import SECONDS
 from wait import wait_until
 
@@ -119,6 +120,21 @@ def test_a_restore_of_replica_0(replicas):
     replicas.run(1, 2)
     replicas.voters(0, 1, 2)
     assert replicas.has_city(0, 1, 2)
+
+
+def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
+    first = replicas.nodes[0]
+    first.process = subprocess.Popen(
+        [*WITH_PARENT, program("etcd"), "--name=db-0", f"--data-dir={first.data}", "--heartbeat-interval=10",
+         "--election-timeout=100", f"--initial-cluster=db-0=http://{first.peer}",
+         *(f"--{flag}-urls=http://{first.peer}" for flag in ("listen-peer", "initial-advertise-peer")),
+         *(f"--{flag}-urls=http://{first.endpoint}" for flag in ("listen-client", "advertise-client"))],
+        stderr=subprocess.DEVNULL)
+    replicas.put_city()
+    first.terminate()
+    replicas.run(0, 1, 2)
+    replicas.voters(0, 1, 2)
+    assert replicas.has_city(1, 2)
 
 
 @pytest.mark.parametrize("line, complaint", [

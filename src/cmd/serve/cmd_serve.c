@@ -107,6 +107,7 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
                              const struct logger *logger, char *sentence)
 {
     struct serve_options *options = &settings->options;
+    bool may_wait = options->replicas.count != 0 && settings->layout.kind != LAYOUT_TAKEN_OVER;
     char shared_flags[SHARED_FLAGS_BYTES];
     int error = serve_folder_take_over(settings, flags, sentence);
 
@@ -118,7 +119,7 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
     warn_of_openssl(logger);
-    error = serve_folder_run(settings, options->replicas.count != 0 ? replica_serve : serve_run, sentence);
+    error = serve_folder_run(settings, may_wait ? replica_serve : serve_run, sentence);
     options->shared_flags = NULL;
     return error;
 }

@@ -213,11 +213,8 @@ static int read_restored_members(struct reading *reading, int list_error)
 static int read_members(struct reading *reading)
 {
     struct folder_members known;
-    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
+    int error = read_listed_members(reading);
 
-    if (error != 0 || reading->options->replicas.count != 0)
-        return error;
-    error = read_listed_members(reading);
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
         !folder_is_trusted(reading, &known))
         return read_restored_members(reading, error);
@@ -362,9 +359,13 @@ static int read_or_discover_members(struct reading *reading)
 
 static int read_any_members(struct reading *reading)
 {
-    return reading->settings->layout.kind == LAYOUT_TAKEN_OVER && !reading->flags->is_offline
-               ? read_inherited_members(reading)
-               : read_or_discover_members(reading);
+    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
+
+    if (error != 0)
+        return error;
+    if (reading->settings->layout.kind == LAYOUT_TAKEN_OVER && !reading->flags->is_offline)
+        return read_inherited_members(reading);
+    return reading->options->replicas.count != 0 ? 0 : read_or_discover_members(reading);
 }
 
 /* The members find each other by --initial-cluster; what is advertised should be the same. */
