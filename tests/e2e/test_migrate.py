@@ -1,0 +1,231 @@
+# SPDX-License-Identifier: MIT
+"""test_migrate.py -- `decree migrate` with a real etcd. tests/go has the moves under load, and tests/etcd those with kills."""
+import json
+import re
+import subprocess
+
+import pytest
+
+import rpc
+from etcd_files import program
+from nodes import DECREE, WITH_PARENT, Cluster
+from ports import free_ports
+from rpc import messages
+from wait import wait_until
+
+
+def run(*words, status=0):
+    done = subprocess.run(list(map(str, words)), timeout=12, capture_output=True, text=True, check=False)
+    assert status is None or done.returncode == status, (words, done.returncode, done.stdout, done.stderr)
+    return done
+
+
+def call(client, service, method, **fields):
+    return client.call(f"/etcdserverpb.{service}/{method}", getattr(messages, method + "Request")(**fields),
+                       getattr(messages, method + "Response"), 20)
+
+
+class Sides:
+    """One member of etcd, and a cluster of decree."""
+
+    def __init__(self, folder):
+        self.folder, self.process, self.flags, self.cluster = folder, None, [], None
+        self.address, self.peer = (f"127.0.0.1:{port}" for port in free_ports(2))
+
+    def start(self, *arguments, count=1, tls=False):
+        self.cluster = Cluster(self.folder, count, ["--bcrypt-cost", "4", *arguments])
+        if tls:
+            self.flags = self.cluster.with_tls().tls_flags
+        self.url = f"http{'s' * tls}://{self.address}"
+        self.etcd_client = rpc.Client(self.address, self.cluster.nodes[0].client.tls)
+        self.client = self.cluster.nodes[0].client
+        self.cluster.started()
+        return self
+
+    def start_etcd(self, *arguments, data="etcd"):
+        certs = self.cluster.nodes[0].certs
+        if certs:
+            arguments += ("--cert-file", f"{certs}/server.pem", "--key-file", f"{certs}/server-key.pem", "--trusted-ca-file",
+                          f"{certs}/ca.pem", "--client-cert-auth")
+        with open(self.folder / "etcd.log", "ab") as log:
+            self.process = subprocess.Popen(
+                [*WITH_PARENT, program("etcd"), "--data-dir", self.folder / data, "--listen-client-urls", self.url,
+                 "--advertise-client-urls", self.url, "--listen-peer-urls", f"http://{self.peer}", "--bcrypt-cost", "4",
+                 "--heartbeat-interval", "10", "--election-timeout", "100", *arguments], stdout=log, stderr=log)
+        wait_until(lambda: self.etcd("get", "x", status=None).returncode == 0, 60, "etcd serves")
+
+    def stop_etcd(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def etcd(self, *words, status=0):
+        return run(DECREE, *words[:1], "--endpoints", self.url, *self.flags, *words[1:], status=status)
+
+    def decree(self, *words, status=0):
+        return run(DECREE, *words[:1], "--endpoints", self.cluster.endpoints, *self.flags, *words[1:], status=status)
+
+    def migrate(self, *words, status=0):
+        done = self.decree("migrate", "--quiet-time", "200ms", "--max-pause", "4s", *words, status=status)
+        return done.stdout + done.stderr
+
+    def state(self, *words):
+        return json.loads(self.decree("migrate", "--json", *words).stdout)
+
+    def assert_equal(self):
+        ours, theirs = self.client.hash_kv(0), self.etcd_client.hash_kv(0)
+        assert (ours.hash, ours.header.revision) == (theirs.hash, theirs.header.revision)
+
+
+@pytest.fixture
+def sides(tmp_path):
+    sides = Sides(tmp_path)
+    yield sides
+    sides.stop_etcd()
+    sides.cluster.print_logs()
+    sides.cluster.close()
+
+
+def test_checks_name_each_obstacle_and_change_nothing(sides):
+    sides.start("--quota-backend-bytes", "100000", "--max-txn-ops", "100")
+    assert "cannot connect" in sides.migrate("--from", sides.url, status=69)
+    sides.start_etcd("--max-request-bytes", "3000000")
+    sides.etcd_client.put(b"large", b"x" * 200_000)
+    sides.client.put(b"mine", b"")
+    call(sides.etcd_client, "Maintenance", "Alarm", action=1, memberID=7, alarm=1)
+    sides.etcd("role", "add", "r" * 300)
+    wait_until(lambda: sides.etcd_client.status().dbSizeInUse > 200_000, 60, "etcd has written its file")
+    text = sides.migrate("--from", sides.url, status=1)
+    for words in ("quota of n1", "--max-request-bytes", "--max-txn-ops", "not empty", "NOSPACE", "longer than 256 bytes"):
+        assert re.search(f"obstacle: .*{words}", text), text
+    assert "decree's cluster id" in sides.migrate("--from", sides.cluster.endpoints, status=1)
+    assert "begin with --from" in sides.migrate("--cut-over", status=1)
+    assert "name one with --to" in sides.migrate("--back", status=1)
+    assert sides.state()["phase"] == "none" and sides.etcd_client.range(b"x").header.revision == 2
+
+    assert "has keys that decree has never had" in sides.migrate("--back", "--to", sides.url, status=1)
+    assert len(call(sides.etcd_client, "Maintenance", "Alarm").alarms) == 1
+    sides.migrate("--finish")
+    sides.client.delete(b"mine")
+    sides.etcd("role", "delete", "r" * 300)
+    assert "exceed decree's quota" in sides.migrate("--from", sides.url, "--force", status=1)
+    assert sides.state()["serves"] == "etcd"
+
+
+def test_tls_and_users(sides):
+    sides.start(tls=True).start_etcd()
+    for line in ("user add root:secret", "user grant-role root root", "user add alice:first", "role add staff",
+                 "role grant-permission staff readwrite staff/ --prefix", "user grant-role alice staff", "auth enable"):
+        sides.etcd(*line.split())
+    assert "--etcd-user" in sides.migrate("--from", sides.url, "--etcd-user", "alice:first", status=1)
+    sides.migrate("--from", sides.url, "--etcd-user", "root:secret")
+
+    # etcd sees root's certificate in each call that decree passes on.
+    alice = sides.cluster.ca.issue("alice", hosts=[], usage=["client"])
+    as_alice = ("--cert", alice.cert, "--key", alice.key)
+    sides.decree("put", "staff/a", "1", *as_alice)
+    for words in (("put", "other", "1"), ("get", "other"), ("del", "", "--prefix"), ("user", "delete", "alice")):
+        assert "permission denied" in sides.decree(*words, *as_alice, status=1).stderr
+    assert "permission denied" in sides.decree("put", "other", "1", "--user", "alice:first", status=1).stderr
+    assert sides.etcd("get", "staff/a", "--print-value-only").stdout == "1\n"
+    sides.decree("member", "list", "--user", "alice:first")
+
+    sides.decree("user", "add", "bob:second")
+    sides.etcd("user", "grant-role", "bob", "staff")
+    token = call(sides.client, "Auth", "Authenticate", name="alice", password="first").token
+    sides.migrate("--cut-over", "--user", "root:secret")
+    assert "corrupt cluster" in sides.etcd("put", "staff/a", "2", status=1).stderr
+    sides.decree("put", "staff/b", "2", "--user", "bob:second")
+    answer = run("curl", "-sS", "--noproxy", "*", *sides.flags, "-H", f"Authorization: {token}", "-d", '{"key": "c3RhZmYvYg=="}',
+                 f"https://{sides.cluster.endpoints}/v3/kv/range")
+    assert json.loads(answer.stdout)["count"] == "1"
+
+    for line in ("user delete alice", "user add carol:third", "user grant-role carol staff",
+                 "role grant-permission staff read other"):
+        sides.decree(*line.split())
+    is_old = sides.etcd_client.status().version.startswith("3.4")
+    if is_old:
+        assert "'carol' has got its password in decree" in sides.migrate("--back", status=1)
+        sides.decree("user", "delete", "carol")
+    sides.migrate("--back")
+    sides.assert_equal()
+    assert sides.etcd("user", "list").stdout.split() == (["bob", "root"] if is_old else ["bob", "carol", "root"])
+    sides.etcd("get", "other", "--user", "bob:second" if is_old else "carol:third")
+    sides.etcd("put", "other", "3", "--user", "root:secret")
+    assert sides.decree("get", "other", "--print-value-only", "--user", "bob:second").stdout == "3\n"
+
+
+def test_clients_of_etcd_prevent_the_cut_over(sides):
+    sides.start().start_etcd()
+    sides.etcd_client.put(b"city", b"Rome")
+    with subprocess.Popen([*WITH_PARENT, DECREE, "watch", "city", "--rev", "1", "--endpoints", sides.url],
+                          stdout=subprocess.PIPE) as watch:
+        try:
+            watch.stdout.readline()
+            assert "1 watches or renewals open" in sides.migrate("--from", sides.url, "--cut-over", "--max-pause", "500ms", status=1)
+        finally:
+            watch.kill()
+    with subprocess.Popen([DECREE, "migrate", "--cut-over", "--quiet-time", "2s", "--endpoints", sides.cluster.endpoints],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as command:
+        wait_until(lambda: sides.etcd_client.put(b"city", b"Oslo") and command.poll() is not None, 60, "the command ends")
+        assert command.returncode == 1 and "still calls" in command.stderr.read()
+    sides.migrate("--cancel")
+    sides.client.put(b"city", b"Lima")
+    assert sides.etcd_client.range(b"city").kvs[0].value == b"Lima"
+    assert "take the snapshot from etcd" in sides.decree("snapshot", "save", sides.folder / "old", status=1).stderr
+    sides.migrate("--from", sides.url, "--cut-over", "--ignore-clients")
+    sides.assert_equal()
+
+
+def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
+    sides.start("--max-txn-ops", "1000", "--journal-bytes", "1048576", count=3).start_etcd()
+    late = sides.cluster.nodes[2]
+    late.kill()
+    call(sides.etcd_client, "Lease", "LeaseGrant", ID=-5, TTL=3000)
+    for i in range(6):
+        sides.etcd_client.put(b"large/%d" % i, bytes([i]) * 1_400_000, lease=-5)
+    sides.migrate("--from", sides.url, "--cut-over")
+    sides.stop_etcd()
+
+    def put_all(keys, **options):
+        call(sides.client, "KV", "Txn", success=[{"request_put": {"key": key, **options}} for key in keys])
+
+    call(sides.client, "Lease", "LeaseGrant", ID=6, TTL=3000)
+    for first in range(0, 900, 300):
+        put_all([b"%04d" % i + b"k" * 3000 for i in range(first, first + 300)], lease=6)
+        put_all([b"%04d-" % first, *(b"range/%04d" % i + b"k" * 3000 for i in range(first, first + 300))])
+    sides.client.delete(b"range/", b"range0")
+    call(sides.client, "Lease", "LeaseRevoke", ID=6)
+    revision = sides.client.put(b"city", b"Rome", lease=-5).header.revision
+    sides.decree("compact", revision, "--physical")
+    assert "compacted" in sides.decree("get", "city", "--rev", revision - 1, status=1).stderr
+
+    for node in sides.cluster.nodes[:2]:
+        node.kill()
+    sides.cluster.started()
+    sides.start_etcd()
+    sides.migrate("--back")
+    for node in sides.cluster.nodes:
+        wait_until(lambda: node.client.hash_kv(0).hash == sides.etcd_client.hash_kv(0).hash, 60, "the hashes are equal")
+    assert [lease.ID for lease in call(sides.etcd_client, "Lease", "LeaseLeases").leases] == [-5]
+    assert sides.etcd("user", "list").stdout == ""
+    late.client.put(b"city", b"Oslo")
+    assert sides.etcd_client.range(b"city").header.revision == revision + 1
+
+
+def test_back_to_a_restored_etcd(sides):
+    sides.start()
+    call(sides.client, "Lease", "LeaseGrant", ID=9, TTL=3000)
+    sides.decree("compact", sides.client.put(b"city", b"Rome", lease=9).header.revision)
+    with subprocess.Popen([DECREE, "migrate", "--back", "--to", sides.url, "--endpoints", sides.cluster.endpoints]) as command:
+        wait_until(lambda: sides.state()["phase"] == "returning", 60, "decree waits for etcd")
+        command.kill()
+    sides.decree("snapshot", "save", sides.folder / "back.snapshot")
+    run(program("etcdutl", "etcdctl"), "snapshot", "restore", sides.folder / "back.snapshot", "--data-dir", sides.folder / "etcd")
+    sides.client.delete(b"city")
+    sides.decree("compact", sides.client.put(b"town", b"Bath", lease=9).header.revision)
+    sides.etcd = lambda *_, **__: subprocess.CompletedProcess([], 0)  # it is locked at first
+    sides.start_etcd()
+    wait_until(lambda: sides.state()["serves"] == "etcd", 60, "the members go on without the command")
+    sides.assert_equal()
+    assert sides.cluster.nodes[0].terminate() == 0
