@@ -44,3 +44,5 @@ foreach name, prefix : {'takeover': [], 'folders': files('sandbox.py')}
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     args: [prefix, pytest, files('test_' + name + '.py')])
 endforeach
+test('e2e-takeover_under_load', e2e_python, suite: 'slow', timeout: 300, depends: decree_exe, env: e2e_environment,
+  args: [pytest, files('test_takeover_under_load.py')])

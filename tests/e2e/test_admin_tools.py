@@ -163,7 +163,7 @@ def test_the_name_etcdctl_restores_to_the_folder_of_etcd(decree, saved, make_clu
     Commands(program="./etcdctl")("snapshot", "restore", "saved", ETCD_DATA_DIR="ignored")
     cluster = make_cluster(1)
     node, = cluster.nodes
-    os.renames("default.etcd/base.snapshot", node.data + "/base.snapshot.part")  # as when the restore is cut off
+    os.renames("default.etcd/member/base.snapshot", node.data + "/base.snapshot.part")  # as when the restore is cut off
     cluster.start()
     assert node.wait() == 78 and "restore again" in node.text_of_log()
     assert "not a data directory" in decree("defrag", "--data-dir", node.data, expect=1)

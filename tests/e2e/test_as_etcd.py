@@ -255,7 +255,7 @@ def test_the_unit_of_debian_starts_decree(etcd, start, state_folder, tmp_path):
     member.terminate()
     assert manager.recv(100) == b"STOPPING=1"
     assert member.wait(TIMEOUT) == 0
-    assert (state_folder / "default" / "identity").exists()
+    assert (state_folder / "default/member/identity").exists()
     member = start([etcd], NOTIFY_SOCKET=str(tmp_path / "notify"), ETCD_INITIAL_CLUSTER_STATE="existing", **variables)
     assert manager.recv(100) == b"READY=1"
     assert etcdctl("127.0.0.1:2379", "get", "city", "--print-value-only") == "Paris\n"

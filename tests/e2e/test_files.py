@@ -84,7 +84,7 @@ def test_configurations_of_installers(servers, path):
     name = re.search(r'name[=:] ?"?([^"\n]+)', text, re.IGNORECASE)
     access = ["--endpoints", "https://127.0.0.2:2379", "--certs", "certs/root"] if "https" in text else []
     assert (name[1] if name else "default") in decree("member", "list", *access)
-    assert Path("data/identity").exists() and "_PORT" not in log and "_SERVICE" not in log
+    assert Path("data/member/identity").exists() and "_PORT" not in log and "_SERVICE" not in log
 
 
 @saved_in_each_way
@@ -169,7 +169,7 @@ def test_variables_keep_paths_that_exist(servers, folder, rest):
     os.symlink("certs/n1", "keys # 1")
     servers.start("./etcd", ETCD_DATA_DIR=folder + rest, ETCD_CERT_FILE="keys # 1/server.pem\r",
                   ETCD_KEY_FILE="keys # 1/server-key.pem # see /etc")
-    assert Path(folder + rest, "identity").exists()
+    assert Path(folder + rest, "member/identity").exists()
 
 
 def test_unix_sockets(servers):

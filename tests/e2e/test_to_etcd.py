@@ -326,7 +326,7 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
         run(tool, "snapshot", "status", "missing", status=1)
         run(tool, "snapshot", "restore", status=128)
     run("./etcdutl", "snapshot", "restore", "backup", "--bump-revision", "1000", "--mark-compacted")
-    assert run("./etcdutl", "hashkv", "default.etcd/base.snapshot").stdout.endswith(", 1004, 1004\n")
+    assert run("./etcdutl", "hashkv", "default.etcd/member/base.snapshot").stdout.endswith(", 1004, 1004\n")
     assert run("./etcdutl", "version").stdout.startswith("etcdutl version: 3.5.")
     assert run("./etcdutl").stdout == run("./etcdutl", "--help").stdout != ""
     for words, text in [("defrag", "data-dir"), ("get a", "unknown command"), ("backup", "decree snapshot save"),

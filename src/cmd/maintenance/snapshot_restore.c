@@ -39,6 +39,10 @@ struct restoring {
     int64_t bump;
     bool is_of_etcd;
     struct etcd_snapshot etcd;
+    /* Both stay until the process ends, because freeing millions of keys takes seconds. */
+    struct base_store store;
+    struct kv *kv;
+    char spill_folder[FS_PATH_MAX];
     bool names_cluster; /* otherwise the first start does */
     struct serve_settings settings;
     struct fs *fs;
@@ -200,7 +204,10 @@ static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv, b
 {
     size_t alarm_count;
 
-    if (!snapshot->has_sum && !has_log)
+    if (!snapshot->has_sum && has_log)
+        fprintf(stderr,
+                "warning: this is a bare database of etcd. It has no checksum, and other members may have later writes\n");
+    else if (!snapshot->has_sum)
         fprintf(
             stderr,
             "warning: this is a bare database of etcd. It has no checksum, and unless etcd has stopped cleanly, it lacks the last writes\n");
@@ -322,25 +329,23 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = make_data(restoring, kv, &summary);
     }
     *ret_revision = kv_revision(kv);
-    kv_free(kv);
+    restoring->kv = kv;
     return error;
 }
 
 static int restore(struct restoring *restoring, int64_t *ret_revision)
 {
     const struct memory_limit *limit = &restoring->settings.options.memory_limit;
-    struct base_store store;
-    char folder[FS_PATH_MAX];
+    char *folder = restoring->spill_folder;
     int error;
 
     find_existing_folder(data_dir(restoring), folder);
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
-    error = base_store_init(&store, limit, folder);
+    error = base_store_init(&restoring->store, limit, folder);
     if (error == 0)
-        error = restore_with(restoring, &store.options, ret_revision);
+        error = restore_with(restoring, &restoring->store.options, ret_revision);
     etcd_file_close(&restoring->etcd.file);
-    base_store_release(&store);
     return error;
 }
 

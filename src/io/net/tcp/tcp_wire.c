@@ -111,7 +111,7 @@ static void log_wrong_answer(const struct peer_link *link)
     if (peer_links_may_log(link->links, &suppressed))
         log_warn(link->links->config.logger, "peer_is_another",
                  "peer=%u host=%s port=%u suppressed=%u hint=\"all members need the same "
-                 "--transport\"",
+                 "--transport; or the peer is etcd, or still takes over its folder\"",
                  link->peer, link->host, link->port, suppressed);
 }
 
