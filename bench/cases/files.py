@@ -65,7 +65,8 @@ def measure(bench: Bench, folder: str, value_bytes: int) -> None:
                     shutil.rmtree(made, ignore_errors=True)
         return run
 
-    bench.workspace.output(bench.built("bench/etcd_file"), folder, bench.options.file_bytes, value_bytes, peer, timeout_s=TIMEOUT_S)
+    writer = bench.built("bench/etcd_file")
+    bench.workspace.output(writer, folder, bench.options.file_bytes, value_bytes, peer, timeout_s=TIMEOUT_S)
     read = turn("dd", f"if={database}", "of=/dev/null", "bs=1M")
     copy = turn("dd", f"if={database}", f"of={new}/copy", "bs=1M", "conv=fsync")
     for name, ours, floor in (("status", turn(decree, "snapshot", "status", database), read),

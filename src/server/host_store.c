@@ -236,7 +236,7 @@ int host_store_load_base(struct host_store *store, char *error_text)
     host_store_options(store, &files, &options);
     kv_free(stores->kv);
     stores->kv = NULL;
-    error = snapshot_base_load(store->data_dir, &options, &stores->kv, error_text);
+    error = snapshot_base_load(store->data_dir, &options, stores->logger, &stores->kv, error_text);
     if (error == 0)
         kv_begin_cluster(stores->kv, 0);
     return error;

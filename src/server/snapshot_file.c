@@ -11,12 +11,14 @@
 #include <sys/stat.h>
 
 #include <decree/error.h>
+#include <uv.h>
 
 #include "base_annex.h"
 #include "data_files.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
 #define TOKEN_SUM_BYTES 16u /* of the sum, in the token */
+#define REPORT_NS UINT64_C(5000000000)
 #define PATH_BYTES 4096u
 
 struct snapshot_file {
@@ -28,6 +30,7 @@ struct snapshot_file {
     struct snapshot_reader *reader; /* one of the two */
     struct snapshot_loader *loader;
     char *sentence;
+    const struct logger *logger; /* gets the progress; may be NULL */
 };
 
 static int fail_errno(const struct snapshot_file *file, const char *what)
@@ -112,6 +115,8 @@ static int read_bytes_of(struct snapshot_file *file, void *data, size_t size)
 
 static int read_data(struct snapshot_file *file)
 {
+    uint64_t reported_ns = uv_hrtime();
+
     for (uint64_t at = 0; at < file->data_size;) {
         uint64_t left = file->data_size - at;
         size_t size = left < PORTION_BYTES ? (size_t)left : PORTION_BYTES;
@@ -125,6 +130,11 @@ static int read_data(struct snapshot_file *file)
         if (error != SNAPSHOT_OK)
             return fail_snapshot(file, error);
         at += size;
+        if (uv_hrtime() - reported_ns < REPORT_NS)
+            continue;
+        reported_ns = uv_hrtime();
+        log_info(file->logger, "loading", "progress=\"%" PRIu64 " %% of " SNAPSHOT_BASE_NAME "\"",
+                 at * 100 / file->data_size);
     }
     return 0;
 }
@@ -265,14 +275,20 @@ int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
     return snapshot_base_token(token, *ret_found ? sum : NULL, ret_token, sentence);
 }
 
-int snapshot_base_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
-                       char *sentence)
+int snapshot_base_load(const char *data_dir, const struct kv_options *options,
+                       const struct logger *logger, struct kv **ret_kv, char *sentence)
 {
     struct snapshot_summary summary;
     char path[PATH_BYTES];
+    struct snapshot_file file = {.path = path, .sentence = sentence, .logger = logger};
     int error = base_path(data_dir, path, sentence);
 
-    return error != 0 ? error : snapshot_file_load(path, options, ret_kv, &summary, sentence);
+    if (error != 0)
+        return error;
+    file.loader = snapshot_loader_new(options);
+    error = read_all(&file, ret_kv, &summary);
+    close_file(&file);
+    return error;
 }
 
 /* ---- a base that a checkpoint has replaced ---- */

@@ -11,6 +11,7 @@
 #ifndef DECREE_SERVER_SNAPSHOT_FILE_H
 #define DECREE_SERVER_SNAPSHOT_FILE_H
 
+#include "logger.h"
 #include "sentence.h"
 #include "sha256.h"
 #include "snapshot.h"
@@ -48,7 +49,7 @@ int snapshot_base_shrink(const char *data_dir);
 bool snapshot_base_is_shrunk(const char *data_dir);
 
 /* The store that it begins with. Errors as snapshot_file_load(). */
-int snapshot_base_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
-                       char *sentence);
+int snapshot_base_load(const char *data_dir, const struct kv_options *options,
+                       const struct logger *logger, struct kv **ret_kv, char *sentence);
 
 #endif

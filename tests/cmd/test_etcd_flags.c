@@ -164,7 +164,7 @@ static void a_flag_wins_over_its_variable_and_an_empty_variable_is_none(void **s
     environ = no_variables;
     read_all();
     assert_string_equal(settings.options.cluster.members[0].name, "a");
-    assert_string_equal(settings.options.data_dir, "/data");
+    assert_string_equal(settings.options.given_dir, "/data");
     assert_string_equal(settings.options.cluster_token, "decree");
 }
 
@@ -198,7 +198,7 @@ static void decree_and_etcd_have_defaults_of_their_own(void **state)
     assert_string_equal(settings.options.cluster.members[0].name, "n1");
     flags.as_etcd = true;
     read_all();
-    assert_string_equal(settings.options.data_dir, "default.etcd");
+    assert_string_equal(settings.options.data_dir, "default.etcd/member");
     assert_string_equal(settings.options.cluster_token, "etcd-cluster");
     assert_string_equal(settings.options.clients.list[0].host, "localhost");
     assert_int_equal(settings.options.clients.list[0].port, 2379);

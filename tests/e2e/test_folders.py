@@ -78,7 +78,8 @@ def test_a_restored_folder_starts_under_old_flags_and_new_names(one, backup):
     assert members_of(one.as_decree().serves()) == {("pod-2", one.url, False)}
     one.stop()
     shutil.rmtree(one.data)
-    run(DECREE, "snapshot", "restore", backup, "--data-dir", one.data, "--name", "m1", "--initial-cluster", "m1=http://127.0.0.1:1")
+    run(DECREE, "snapshot", "restore", backup, "--data-dir", one.data, "--name", "m1",
+        "--initial-cluster", "m1=http://127.0.0.1:1")
     assert members_of(one.as_decree().serves()) == {("pod-2", one.url, False)}
 
 

@@ -187,14 +187,15 @@ def test_a_folder_of_etcds_restore_and_a_database_that_waits_to_replace_db(membe
 
     restored = member("restored")
     run(program("etcdutl", "etcdctl"), "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data)
-    restored.flags = ["--initial-cluster", f"gone=http://127.0.0.1:1,restored={restored.url}", "--initial-cluster-state", "existing"]
+    restored.flags = ["--initial-cluster", f"gone=http://127.0.0.1:1,restored={restored.url}",
+                      "--initial-cluster-state", "existing"]
     assert [kv.key for kv in pairs(restored.as_decree().serves().client)] == [b"a"]
     assert members_of(restored) == {("restored", restored.url, False)}
 
 
 def test_files_from_the_middle_of_a_compaction(member, tmp_path):
     one = member().as_etcd("--experimental-compaction-batch-limit", "1").serves()
-    puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"%d" % i, value=b"a value of some length")) for i in range(128)]
+    puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"%d" % i, value=b"a longer value")) for i in range(128)]
     for _ in range(20):
         call(one.client, "KV", "Txn", "Txn", success=puts)
     last = one.client.delete(b"5").header.revision
@@ -234,8 +235,8 @@ def test_folders_that_etcd_has_restored_meet_over_tls(member, tmp_path):
     for each in members:
         each.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in members)]
         if each is not empty:
-            run(program("etcdutl", "etcdctl"), "snapshot", "restore", tmp_path / "db", "--skip-hash-check", "--data-dir", each.data,
-                "--name", each.name, "--initial-advertise-peer-urls", each.url, *each.flags)
+            run(program("etcdutl", "etcdctl"), "snapshot", "restore", tmp_path / "db", "--skip-hash-check",
+                "--data-dir", each.data, "--name", each.name, "--initial-advertise-peer-urls", each.url, *each.flags)
         each.flags.append("--peer-auto-tls")
     a.as_etcd().says(a.endpoint)
     assert "a answers as etcd does" in empty.refusal("--initial-cluster-state", "existing", status=74)

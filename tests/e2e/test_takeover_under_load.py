@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_takeover_under_load.py -- etcd ends under writers. A clean stop is never refused, and no acknowledged write is ever lost."""
+"""test_takeover_under_load.py -- etcd ends under writers, and decree is killed half-way. No acknowledged write is lost."""
 import contextlib
 import itertools
 import signal
@@ -72,6 +72,31 @@ def test_etcd_ends_under_writers(tmp_path, count, how):
             for each in members:
                 each.stop()
             assert take_over(members)
+        for each in members:
+            assert acknowledged.items() <= {kv.key: kv.mod_revision for kv in pairs(each.serves().client)}.items()
+    finally:
+        for each in members:
+            each.kill()
+            print(each.text()[-2000:])
+
+
+def test_a_member_is_killed_at_each_step(tmp_path):
+    members = [Member(tmp_path, f"n{i}") for i in range(3)]
+    try:
+        for each in members:
+            each.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in members)]
+            each.as_etcd()
+        behind, *others = [each.serves() for each in members]
+        behind.stop()
+        acknowledged = end_under_load(others, "in turn")
+        for each in others:
+            each.as_decree()
+        for name in "lock", "base.snapshot", "takeover", "base.snapshot.part", "identity", "members":
+            behind.as_decree()
+            while not any((behind.data / "member/decree" / found).exists() for found in (name, "members")):
+                assert behind.process.poll() is None
+            behind.kill()
+        behind.as_decree()
         for each in members:
             assert acknowledged.items() <= {kv.key: kv.mod_revision for kv in pairs(each.serves().client)}.items()
     finally:

@@ -3,7 +3,7 @@
  *
  *     member/snap/db                 the database (etcd_database.h)
  *     member/snap/INDEX.snap.db      a database from the leader that has not replaced db yet
- *     member/snap/TERM-INDEX.snap    the members, before 3.6 (etcd_members.h)
+ *     member/snap/TERM-INDEX.snap    the members, before 3.6 (etcd_view.h)
  *     member/wal/SEQUENCE-INDEX.wal  the log (etcd_wal.h), unless --wal-dir names another folder
  *     member/wal/N.tmp               the next file of the log. A clean stop removes it
  *

@@ -201,7 +201,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
                          (layout->wal_dir == NULL || !folder_has(layout->journal, "."))};
     int error = start_check_place(&refusal, &place);
 
-    for (size_t i = 0; error == 0 && i < (size_t)layout->kind; i++) {
+    for (size_t i = 0; error == 0 && i < 3 && i < (size_t)layout->kind; i++) {
         place = (struct start_place){.user = geteuid()};
         look_at_access(refusal.folder = folders[i], &place);
         error = start_check_place(&refusal, &place);

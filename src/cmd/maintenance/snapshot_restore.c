@@ -205,8 +205,9 @@ static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv, b
     size_t alarm_count;
 
     if (!snapshot->has_sum && has_log)
-        fprintf(stderr,
-                "warning: this is a bare database of etcd. It has no checksum, and other members may have later writes\n");
+        fprintf(
+            stderr,
+            "warning: this is a bare database of etcd. It has no checksum, and other members may have later writes\n");
     else if (!snapshot->has_sum)
         fprintf(
             stderr,

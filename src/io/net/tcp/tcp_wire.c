@@ -109,10 +109,11 @@ static void log_wrong_answer(const struct peer_link *link)
     uint32_t suppressed;
 
     if (peer_links_may_log(link->links, &suppressed))
-        log_warn(link->links->config.logger, "peer_is_another",
-                 "peer=%u host=%s port=%u suppressed=%u hint=\"all members need the same "
-                 "--transport; or the peer is etcd, or still takes over its folder\"",
-                 link->peer, link->host, link->port, suppressed);
+        log_warn(
+            link->links->config.logger, "peer_is_another",
+            "peer=%u host=%s port=%u suppressed=%u hint=\"all members need the same "
+            "--transport\" other_cause=\"etcd runs there, or decree still takes over its folder\"",
+            link->peer, link->host, link->port, suppressed);
 }
 
 static bool is_peers_answer(const struct tcp_link *link)

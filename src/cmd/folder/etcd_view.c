@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_members.c -- see etcd_members.h. */
-#include "etcd_members.h"
+/* etcd_view.c -- see etcd_view.h. */
+#include "etcd_view.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@ enum { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UPDATE, CHANGE_ADD_LEARNER };
 
 struct replay {
     struct etcd_folder *folder;
-    struct etcd_members *members;
+    struct etcd_view *members;
     uint64_t index; /* of the state so far */
 };
 
@@ -352,7 +352,7 @@ static int replay_log(struct replay *replay)
     return error;
 }
 
-int etcd_members_read(struct etcd_folder *folder, struct etcd_members *ret_members)
+int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members)
 {
     struct replay replay = {folder, ret_members, 0};
     bool is_log_complete = folder->wal.first_index == 1;

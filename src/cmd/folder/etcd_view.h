@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_members.h -- finds the members that a stopped etcd would have at its next start, whatever its flags say.
+/* etcd_view.h -- finds the members that a stopped etcd would have at its next start, whatever its flags say.
  *
  * They are those of a saved state, with the committed changes that the log has behind it. Since 3.6 that state is the bucket
  * "members" of the database: hexadecimal id -> JSON with "peerURLs", "isLearner" and "name". Before, it is the latest file
@@ -10,19 +10,19 @@
  * The JSON is a tree of "Children" below "Root". /0/members/ID/raftAttributes and .../attributes have the same JSON as above in
  * their "Value", and the keys of users are below /1.
  */
-#ifndef DECREE_CMD_ETCD_MEMBERS_H
-#define DECREE_CMD_ETCD_MEMBERS_H
+#ifndef DECREE_CMD_ETCD_VIEW_H
+#define DECREE_CMD_ETCD_VIEW_H
 
 #include "etcd_folder.h"
 #include "takeover_plan.h"
 
-struct etcd_members {
+struct etcd_view {
     struct takeover_view view; /* a member whose first URL is not one of TCP has port 0 */
     bool is_removed;           /* the folder's own member */
     bool has_v2_keys;
 };
 
 /* Errors, with the folder's sentence: CORRUPT, IO, NOMEM; TOO_LARGE: etcd has more members than decree can have. */
-int etcd_members_read(struct etcd_folder *folder, struct etcd_members *ret_members);
+int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
 
 #endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* takeover_inside.h -- what the two halves of takeover.h share: takeover_own.c works on this member's folder, and takeover.c with
+ * the other members. */
+#ifndef DECREE_CMD_TAKEOVER_INSIDE_H
+#define DECREE_CMD_TAKEOVER_INSIDE_H
+
+#include "etcd_view.h"
+#include "takeover.h"
+#include "takeover_peers.h"
+
+#define TEXT_BYTES 600u
+
+struct takeover {
+    const struct serve_options *options;
+    const struct folder_layout *layout;
+    char *sentence;
+    char name[CLUSTER_NAME_BYTES];
+    int lock; /* -1: none */
+    struct etcd_folder folder;
+    struct etcd_view members;
+    struct takeover_record record; /* its claim is the one that the others hear */
+    struct takeover_claim source;
+    struct serve_tls tls;
+    struct takeover_peers *peers; /* NULL: the member has not needed them */
+    bool is_done;
+    uint64_t company_ns; /* when another member was last heard */
+    uint64_t reported_ns;
+    char reported[TEXT_BYTES];
+};
+
+/* Writes the sentence, and returns the error. */
+int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal);
+
+/* Fills the record from the folder of etcd, or from an earlier start. */
+int takeover_make_claim(struct takeover *takeover);
+
+/* Makes this member's own database the base. */
+int takeover_convert(struct takeover *takeover);
+
+bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum);
+
+/* In member/decree. A file that cannot be removed stays. */
+void takeover_remove(const struct takeover *takeover, const char *name);
+void takeover_remove_annex(const struct takeover *takeover);
+
+#endif
