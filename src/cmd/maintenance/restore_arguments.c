@@ -62,7 +62,7 @@ static const char help[] =
     "                             member/wal has writes that it lacks\n"
     "\n"
     " Accepted without effect, like the options for servers and TLS:\n"
-    "      --wal-dir=DIR (give it to the member), --initial-memory-map-size=N\n"
+    "      --wal-dir=DIR, --initial-memory-map-size=N\n"
     "\n"
     " Output:\n"
     "      --native               Report on standard output, not on standard error\n"
