@@ -17,8 +17,8 @@ etcd_lib = static_library('etcd',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
   'store/kv_backend.c', 'store/kv_quota.c', 'store/kv_stores.c',
-  'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_service.c',
-  'watch/watcher.c',
+  'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_places.c',
+  'watch/watch_service.c', 'watch/watcher.c',
   descriptor_set_c,
   include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
 etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

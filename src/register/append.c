@@ -183,7 +183,7 @@ static bool append_is_overtaken(const struct cell *cell)
            !cell_version_is_filled(cell_find(cell, cell->hold_latest + 1));
 }
 
-void append_begin(struct decree_registers *registers, struct operation *operation)
+static void append_begin(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;
 
@@ -374,8 +374,8 @@ static void append_on_proposed(struct decree_registers *registers, struct operat
     append_go_on(registers, operation);
 }
 
-void append_on_outcome(struct decree_registers *registers, struct operation *operation,
-                       enum round_outcome outcome)
+static void append_on_outcome(struct decree_registers *registers, struct operation *operation,
+                              enum round_outcome outcome)
 {
     bool looks = operation->step == STEP_LOOK || operation->step == STEP_SEAL;
 
@@ -431,7 +431,8 @@ static void append_drop(struct decree_registers *registers, struct operation *op
     operation_finish(registers, operation, DECREE_LOST, NULL);
 }
 
-void append_give_up(struct decree_registers *registers, struct operation *operation)
+/* The append's deadline has passed, and it has no askers. */
+static void append_give_up(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->askers == NULL);
     registers->open++; /* in the place of its asker: it may need a round and a timer */
@@ -444,3 +445,6 @@ void append_give_up(struct decree_registers *registers, struct operation *operat
         operation = previous;
     }
 }
+
+const struct operation_rules append_rules = {
+    .begin = append_begin, .on_outcome = append_on_outcome, .give_up = append_give_up};

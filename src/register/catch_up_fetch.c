@@ -85,6 +85,14 @@ void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer)
         catch_up->peer = NULL;
 }
 
+void catch_up_release(struct catch_up *catch_up)
+{
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        decree_value_unref(catch_up->peers[i].out.list);
+        catch_up_drop_list(catch_up, &catch_up->peers[i]);
+    }
+}
+
 /* --- fetches --- */
 
 /* Returns true if the version needs no get. The get of a deletion completes it; see DELETION in round.h. */
@@ -97,8 +105,8 @@ static bool fetch_is_needless(const struct cell *cell, uint64_t version)
             (version == cell->first || !mark_is(known->mark, MARK_DELETION)));
 }
 
-void catch_up_on_outcome(struct decree_registers *registers, struct operation *operation,
-                         enum round_outcome outcome)
+static void catch_up_on_outcome(struct decree_registers *registers, struct operation *operation,
+                                enum round_outcome outcome)
 {
     if (outcome == ROUND_CHOSEN)
         resolve_learn(registers, operation);
@@ -114,6 +122,9 @@ void catch_up_on_outcome(struct decree_registers *registers, struct operation *o
         round_pause(registers, &operation->round);
     }
 }
+
+static const struct operation_rules fetch_rules = {.begin = get_begin,
+                                                   .on_outcome = catch_up_on_outcome};
 
 /* This node often has the vote, and lacks only the decision. Errors: NOMEM. */
 static int fetch_version(struct decree_registers *registers, struct cell *cell, uint64_t version,
@@ -131,7 +142,7 @@ static int fetch_version(struct decree_registers *registers, struct cell *cell, 
         return DECREE_NOMEM;
     if (fetch_is_needless(cell, version))
         return 0;
-    operation = operation_add_resolution(registers, cell, version, NULL);
+    operation = operation_add_resolution(registers, cell, version, NULL, &fetch_rules);
     if (operation == NULL)
         return DECREE_NOMEM;
     registers->catch_up.fetch_count++;

@@ -95,14 +95,6 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
     changes_drop(&registers->changes, needed);
 }
 
-void catch_up_release(struct catch_up *catch_up)
-{
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
-        decree_value_unref(catch_up->peers[i].out.list);
-        catch_up_drop_list(catch_up, &catch_up->peers[i]);
-    }
-}
-
 /* --- lists --- */
 
 struct draft { /* of a list */

@@ -58,47 +58,11 @@
 #include <assert.h>
 
 #include "operation.h"
-#include "run.h"
 
 #define SLICE_STEPS 2048u
 #define SLICE_PAUSE_NS UINT64_C(100000)
 
 /* --- resolutions --- */
-
-void copy_end_resolution(struct decree_registers *registers, struct operation *operation)
-{
-    struct copy *copy = operation->copy;
-    uint32_t place = 0;
-
-    while (place < copy->resolution_count && copy->resolutions[place] != operation)
-        place++;
-    assert(place < copy->resolution_count);
-    copy->resolutions[place] = copy->resolutions[--copy->resolution_count];
-    if (copy->due_ns == UINT64_MAX)
-        copy->due_ns = 0;
-    registers->open--;
-    operation_free(registers, operation);
-}
-
-void copy_skip_empty(const struct operation *resolution)
-{
-    struct copy *copy = resolution->copy;
-    const struct run *run = resolution->round.run;
-    uint64_t lowest;
-
-    if (run == NULL || copy->cell != resolution->cell)
-        return;
-    lowest = run_empty_from(run);
-    assert(copy->below <= resolution->version);
-    for (uint64_t version = lowest; version < resolution->version; version++) {
-        const struct cell_version *known = cell_find(copy->cell, version);
-
-        if (known != NULL && known->was_chosen)
-            lowest = version + 1; /* it needs a resolution of its own; see LOSS above */
-    }
-    if (lowest < copy->below)
-        copy->below = lowest;
-}
 
 /* Returns true if a new resolution of the same key would disturb this one; see ORDER above. */
 static bool copy_must_wait_for(const struct operation *resolution)
@@ -118,12 +82,13 @@ static int copy_resolve(struct decree_registers *registers, struct copy *copy,
     for (uint32_t i = 0; i < copy->resolution_count; i++)
         if (copy->resolutions[i]->cell == copy->cell && copy_must_wait_for(copy->resolutions[i]))
             return DECREE_FULL;
-    operation = operation_add_resolution(registers, copy->cell, version->version, copy);
+    operation = operation_add_resolution(registers, copy->cell, version->version, copy,
+                                         &resolve_rules);
     if (operation == NULL)
         return DECREE_NOMEM;
     operation->in_run = version->reported_in_run || mark_follows(version->mark);
     copy->resolutions[copy->resolution_count++] = operation;
-    resolve_begin(registers, operation);
+    operation->rules->begin(registers, operation);
     return 0;
 }
 
@@ -195,7 +160,7 @@ void copy_init(struct copy *copy, bool repairs)
 void copy_stop(struct decree_registers *registers, struct copy *copy)
 {
     while (copy->resolution_count > 0)
-        copy_end_resolution(registers, copy->resolutions[0]);
+        resolve_end(registers, copy->resolutions[0]);
     copy_go_to(registers, copy, NULL);
     copy_pull_release(copy);
     copy_init(copy, copy->repairs);

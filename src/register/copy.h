@@ -52,11 +52,6 @@ uint64_t copy_wake_at(const struct decree_registers *registers, const struct cop
 bool copy_is_under_way(const struct copy *copy);
 bool copy_is_durable(const struct decree_registers *registers, const struct copy *copy);
 
-/* The resolution has found its version empty. The search skips the others that it has found so. */
-void copy_skip_empty(const struct operation *resolution);
-/* Frees a resolution. */
-void copy_end_resolution(struct decree_registers *registers, struct operation *operation);
-
 /* copy_pull.c: sends the requests that are due, and lowers due_ns to the time of the next one. */
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy);
 /* Ignores pages of other copies. */

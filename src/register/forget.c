@@ -6,13 +6,13 @@
 
 #include "operation.h"
 
-void forget_begin(struct decree_registers *registers, struct operation *operation)
+static void forget_begin(struct decree_registers *registers, struct operation *operation)
 {
     round_read(registers, operation->cell, &operation->round, 0);
 }
 
-void forget_on_outcome(struct decree_registers *registers, struct operation *operation,
-                       enum round_outcome outcome)
+static void forget_on_outcome(struct decree_registers *registers, struct operation *operation,
+                              enum round_outcome outcome)
 {
     uint64_t latest = operation->round.best.version;
 
@@ -46,3 +46,6 @@ void forget_on_outcome(struct decree_registers *registers, struct operation *ope
     }
     assert(false); /* these rounds have no such outcome */
 }
+
+const struct operation_rules forget_rules = {.begin = forget_begin,
+                                             .on_outcome = forget_on_outcome};

@@ -35,8 +35,8 @@ static void get_on_chosen(struct decree_registers *registers, struct operation *
     operation_finish(registers, operation, error, error == 0 ? best : NULL);
 }
 
-void get_on_outcome(struct decree_registers *registers, struct operation *operation,
-                    enum round_outcome outcome)
+static void get_on_outcome(struct decree_registers *registers, struct operation *operation,
+                           enum round_outcome outcome)
 {
     switch (outcome) {
     case ROUND_NOTHING:
@@ -131,7 +131,7 @@ static void history_walk(struct decree_registers *registers, struct operation *o
     operation_finish(registers, operation, 0, NULL);
 }
 
-void history_begin(struct decree_registers *registers, struct operation *operation)
+static void history_begin(struct decree_registers *registers, struct operation *operation)
 {
     round_read(registers, operation->cell, &operation->round, 0);
 }
@@ -187,8 +187,8 @@ static void history_on_nothing(struct decree_registers *registers, struct operat
     history_walk(registers, operation);
 }
 
-void history_on_outcome(struct decree_registers *registers, struct operation *operation,
-                        enum round_outcome outcome)
+static void history_on_outcome(struct decree_registers *registers, struct operation *operation,
+                               enum round_outcome outcome)
 {
     bool first = operation->step == STEP_FIRST;
 
@@ -218,3 +218,7 @@ void history_on_outcome(struct decree_registers *registers, struct operation *op
     }
     assert(false); /* these rounds have no such outcome */
 }
+
+const struct operation_rules get_rules = {.begin = get_begin, .on_outcome = get_on_outcome};
+const struct operation_rules history_rules = {.begin = history_begin,
+                                              .on_outcome = history_on_outcome};

@@ -140,31 +140,6 @@ void operation_stop_contending(struct decree_registers *registers, struct operat
 
 /* --- begin --- */
 
-static void operation_begin(struct decree_registers *registers, struct operation *operation)
-{
-    switch (operation->kind) {
-    case DECREE_REGISTER_SET:
-        if (operation->version != 0)
-            set_begin(registers, operation);
-        else
-            append_begin(registers, operation);
-        return;
-    case DECREE_REGISTER_CAS:
-    case DECREE_REGISTER_DELETE:
-        append_begin(registers, operation);
-        return;
-    case DECREE_REGISTER_GET:
-        get_begin(registers, operation);
-        return;
-    case DECREE_REGISTER_HISTORY:
-        history_begin(registers, operation);
-        return;
-    case DECREE_REGISTER_FORGET:
-        forget_begin(registers, operation);
-        return;
-    }
-}
-
 static bool operation_is_its_turn(const struct operation *operation)
 {
     if (operation_is_append(operation))
@@ -179,7 +154,7 @@ void operation_begin_in_turn(struct decree_registers *registers, struct operatio
     if (operation->round.phase != ROUND_IDLE || !operation_is_its_turn(operation))
         return;
     if (registers->speaks)
-        operation_begin(registers, operation);
+        operation->rules->begin(registers, operation);
     else
         round_pause(registers, &operation->round);
 }
@@ -187,7 +162,8 @@ void operation_begin_in_turn(struct decree_registers *registers, struct operatio
 /* --- requests --- */
 
 static struct operation *operation_new(struct decree_registers *registers, struct cell *cell,
-                                       const struct decree_register_request *request)
+                                       const struct decree_register_request *request,
+                                       const struct operation_rules *rules)
 {
     struct operation *operation = calloc(1, sizeof(*operation));
 
@@ -195,6 +171,7 @@ static struct operation *operation_new(struct decree_registers *registers, struc
         return NULL;
     round_init(&operation->round);
     operation->round.timer.kind = REGISTER_TIMER_ROUND;
+    operation->rules = rules;
     operation->cell = cell;
     operation->kind = request->operation;
     operation->step = STEP_FIRST;
@@ -218,14 +195,15 @@ static struct operation *operation_new(struct decree_registers *registers, struc
 
 /* A get of the latest version joins the one that has not begun, if there is one. */
 static struct operation *operation_for(struct decree_registers *registers, struct cell *cell,
-                                       const struct decree_register_request *request)
+                                       const struct decree_register_request *request,
+                                       const struct operation_rules *rules)
 {
     bool shares = operation_gets_latest(request->operation, request->version);
     struct operation *operation;
 
     if (shares && cell->get_next != NULL)
         return cell->get_next;
-    operation = operation_new(registers, cell, request);
+    operation = operation_new(registers, cell, request, rules);
     if (operation == NULL || !shares)
         return operation;
     if (cell->getting == NULL)
@@ -246,10 +224,12 @@ static bool operation_make_room(struct decree_registers *registers)
 }
 
 int operation_add(struct decree_registers *registers, struct cell *cell,
-                  const struct decree_register_request *request)
+                  const struct decree_register_request *request,
+                  const struct operation_rules *rules)
 {
     struct asker *asker = operation_make_room(registers) ? malloc(sizeof(*asker)) : NULL;
-    struct operation *operation = asker == NULL ? NULL : operation_for(registers, cell, request);
+    struct operation *operation = asker == NULL ? NULL
+                                                : operation_for(registers, cell, request, rules);
 
     if (operation == NULL) {
         free(asker);
@@ -263,11 +243,12 @@ int operation_add(struct decree_registers *registers, struct cell *cell,
 }
 
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
-                                           uint64_t version, struct copy *copy)
+                                           uint64_t version, struct copy *copy,
+                                           const struct operation_rules *rules)
 {
     struct decree_register_request request = {.operation = DECREE_REGISTER_GET, .version = version};
     struct operation *operation = operation_make_room(registers)
-                                      ? operation_new(registers, cell, &request)
+                                      ? operation_new(registers, cell, &request, rules)
                                       : NULL;
 
     assert(version != 0);
@@ -275,7 +256,6 @@ struct operation *operation_add_resolution(struct decree_registers *registers, s
         return NULL;
     cell->announce_timer.kind = REGISTER_TIMER_ANNOUNCE;
     operation->copy = copy;
-    operation->fetches = copy == NULL;
     operation->round.repairs = copy != NULL && copy->repairs;
     registers->open++;
     return operation;
@@ -286,34 +266,8 @@ struct operation *operation_add_resolution(struct decree_registers *registers, s
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
                           enum round_outcome outcome)
 {
-    if (outcome == ROUND_GOES_ON)
-        return;
-    switch (operation->kind) {
-    case DECREE_REGISTER_SET:
-        if (operation->version != 0)
-            set_on_outcome(registers, operation, outcome);
-        else
-            append_on_outcome(registers, operation, outcome);
-        return;
-    case DECREE_REGISTER_CAS:
-    case DECREE_REGISTER_DELETE:
-        append_on_outcome(registers, operation, outcome);
-        return;
-    case DECREE_REGISTER_GET:
-        if (operation->copy != NULL)
-            resolve_on_outcome(registers, operation, outcome);
-        else if (operation->fetches)
-            catch_up_on_outcome(registers, operation, outcome);
-        else
-            get_on_outcome(registers, operation, outcome);
-        return;
-    case DECREE_REGISTER_HISTORY:
-        history_on_outcome(registers, operation, outcome);
-        return;
-    case DECREE_REGISTER_FORGET:
-        forget_on_outcome(registers, operation, outcome);
-        return;
-    }
+    if (outcome != ROUND_GOES_ON)
+        operation->rules->on_outcome(registers, operation, outcome);
 }
 
 /* --- answers --- */
@@ -438,8 +392,8 @@ static void operation_on_deadline(struct decree_registers *registers, struct ask
     operation_answer_one(registers, asker, DECREE_LOST, NULL);
     if (operation->askers != NULL)
         return;
-    if (operation_is_append(operation))
-        append_give_up(registers, operation);
+    if (operation->rules->give_up != NULL)
+        operation->rules->give_up(registers, operation);
     else
         operation_leave(registers, operation);
 }

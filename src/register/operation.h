@@ -44,8 +44,20 @@ enum operation_step {
     STEP_LAST     /* forget: acceptors drop the old versions; resolution: the latest one */
 };
 
+/* What makes a kind of operation. */
+struct operation_rules {
+    /* Asks the first question. */
+    void (*begin)(struct decree_registers *registers, struct operation *operation);
+    /* Decides what follows from the outcome of its round. */
+    void (*on_outcome)(struct decree_registers *registers, struct operation *operation,
+                       enum round_outcome outcome);
+    /* The deadline of its last asker has passed. NULL: it is dropped. */
+    void (*give_up)(struct decree_registers *registers, struct operation *operation);
+};
+
 struct operation {
     struct round round; /* first */
+    const struct operation_rules *rules;
     struct cell *cell;
     struct operation_list *list;
     struct operation *next, *previous;
@@ -61,7 +73,6 @@ struct operation {
     struct decree_ballot
         held; /* append: it was tried in this ballot, which is older than the request; or bottom */
     bool in_run;            /* append: it was tried with others; resolution: a vote follows */
-    bool fetches;           /* a get without askers, for catch_up.h */
     bool peeked;            /* append: the key was found to exist */
     bool waits;             /* its pause is over, but another operation is the contender */
     bool fresh;             /* append: the key's promise is from this operation's own round */
@@ -74,11 +85,13 @@ struct operation {
 
 /* Takes in a request that has been checked. Errors: NOMEM, and then nothing has changed. */
 int operation_add(struct decree_registers *registers, struct cell *cell,
-                  const struct decree_register_request *request);
+                  const struct decree_register_request *request,
+                  const struct operation_rules *rules);
 
 /* Adds a get without askers: a resolution for a copy or, without a copy, a fetch. It counts as open, and has not begun. NULL if memory runs out. */
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
-                                           uint64_t version, struct copy *copy);
+                                           uint64_t version, struct copy *copy,
+                                           const struct operation_rules *rules);
 
 /* Returns true if a value has the same bytes as the operation's. */
 bool operation_has_bytes(const struct operation *operation, const struct decree_value *value);
@@ -118,36 +131,17 @@ void operation_free(struct decree_registers *registers, struct operation *operat
 
 enum { REGISTER_TIMER_ROUND = 1, REGISTER_TIMER_DEADLINE, REGISTER_TIMER_ANNOUNCE };
 
-/* Each kind of operation has two functions: one asks the first question, the other decides what
- * follows from an outcome. append.c: */
-void append_begin(struct decree_registers *registers, struct operation *operation);
-void append_on_outcome(struct decree_registers *registers, struct operation *operation,
-                       enum round_outcome outcome);
-/* The append's deadline has passed, and it has no askers. */
-void append_give_up(struct decree_registers *registers, struct operation *operation);
+/* Of append.c, set_version.c, forget.c, and twice of lookup.c. */
+extern const struct operation_rules append_rules, set_rules, forget_rules, get_rules, history_rules;
+
 /* lookup.c: */
 void get_begin(struct decree_registers *registers, struct operation *operation);
-void get_on_outcome(struct decree_registers *registers, struct operation *operation,
-                    enum round_outcome outcome);
-void history_begin(struct decree_registers *registers, struct operation *operation);
-void history_on_outcome(struct decree_registers *registers, struct operation *operation,
-                        enum round_outcome outcome);
-/* set_version.c: */
-void set_begin(struct decree_registers *registers, struct operation *operation);
-void set_on_outcome(struct decree_registers *registers, struct operation *operation,
-                    enum round_outcome outcome);
+
 /* resolve.c: */
-void resolve_begin(struct decree_registers *registers, struct operation *operation);
-void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
-                        enum round_outcome outcome);
+extern const struct operation_rules resolve_rules;
 /* Passes the chosen value to this node's acceptor. If memory runs out, the version stays undecided. */
 void resolve_learn(struct decree_registers *registers, struct operation *operation);
-/* catch_up_fetch.c: */
-void catch_up_on_outcome(struct decree_registers *registers, struct operation *operation,
-                         enum round_outcome outcome);
-/* forget.c: */
-void forget_begin(struct decree_registers *registers, struct operation *operation);
-void forget_on_outcome(struct decree_registers *registers, struct operation *operation,
-                       enum round_outcome outcome);
+/* Frees a resolution. */
+void resolve_end(struct decree_registers *registers, struct operation *operation);
 
 #endif

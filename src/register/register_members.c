@@ -14,36 +14,6 @@ void registers_begin_step(struct decree_registers *registers, uint64_t now_ns)
         registers->now_ns = now_ns;
 }
 
-/* --- the fence --- */
-
-bool registers_append_fence(struct decree_registers *registers)
-{
-    struct register_record record = {.kind = REGISTER_FENCE, .era = registers->fence};
-
-    if (!register_outbox_reserve(&registers->outbox) || !registers_append(registers, &record))
-        return false;
-    registers->fence_recorded = registers->fence;
-    return true;
-}
-
-bool registers_raise_fence(struct decree_registers *registers, uint64_t era)
-{
-    assert(registers->started);
-    if (era > registers->fence)
-        registers->fence = era;
-    return registers->fence == registers->fence_recorded || registers_append_fence(registers);
-}
-
-bool registers_may_answer(const struct decree_registers *registers,
-                          const struct decree_register_message *request)
-{
-    bool repairs = request->from != 0 && request->next == REGISTER_FOR_REPAIR;
-
-    if (!registers_is_member(registers) || (registers->acceptor.in_doubt && !repairs))
-        return false;
-    return request->from == 0 || request->first >= registers->fence;
-}
-
 /* --- configurations --- */
 
 static bool registers_same_members(const struct membership *a, const struct membership *b)
@@ -124,16 +94,6 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
     if (record == NULL || !register_record_decode(record, &fields))
         return 0; /* one more lost record */
     return registers_restore_record(registers, &fields);
-}
-
-/* A REWRITE replaces the rewrite that START has begun; either appends the whole state. */
-void registers_sync_salvaged(struct decree_registers *registers)
-{
-    if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)
-        return;
-    registers->outbox.wanted = registers->outbox.appended;
-    if (!decree_registers_is_rewriting(registers) && registers->fence == registers->fence_recorded)
-        registers->salvaged = registers->outbox.appended;
 }
 
 void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns)

@@ -11,6 +11,15 @@
 #define LATE_BITS 16u
 #define MASKED_INCARNATION_BITS 7u
 
+uint64_t registers_append_boot(struct decree_registers *registers)
+{
+    struct register_record record = {.kind = REGISTER_BOOT,
+                                     .incarnation = registers_incarnation(registers)};
+    struct decree_value *bytes = register_record_encode(&record);
+
+    return bytes == NULL ? 0 : register_outbox_record(&registers->outbox, bytes);
+}
+
 void registers_extend_numbers(struct decree_registers *registers)
 {
     uint64_t record;

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 
 #include "ballot.h"
-#include "checksum.h"
 #include "floor.h"
 #include "operation.h"
 
@@ -25,77 +24,6 @@
 
 /* Outsiders have a lower bound than members, so that a node can always take a higher ballot. */
 #define OUTSIDER_ROUND_MAX (UINT64_C(1) << 62)
-
-/* --- cells --- */
-
-static struct cell *registers_find_hashed(const struct decree_registers *registers,
-                                          struct decree_register_key key, uint64_t hash)
-{
-    size_t place = hash_table_begin(&registers->cells, hash);
-    struct cell *cell;
-
-    do
-        cell = (struct cell *)(void *)hash_table_next(&registers->cells, hash, &place);
-    while (cell != NULL && !cell_has_name(cell, key));
-    return cell;
-}
-
-struct cell *registers_find_cell(const struct decree_registers *registers,
-                                 struct decree_register_key key)
-{
-    return registers_find_hashed(registers, key,
-                                 checksum(key.data, key.size, registers->hash_seed));
-}
-
-struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key)
-{
-    uint64_t hash = checksum(key.data, key.size, registers->hash_seed);
-    struct cell *cell = registers_find_hashed(registers, key, hash);
-
-    if (cell != NULL)
-        return cell;
-    if (!hash_table_reserve(&registers->cells, registers->cells.count + 1))
-        return NULL;
-    cell = cell_new(key, hash, &registers->kept_bytes);
-    if (cell == NULL)
-        return NULL;
-    hash_table_insert(&registers->cells, &cell->entry);
-    cell->next = registers->newest_cell;
-    if (cell->next != NULL)
-        cell->next->previous = cell;
-    registers->newest_cell = cell;
-    return cell;
-}
-
-void registers_tidy_cell(struct decree_registers *registers, struct cell *cell)
-{
-    if (!cell_is_empty(cell))
-        return;
-    hash_table_remove(&registers->cells, &cell->entry);
-    rewrite_forget_cell(&registers->rewrite, cell);
-    if (cell->next != NULL)
-        cell->next->previous = cell->previous;
-    if (cell->previous != NULL)
-        cell->previous->next = cell->next;
-    else
-        registers->newest_cell = cell->next;
-    cell_free(cell);
-}
-
-void registers_move_cursor(struct decree_registers *registers, struct cell **cursor,
-                           struct cell *cell)
-{
-    struct cell *left = *cursor;
-
-    *cursor = cell;
-    if (cell != NULL)
-        cell->cursors++;
-    if (left == NULL)
-        return;
-    assert(left->cursors > 0);
-    left->cursors--;
-    registers_tidy_cell(registers, left);
-}
 
 /* --- messages --- */
 
@@ -283,6 +211,25 @@ static int registers_check_request(const struct decree_registers *registers,
     return 0;
 }
 
+static const struct operation_rules *registers_rules_of(
+    const struct decree_register_request *request)
+{
+    switch (request->operation) {
+    case DECREE_REGISTER_SET:
+        return request->version != 0 ? &set_rules : &append_rules;
+    case DECREE_REGISTER_CAS:
+    case DECREE_REGISTER_DELETE:
+        return &append_rules;
+    case DECREE_REGISTER_HISTORY:
+        return &history_rules;
+    case DECREE_REGISTER_FORGET:
+        return &forget_rules;
+    case DECREE_REGISTER_GET:
+        break;
+    }
+    return &get_rules;
+}
+
 static int registers_on_request(struct decree_registers *registers,
                                 const struct decree_register_request *request)
 {
@@ -294,7 +241,7 @@ static int registers_on_request(struct decree_registers *registers,
     cell = registers_cell(registers, request->key);
     if (cell == NULL)
         return DECREE_NOMEM;
-    error = operation_add(registers, cell, request);
+    error = operation_add(registers, cell, request, registers_rules_of(request));
     registers_tidy_cell(registers, cell);
     return error;
 }
@@ -343,25 +290,6 @@ static int registers_restore(struct decree_registers *registers,
         return error;
     outbox->appended = outbox->persisted = restored->number;
     return 0;
-}
-
-bool registers_append(struct decree_registers *registers, const struct register_record *record)
-{
-    struct decree_value *bytes = register_record_encode(record);
-
-    if (bytes == NULL)
-        return false;
-    (void)register_outbox_record(&registers->outbox, bytes);
-    return true;
-}
-
-uint64_t registers_append_boot(struct decree_registers *registers)
-{
-    struct register_record record = {.kind = REGISTER_BOOT,
-                                     .incarnation = registers_incarnation(registers)};
-    struct decree_value *bytes = register_record_encode(&record);
-
-    return bytes == NULL ? 0 : register_outbox_record(&registers->outbox, bytes);
 }
 
 static int registers_start(struct decree_registers *registers)

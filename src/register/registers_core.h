@@ -12,11 +12,12 @@
  *       resolve.c           for a copy: the outcome of an undecided vote
  *     round.c               one question to all members, repeated until a quorum has answered
  *       run.c               consecutive versions in one round, and why that is safe
+ *     registers_core.c      the table of cells, and the fence
  *     cell.c                the state of one key
  *     register_outbox.c     records, messages and answers on their way out
  *     register_record.c     the bytes of a record
  *     rewrite.c             the records that the journal needs after a cut
- *     register_members.c    configurations, the fence, and doubt
+ *     register_members.c    configurations and doubt
  *     register_numbers.c    no number or ballot is used twice
  *     copy.c                the copy of all keys, for a move or a repair, and why it is safe
  *       copy_pull.c         asks for pages and adopts them
@@ -26,6 +27,8 @@
  *       changes.c           the recent votes of this node
  *       catch_up_list.c     lists versions for a peer
  *       catch_up_fetch.c    gets the listed versions that this node lacks
+ *
+ * No files call each other in a circle. operation.c reaches the files of its kinds only through their rules.
  */
 #ifndef DECREE_REGISTER_REGISTERS_CORE_H
 #define DECREE_REGISTER_REGISTERS_CORE_H
@@ -149,9 +152,8 @@ void registers_sync_salvaged(struct decree_registers *registers);
 /* The core's own incarnation as a record. Returns its number, or 0 if memory runs out. */
 uint64_t registers_append_boot(struct decree_registers *registers);
 
-/* rewrite.c: begins; appends a slice of records; a cell is freed. */
+/* rewrite.c: begins; appends a slice of records. */
 int rewrite_begin(struct decree_registers *registers);
 void rewrite_some(struct decree_registers *registers);
-void rewrite_forget_cell(struct rewrite *rewrite, const struct cell *cell);
 
 #endif

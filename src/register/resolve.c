@@ -9,14 +9,51 @@
 #include <assert.h>
 
 #include "operation.h"
+#include "run.h"
 
-void resolve_begin(struct decree_registers *registers, struct operation *operation)
+static void resolve_begin(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->copy != NULL);
     if (operation->step == STEP_FIRST)
         round_prepare(registers, operation->cell, &operation->round, operation->version);
     else
         round_read(registers, operation->cell, &operation->round, 0);
+}
+
+void resolve_end(struct decree_registers *registers, struct operation *operation)
+{
+    struct copy *copy = operation->copy;
+    uint32_t place = 0;
+
+    while (place < copy->resolution_count && copy->resolutions[place] != operation)
+        place++;
+    assert(place < copy->resolution_count);
+    copy->resolutions[place] = copy->resolutions[--copy->resolution_count];
+    if (copy->due_ns == UINT64_MAX)
+        copy->due_ns = 0;
+    registers->open--;
+    operation_free(registers, operation);
+}
+
+/* The resolution has found its version empty. The search of its copy skips the others that it has found so. */
+static void resolve_skip_empty(const struct operation *resolution)
+{
+    struct copy *copy = resolution->copy;
+    const struct run *run = resolution->round.run;
+    uint64_t lowest;
+
+    if (run == NULL || copy->cell != resolution->cell)
+        return;
+    lowest = run_empty_from(run);
+    assert(copy->below <= resolution->version);
+    for (uint64_t version = lowest; version < resolution->version; version++) {
+        const struct cell_version *known = cell_find(copy->cell, version);
+
+        if (known != NULL && known->was_chosen)
+            lowest = version + 1; /* it needs a resolution of its own; see LOSS in copy.c */
+    }
+    if (lowest < copy->below)
+        copy->below = lowest;
 }
 
 void resolve_learn(struct decree_registers *registers, struct operation *operation)
@@ -59,8 +96,8 @@ static bool resolve_mark(struct decree_registers *registers, struct operation *o
     return true;
 }
 
-void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
-                        enum round_outcome outcome)
+static void resolve_on_outcome(struct decree_registers *registers, struct operation *operation,
+                               enum round_outcome outcome)
 {
     bool is_empty = outcome == ROUND_NOTHING && operation->step == STEP_FIRST;
 
@@ -69,13 +106,16 @@ void resolve_on_outcome(struct decree_registers *registers, struct operation *op
     if (outcome == ROUND_CHOSEN)
         resolve_learn(registers, operation);
     if (is_empty)
-        copy_skip_empty(operation);
+        resolve_skip_empty(operation);
     if (outcome == ROUND_COMPACTED)
         operation->step = STEP_LAST;
     if (resolve_conclude(registers, operation) || is_empty || outcome == ROUND_BLANK)
-        copy_end_resolution(registers, operation);
+        resolve_end(registers, operation);
     else if (outcome == ROUND_RESUMED)
         resolve_begin(registers, operation);
     else
         round_pause(registers, &operation->round);
 }
+
+const struct operation_rules resolve_rules = {.begin = resolve_begin,
+                                              .on_outcome = resolve_on_outcome};

@@ -135,12 +135,6 @@ int rewrite_begin(struct decree_registers *registers)
     return 0;
 }
 
-void rewrite_forget_cell(struct rewrite *rewrite, const struct cell *cell)
-{
-    if (rewrite->cell == cell)
-        *rewrite = (struct rewrite){.cell = cell->next};
-}
-
 uint64_t registers_kept_bytes(const struct decree_registers *registers)
 {
     return registers->kept_bytes;
@@ -149,4 +143,14 @@ uint64_t registers_kept_bytes(const struct decree_registers *registers)
 bool decree_registers_is_rewriting(const struct decree_registers *registers)
 {
     return registers->rewrite.cell != NULL;
+}
+
+/* A REWRITE replaces the rewrite that START has begun; either appends the whole state. */
+void registers_sync_salvaged(struct decree_registers *registers)
+{
+    if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)
+        return;
+    registers->outbox.wanted = registers->outbox.appended;
+    if (!decree_registers_is_rewriting(registers) && registers->fence == registers->fence_recorded)
+        registers->salvaged = registers->outbox.appended;
 }

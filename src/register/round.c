@@ -19,21 +19,6 @@
 
 /* --- votes --- */
 
-void round_vote_clear(struct round_vote *vote)
-{
-    decree_value_unref(vote->value);
-    *vote = (struct round_vote){.version = 0};
-}
-
-void round_vote_set(struct round_vote *vote, const struct round_vote *from)
-{
-    struct round_vote copy = *from;
-
-    decree_value_ref(copy.value);
-    round_vote_clear(vote);
-    *vote = copy;
-}
-
 static struct round_vote round_vote_in(const struct decree_register_message *message)
 {
     bool decided = message->type == DECREE_REGISTER_DECIDED;

@@ -67,6 +67,22 @@ static inline bool round_vote_is_filled(const struct round_vote *vote)
     return vote->value != NULL && !mark_is_blank(vote->mark);
 }
 
+static inline void round_vote_clear(struct round_vote *vote)
+{
+    decree_value_unref(vote->value);
+    *vote = (struct round_vote){.version = 0};
+}
+
+/* Copies a vote, with a reference on its value. */
+static inline void round_vote_set(struct round_vote *vote, const struct round_vote *from)
+{
+    struct round_vote copy = *from;
+
+    decree_value_ref(copy.value);
+    round_vote_clear(vote);
+    *vote = copy;
+}
+
 struct run;
 
 struct round {
@@ -137,9 +153,5 @@ enum round_outcome round_on_answer(struct decree_registers *registers, struct ce
 
 /* Reports the last chosen version of the key to the other members, unless they know it. */
 void round_announce(struct decree_registers *registers, struct cell *cell);
-
-/* Copies a vote, with a reference on its value. */
-void round_vote_set(struct round_vote *vote, const struct round_vote *from);
-void round_vote_clear(struct round_vote *vote);
 
 #endif

@@ -14,7 +14,7 @@
 
 #include "operation.h"
 
-void set_begin(struct decree_registers *registers, struct operation *operation)
+static void set_begin(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;
     uint64_t known = cell->chosen > operation->seen.version ? cell->chosen
@@ -79,8 +79,8 @@ static enum round_outcome set_outcome_of_jump(struct operation *operation,
     return ROUND_REFUSED;
 }
 
-void set_on_outcome(struct decree_registers *registers, struct operation *operation,
-                    enum round_outcome outcome)
+static void set_on_outcome(struct decree_registers *registers, struct operation *operation,
+                           enum round_outcome outcome)
 {
     if (operation->step == STEP_LOOK && (outcome == ROUND_NOTHING || outcome == ROUND_CHOSEN)) {
         set_on_latest(registers, operation);
@@ -109,3 +109,5 @@ void set_on_outcome(struct decree_registers *registers, struct operation *operat
     }
     assert(false); /* these rounds have no such outcome */
 }
+
+const struct operation_rules set_rules = {.begin = set_begin, .on_outcome = set_on_outcome};

@@ -161,6 +161,9 @@ class TidyTest(unittest.TestCase):
             self.assertEqual(list(tidy.check_calls(folder, self.compile(folder, up, "void g(void) { }\n"))), [])
             circle = self.compile(folder, up, "void f(void); void g(void) { f(); }\n")
             self.assertIn("a.c -> b.c -> a.c", "".join(tidy.check_calls(folder, circle)))
+            table = self.compile(folder, "extern void (*all[])(void); void f(void) { all[0](); }\n",
+                                 "void f(void); void (*all[])(void) = {f};\n")
+            self.assertEqual(list(tidy.check_calls(folder, table)), [])
 
     def test_exports(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -406,13 +406,14 @@ def check_symbols(root, *libraries):
 
 
 def check_calls(root, *libraries):
-    """The files of a library call each other as a tree, without a circle."""
+    """The files of a library call each other as a tree, without a circle. A file without code is a table, and calls nothing."""
     for library in libraries:
         symbols = re.findall(r"([^:/\s]+)\.o:\s*[0-9a-f]*\s+(\w) (\S+)$", nm(["-A", library]), re.MULTILINE)
         owner = {name: file for file, kind, name in symbols if kind in "TDRB"}
+        with_code = {file for file, kind, name in symbols if kind in "Tt" and not name.startswith(("_", "asan."))}
         graph = {}
         for file, kind, name in symbols:
-            if kind == "U" and owner.get(name, file) != file:
+            if kind == "U" and file in with_code and owner.get(name, file) != file:
                 graph.setdefault(file, set()).add(owner[name])
         circle = find_circle(graph)
         if circle:

@@ -10,210 +10,9 @@
 #include "rights.h"
 #include "watch_hub_inside.h"
 
-/* ---- places ----
- *
- * Moves watchers from one place to another; see watch_hub.h.
- *
- * A set of machines/kv/watch.h cannot fail for want of memory. So the hub allocates the block that the set
- * may need before it adds a watch; if there is no memory, the stream ends.
- */
-
-#define RANGE_BYTES_MAX 256u /* of a range in a set, without its keys */
-
-static void *resize_of_sets(void *context, void *memory, size_t size)
-{
-    struct watch_hub *hub = context;
-    void *block = hub->spare;
-
-    if (size == 0) {
-        free(memory);
-        return NULL;
-    }
-    assert(memory == NULL);
-    assert(size <= hub->spare_size);
-    hub->spare = NULL;
-    hub->spare_size = 0;
-    return block;
-}
-
-static void group_init(struct watch_hub *hub, struct watch_group *group, uint64_t seed)
-{
-    watch_set_init(&group->set, &hub->allocator);
-    group->set.seed = seed;
-    list_init(&group->members);
-}
-
-static void hub_places_init(struct watch_hub *hub, uint64_t seed)
-{
-    hub->allocator = (struct allocator){.context = hub, .resize = resize_of_sets};
-    group_init(hub, &hub->synced, seed);
-    group_init(hub, &hub->behind, seed);
-    list_init(&hub->waiting);
-    list_init(&hub->large.watchers);
-    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
-    hub->store_changes = hub->backend->store_changes;
-}
-
-static struct watch_group *group_of(struct watch_hub *hub, enum watcher_place place)
-{
-    assert(place == WATCHER_SYNCED || place == WATCHER_BEHIND);
-    return place == WATCHER_SYNCED ? &hub->synced : &hub->behind;
-}
-
-void hub_leave(struct watcher *watcher)
-{
-    struct watch_hub *hub = watcher->stream->hub;
-
-    if (hub->large.served == watcher)
-        hub->large.served = NULL;
-    if (watcher->watch.range != NULL)
-        watch_remove(&group_of(hub, watcher->place)->set, &watcher->watch);
-    list_remove(&watcher->place_link);
-}
-
-static bool take_spare(struct watch_hub *hub, const struct watcher *watcher)
-{
-    size_t size = RANGE_BYTES_MAX + watcher->key_size + watcher->range_end_size;
-
-    if (hub->spare_size >= size)
-        return true;
-    free(hub->spare);
-    hub->spare = malloc(size);
-    hub->spare_size = hub->spare != NULL ? size : 0;
-    return hub->spare != NULL;
-}
-
-static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum watcher_place place)
-{
-    struct watch_group *group = group_of(hub, place);
-
-    assert(watcher->watch.range == NULL);
-    if (group == hub->large.group && watcher->next <= hub->large.revision) {
-        hub_enter_large(hub, watcher); /* some of the changes were visited already */
-        return;
-    }
-    if (!take_spare(hub, watcher)) {
-        hub_block(watcher); /* until the stream is closed */
-        hub_fail_stream(watcher->stream, DECREE_NOMEM);
-        return;
-    }
-    watcher->place = place;
-    list_append(&group->members, &watcher->place_link);
-    watch_add(&group->set, &watcher->watch, watcher_key(watcher), watcher_range_end(watcher));
-}
-
-void hub_place(struct watch_hub *hub, struct watcher *watcher)
-{
-    int64_t next = watcher->next;
-
-    hub_leave(watcher);
-    if (next == 0 || next > hub_revision(hub)) {
-        enter_group(hub, watcher, WATCHER_SYNCED);
-        return;
-    }
-    if (hub->large.group == &hub->behind) {
-        hub_wait(hub, watcher);
-        return;
-    }
-    if (list_alone(&hub->behind.members))
-        hub->behind.next = next;
-    if (next >= hub->behind.next) {
-        enter_group(hub, watcher, WATCHER_BEHIND);
-        tasks_add(hub->tasks, &hub->history);
-    } else {
-        hub_wait(hub, watcher);
-    }
-}
-
-static struct watcher *first_of(const struct list_link *place)
-{
-    return list_owner(place->next, struct watcher, place_link);
-}
-
-/* Another store has taken the place of the one that the watches know. What the synced watches lack
- * may be much, or compacted, so they read it from history like all others that are behind. */
-static void hub_change_store(struct watch_hub *hub)
-{
-    int64_t next = hub->synced.next;
-    struct list_link members;
-
-    hub->store_changes = hub->backend->store_changes;
-    hub_stop_large(hub);
-    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
-    list_init(&members);
-    list_move_all(&members, &hub->synced.members);
-    while (!list_alone(&members)) {
-        struct watcher *watcher = first_of(&members);
-
-        if (watcher->next < next) {
-            watcher->next = next;
-            watcher->next_sub = 0;
-        }
-        hub_place(hub, watcher);
-    }
-}
-
-void hub_block(struct watcher *watcher)
-{
-    hub_leave(watcher);
-    watcher->place = WATCHER_BLOCKED;
-    list_append(&watcher->stream->blocked, &watcher->place_link);
-}
-
-void hub_wait(struct watch_hub *hub, struct watcher *watcher)
-{
-    hub_leave(watcher);
-    watcher->place = WATCHER_WAITING;
-    list_append(&hub->waiting, &watcher->place_link);
-    tasks_add(hub->tasks, &hub->history);
-}
-
-/* Moves the members of the group to the synced ones. */
-static void hub_promote(struct watch_hub *hub, struct watch_group *group)
-{
-    assert(group->next == hub->synced.next);
-    while (!list_alone(&group->members)) {
-        struct watcher *watcher = first_of(&group->members);
-
-        hub_leave(watcher);
-        enter_group(hub, watcher, WATCHER_SYNCED);
-    }
-}
-
-/* Moves all that wait to those behind, of which there are none. */
-static void hub_begin_sweep(struct watch_hub *hub)
-{
-    struct list_link waiting;
-
-    assert(list_alone(&hub->behind.members));
-    hub->behind.next = INT64_MAX;
-    for (struct list_link *at = hub->waiting.next; at != &hub->waiting; at = at->next) {
-        const struct watcher *watcher = list_owner(at, struct watcher, place_link);
-
-        if (watcher->next < hub->behind.next)
-            hub->behind.next = watcher->next;
-    }
-    list_init(&waiting);
-    list_move_all(&waiting, &hub->waiting);
-    while (!list_alone(&waiting)) {
-        struct watcher *watcher = first_of(&waiting);
-
-        hub_leave(watcher);
-        enter_group(hub, watcher, WATCHER_BEHIND);
-    }
-}
-
 /* ---- the requests of a stream, and their answers ---- */
 
 #define INVALID_ID (-1) /* of a watch that could not be made, and of progress of a whole stream */
-
-struct response_header hub_header(const struct watch_hub *hub, int64_t revision)
-{
-    struct backend *backend = hub->backend;
-
-    return (struct response_header){backend->cluster_id, backend->member_id, revision,
-                                    backend->ops->term(backend)};
-}
 
 /* A response without events. Errors as watch_sink.send. */
 static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
@@ -223,13 +22,6 @@ static int hub_respond(struct watch_stream *stream, const struct watch_response 
     byte_buffer_reset(out, SIZE_MAX);
     watch_response_write(out, response);
     return out->failed ? DECREE_NOMEM : stream->sink->send(stream, out->data, out->size);
-}
-
-void hub_fail_stream(struct watch_stream *stream, int error)
-{
-    assert(error != DECREE_FULL);
-    if (error != DECREE_CLOSED)
-        stream->sink->fail(stream, ETCD_NO_MEMORY);
 }
 
 static void hub_free_watcher(struct watcher *watcher)
@@ -418,21 +210,6 @@ static const struct kv *hub_kv(struct watch_hub *hub)
 
 /* ---- events to one watcher ---- */
 
-void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
-                        struct spool *spool)
-{
-    const struct member_memory *memory = stream->hub->backend->memory;
-
-    if (memory == NULL || stream->sink->send_spool == NULL ||
-        (spool->size == 0 && out->size <= memory->budget.whole_event))
-        return;
-    spool->heap = &memory->spool_heap;
-    spool->failed = spool->failed || out->failed;
-    if (out->size > from)
-        spool_append(spool, out->data + from, out->size - from);
-    out->size = from;
-}
-
 /* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment; 0: all
  * are appended. */
 static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
@@ -580,6 +357,29 @@ static void hub_follow_rights(struct watch_hub *hub)
 
         if (stream->sink->rights_changed != NULL)
             stream->sink->rights_changed(stream);
+    }
+}
+
+/* Another store has taken the place of the one that the watches know. What the synced watches lack
+ * may be much, or compacted, so they read it from history like all others that are behind. */
+static void hub_change_store(struct watch_hub *hub)
+{
+    int64_t next = hub->synced.next;
+    struct list_link members;
+
+    hub->store_changes = hub->backend->store_changes;
+    hub_stop_large(hub);
+    hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
+    list_init(&members);
+    list_move_all(&members, &hub->synced.members);
+    while (!list_alone(&members)) {
+        struct watcher *watcher = list_owner(members.next, struct watcher, place_link);
+
+        if (watcher->next < next) {
+            watcher->next = next;
+            watcher->next_sub = 0;
+        }
+        hub_place(hub, watcher);
     }
 }
 

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_hub_inside.h -- what the files of the watch hub share. Only they include it. */
+/* watch_hub_inside.h -- what the files of the watch hub share. Only they include it.
+ *
+ *     watch_hub.c      requests, batches of events, history, progress
+ *     watch_large.c    revisions with very many changes, and responses too large for the memory
+ *     watch_places.c   where each watcher is
+ *
+ * Each file calls only those below it.
+ */
 #ifndef DECREE_ETCD_WATCH_HUB_INSIDE_H
 #define DECREE_ETCD_WATCH_HUB_INSIDE_H
 
@@ -59,6 +66,10 @@ static inline int64_t hub_revision(const struct watch_hub *hub)
     return hub->synced.next - 1;
 }
 
+/* ---- watch_places.c ---- */
+
+void hub_places_init(struct watch_hub *hub, uint64_t seed);
+
 /* A watcher is in one place; a new one, and one that is about to be freed, is in
  * none. */
 void hub_leave(struct watcher *watcher);
@@ -68,7 +79,21 @@ void hub_place(struct watch_hub *hub, struct watcher *watcher);
 void hub_block(struct watcher *watcher);
 void hub_wait(struct watch_hub *hub, struct watcher *watcher);
 
-/* watch_large.c: returns true if the next revision of the group has very many changes. The group waits
+/* Moves the watcher to those that get the changes of the large revision. */
+void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
+
+/* Moves the members of the group to the synced ones. */
+void hub_promote(struct watch_hub *hub, struct watch_group *group);
+
+/* Moves all that wait to those behind, of which there are none. */
+void hub_begin_sweep(struct watch_hub *hub);
+
+/* Ends the stream after an error of send(), which is not FULL. */
+void hub_fail_stream(struct watch_stream *stream, int error);
+
+/* ---- watch_large.c ---- */
+
+/* Returns true if the next revision of the group has very many changes. The group waits
  * there until hub_large_turn() has moved it on. */
 bool hub_meets_large(struct watch_hub *hub, struct watch_group *group);
 bool hub_has_large(const struct watch_hub *hub);
@@ -77,18 +102,18 @@ void hub_large_turn(struct watch_hub *hub);
 /* Gives up what it has begun; the watchers go on with the history of the present store. */
 void hub_stop_large(struct watch_hub *hub);
 
-/* Moves the watcher to those that get the changes of such a revision. */
-void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
-
-/* watch_hub.c: if the response for this stream is too large for the memory, moves the bytes of out from
+/* If the response for this stream is too large for the memory, moves the bytes of out from
  * `from` on to the spool. Once the spool has some, it takes all. */
 void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
                         struct spool *spool);
 
-struct response_header hub_header(const struct watch_hub *hub, int64_t revision);
+static inline struct response_header hub_header(const struct watch_hub *hub, int64_t revision)
+{
+    struct backend *backend = hub->backend;
 
-/* Ends the stream after an error of send(), which is not FULL. */
-void hub_fail_stream(struct watch_stream *stream, int error);
+    return (struct response_header){backend->cluster_id, backend->member_id, revision,
+                                    backend->ops->term(backend)};
+}
 
 /* Whether the watcher is synced and has got all from the revision that it asked to begin at. That
  * holds for one that begins at the very next revision, and Kubernetes expects progress

@@ -13,24 +13,12 @@
 #include <assert.h>
 
 #include "index_leaf.h"
+#include "memory_budget.h"
 #include "watch_hub_inside.h"
 
 static const struct kv *large_kv(const struct watch_hub *hub)
 {
     return hub->backend->ops->kv(hub->backend);
-}
-
-void hub_enter_large(struct watch_hub *hub, struct watcher *watcher)
-{
-    hub_leave(watcher);
-    if (watcher->next < hub->large.revision) {
-        watcher->next = hub->large.revision;
-        watcher->next_sub = 0;
-    }
-    watcher->place = WATCHER_LARGE;
-    watcher->large_place = 0;
-    list_append(&hub->large.watchers, &watcher->place_link);
-    tasks_add(hub->tasks, &hub->history);
 }
 
 bool hub_meets_large(struct watch_hub *hub, struct watch_group *group)
@@ -100,6 +88,21 @@ static void search_some(struct watch_hub *hub)
 }
 
 /* ---- events of one watcher ---- */
+
+void hub_spool_response(const struct watch_stream *stream, struct byte_buffer *out, size_t from,
+                        struct spool *spool)
+{
+    const struct member_memory *memory = stream->hub->backend->memory;
+
+    if (memory == NULL || stream->sink->send_spool == NULL ||
+        (spool->size == 0 && out->size <= memory->budget.whole_event))
+        return;
+    spool->heap = &memory->spool_heap;
+    spool->failed = spool->failed || out->failed;
+    if (out->size > from)
+        spool_append(spool, out->data + from, out->size - from);
+    out->size = from;
+}
 
 static bool has_key(const struct watcher *watcher, struct kv_bytes key)
 {
