@@ -383,7 +383,7 @@ static void client_judge_end(struct etcd_client *client, enum grpc_status status
         (status == GRPC_OK && client->role->may_end(client)))
         return;
     etcd_checks_fail(client->clients->checks, client->role == &etcd_watcher ? "watches" : "leases",
-                     "node %u ends a stream with \"%s\"; expected that it goes on",
+                     "node %u ends a stream with \"%s\"; expected that it stays",
                      client->stream_call.node, text);
 }
 
