@@ -22,6 +22,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base_annex.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -32,9 +33,12 @@
 #include "line_server.h"
 #include "log_service.h"
 #include "machines.h"
+#include "member_annex.h"
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
+#include "replica_admit.h"
+#include "serve_learners.h"
 #include "serve_listen.h"
 #include "serve_warnings.h"
 #include "services.h"
@@ -57,14 +61,17 @@ struct member {
     struct member_memory memory;
     struct host_store store;
     struct log_backend log_backend;
+    struct annex_source annex;
     struct machines machines;
     struct store_checks checks;
+    struct serve_learners learners;
     struct host *host;
     struct etcd_front *front;
     struct log_service *log_service; /* NULL: not served here */
     struct failpoints *failpoints;   /* NULL: none */
     struct failpoint_port *failpoint_port;
     struct serve_tls tls;
+    struct replica_admitter admitter;
     struct start_report start_report;
     const struct serve_options *options;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
@@ -149,6 +156,7 @@ static void stop_member(struct member *member)
     assert(!member->stopping);
     member->stopping = true;
     serve_tls_unwatch(&member->tls);
+    replica_admitter_close(&member->admitter);
     if (member->failpoint_port != NULL)
         failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
     if (member->log_service != NULL)
@@ -259,6 +267,7 @@ static void after_node_turn(void *context)
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
+    serve_learners_turn(&member->learners, member->host);
     member_notice_auth(member);
 }
 
@@ -311,12 +320,20 @@ static bool member_has_published(void *context, const struct roster_member *join
     return publisher_find(backend->ops->kv(backend), joining->public_id) != NULL;
 }
 
+static void on_member_query(void *context, const char *query, size_t size)
+{
+    struct member *member = context;
+
+    replica_admitter_on_query(&member->admitter, query, size);
+}
+
 static struct host_member_options member_roster_options(struct member *member)
 {
     const struct serve_options *options = member->options;
     struct host_member_options members = {.can_change = true,
                                           .join = options->join,
                                           .join_exactly = options->join_exactly,
+                                          .admission = options->admission,
                                           .force_new_cluster = options->settings.force_new_cluster,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
@@ -324,10 +341,17 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .on_roster = on_member_roster,
                                           .on_fate = on_member_fate,
                                           .may_promote = member_has_published,
+                                          .on_query = on_member_query,
                                           .context = member};
 
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members.public_ids[i] = backend_member_id(member->token, options->cluster.members[i].name);
+    if (options->etcd_members != NULL) {
+        struct cluster_spec founders;
+
+        takeover_founders(options->etcd_members, &founders, members.public_ids);
+        members.public_id = options->cluster_id;
+    }
     return members;
 }
 
@@ -343,6 +367,7 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
+    struct peer_address more_listen[SERVE_ADDRESSES_MAX];
     struct host_options host = {
         .cluster = options->cluster,
         .network = peer_network_find(options->settings.transport),
@@ -351,8 +376,11 @@ static int member_open_node(struct member *member, char *error_text)
         .members = member_roster_options(member),
         .cluster_token = member->token,
         .data_dir = options->data_dir,
+        .fs = options->fs,
         .listen_host = options->peers.count > 0 ? options->peers.list[0].host : NULL,
         .listen_port = options->peers.list[0].port,
+        .more_listen = more_listen,
+        .more_listen_count = serve_more_peers(options, more_listen),
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
         .checks = store_checks_init(&member->checks, &member->store, &member->log_backend,
@@ -381,6 +409,8 @@ static int member_open_node(struct member *member, char *error_text)
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
+    replica_admitter_open(&member->admitter, &member->loop, member->host, &options->replicas,
+                          member->tls.peers.context, options->logger);
     return 0;
 }
 
@@ -498,9 +528,10 @@ static void member_print_ready(const struct member *member)
 {
     const struct serve_options *options = member->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    char *path = realpath(options->data_dir, NULL);
+    char *path = realpath(options->given_dir, NULL);
 
-    printf("ready name=%s clients=", self->name);
+    printf("ready name=%s clients=",
+           options->public_name != NULL ? options->public_name : self->name);
     for (size_t i = 0; i < options->clients.count; i++) {
         const struct serve_address *address = &options->clients.list[i];
 
@@ -512,13 +543,13 @@ static void member_print_ready(const struct member *member)
                    (unsigned)member->ports[i]);
     }
     printf(" peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
-           self->host, (unsigned)self->port, options->data_dir);
+           self->host, (unsigned)self->port, options->given_dir);
     if (member->failpoint_port != NULL)
         printf(" failpoints=%s:%u", options->failpoints_host,
                (unsigned)failpoint_port_number(member->failpoint_port));
     if (member->log_service != NULL)
         printf(" log=%s:%u", options->log_host, (unsigned)member->log_port);
-    printf(" path=%s\n", path != NULL ? path : options->data_dir);
+    printf(" path=%s\n", path != NULL ? path : options->given_dir);
     fflush(stdout);
     free(path);
 }
@@ -541,7 +572,9 @@ static int open_all(struct member *member, char *error_text)
     if (error != 0)
         return error;
     error = etcd_serve(etcd_front_services(member->front),
-                       cluster_spec_name(&member->options->cluster, member->options->self),
+                       member->options->public_name != NULL
+                           ? member->options->public_name
+                           : cluster_spec_name(&member->options->cluster, member->options->self),
                        member->store.backend.client_urls, member->store.backend.client_url_count);
     return sentence_explain(error_text, error);
 }
@@ -619,6 +652,10 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,
                              &member->machines);
     member->log_backend.store = &member->store.backend.base;
+    member->annex = member_annex_source(&member->log_backend);
+    member->store.backend.base.annex = &member->annex;
+    if (error == 0 && restored && !member->lacks_base)
+        return base_annex_load(options->data_dir, &member->log_backend.items, error_text);
     return sentence_explain(error_text, error);
 }
 
@@ -651,6 +688,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     signal(SIGPIPE, SIG_IGN);
     (void)etcd_front_raise_descriptors();
     member->options = options;
+    member->learners.view = options->etcd_members;
     error = init_loop(member, error_text);
     if (error != 0)
         goto out;
@@ -694,6 +732,7 @@ int serve_run(const struct serve_options *options, char *error_text)
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         present.settings.force_new_cluster =
             false; /* the new cluster may have other members by now */
+        present.etcd_members = NULL;
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

@@ -139,7 +139,7 @@ def test_each_flag_of_a_newer_etcd_is_known(etcd):
 
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
     for flag, words in {"--cert-file=a.pem": "TLS", "--peer-client-cert-auth": "TLS", "--proxy=on": "no proxy",
-                        "--discovery-srv=example.com": "--initial-cluster",
+                        "--discovery-token=a": "--initial-cluster",
                         "--listen-client-urls=https://127.0.0.1:2379": "TLS", "--proxy=on": "proxy",
                         "--initial-cluster-state=old": "new or existing"}.items():
         said = refusal(etcd, *flag.split("=", 1)) if "=" in flag else refusal(etcd, flag)
@@ -210,8 +210,9 @@ def test_a_configuration_file(etcd, start, tmp_path):
 
 def test_the_data_of_an_etcd_are_not_passed_over(etcd, start, tmp_path):
     (tmp_path / "was" / "member" / "wal").mkdir(parents=True)
+    (tmp_path / "was" / "member" / "wal" / "0.wal").touch()
     done = subprocess.run([etcd, "--data-dir", str(tmp_path / "was")], capture_output=True, text=True, timeout=TIMEOUT)
-    assert done.returncode == 78 and "was contains data of etcd, which decree cannot read" in done.stderr, done.stderr
+    assert done.returncode == 78 and "has a log of etcd, but the database" in done.stderr, done.stderr
     assert os.listdir(tmp_path / "was") == ["member"]
 
 

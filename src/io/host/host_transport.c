@@ -51,7 +51,8 @@ void host_update_links(struct host *host)
         assert(contact != NULL && count < PEER_LINKS_MAX);
         if (id != host->self && contact->port != 0)
             peers[count++] = (struct peer_address){id, contact->host, contact->port,
-                                                   peer_is_https(host, contact)};
+                                                   peer_is_https(host, contact),
+                                                   strchr(contact->urls, ',')};
     }
     host->links_due = peer_links_set(host->peers, peers, count) != 0;
 }
@@ -91,6 +92,14 @@ static struct decree_value *on_roster_request(void *context)
     return host->roster_bytes;
 }
 
+static void on_roster_query(void *context, const char *query, size_t size)
+{
+    struct host *host = context;
+
+    if (host->common.is_running && !host->has_ended && host->members.on_query != NULL)
+        host->members.on_query(host->members.context, query, size);
+}
+
 /* ---- a cluster of one without an address has nobody to talk to ---- */
 
 static void solo_send(struct transport *transport, const struct peer_message *message)
@@ -123,6 +132,8 @@ static int open_network(struct host *host, const struct host_start *start,
         .cluster_id = host->roster->wire_id,
         .listen_host = options->listen_host != NULL ? options->listen_host : start->contact.host,
         .listen_port = options->listen_host != NULL ? options->listen_port : start->contact.port,
+        .more_listen = options->more_listen,
+        .more_listen_count = options->more_listen_count,
         .logger = options->logger,
         .roster = host->members.can_change ? &host->roster_source : NULL,
         .tls = options->tls,
@@ -130,7 +141,7 @@ static int open_network(struct host *host, const struct host_start *start,
     };
     int error;
 
-    host->roster_source = (struct value_source){host, on_roster_request};
+    host->roster_source = (struct value_source){host, on_roster_request, on_roster_query};
     error = peer_network_open(&host->common.transport, host->common.loop, &config, sink, sentence);
     host->peers = host->common.transport;
     return error;

@@ -47,6 +47,14 @@ bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds)
     return true;
 }
 
+void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds)
+{
+    struct lease *lease = leases_find(&kv->leases, id);
+
+    if (lease != NULL && seconds <= lease->granted)
+        lease->remaining = seconds;
+}
+
 /* ---- records ---- */
 
 static struct record record_of(const struct kv_change *change)
@@ -138,6 +146,12 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
         append(kv, &cursor, &record);
     kv->trimmed = -1;
     return NULL;
+}
+
+void kv_build_keyless(struct kv *kv, int64_t revision)
+{
+    if (revision > kv->keyless && revision <= kv->compacted)
+        kv->keyless = revision;
 }
 
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds)
