@@ -172,7 +172,7 @@
     X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, \
       .help = "text or json, one line for each event") \
     X(log_outputs, TEXT, "stderr", .etcd = "log-outputs", .older = "log-output", .word = "PLACE,...", .group = GROUP_LOG, \
-      .help = "Where the log goes: stderr, stdout, systemd/journal, or paths of files") \
+      .help = "Places of the log: stderr, stdout, systemd/journal, or paths of files") \
     X(log_rotates, SWITCH, false, .etcd = "enable-log-rotation", .group = GROUP_LOG, \
       .help = "Rename a full log file, and begin a new one") \
     X(log_rotation, TEXT, NULL, .etcd = "log-rotation-config-json", .word = "JSON", .group = GROUP_LOG, \
