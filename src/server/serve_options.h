@@ -6,12 +6,15 @@
 #include "auto_compaction.h"
 #include "host.h"
 #include "memory_limit.h"
+#include "replica_plan.h"
 #include "serve_tls.h"
 #include "setting_table.h"
 
 #define SERVE_ADDRESSES_MAX 8u
 
+struct fs;
 struct page;
+struct takeover_view;
 
 struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
@@ -34,6 +37,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *cluster_token;
     const char *data_dir;
     bool join, join_exactly;        /* see host_members.h */
+    const struct roster *admission; /* likewise */
+    struct replicas replicas;       /* those that this member admits */
     struct serve_addresses clients; /* one at least */
     /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
     const char *client_urls;
@@ -51,6 +56,11 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL: it is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
+    const char *given_dir; /* as the user has named it; data_dir may be within it */
+    struct fs *fs;         /* of the journal; NULL: the usual one */
+    /* For the first start of a founder that takes over etcd: its members, and the id of the new cluster. NULL otherwise. */
+    const struct takeover_view *etcd_members;
+    uint64_t cluster_id;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
 };

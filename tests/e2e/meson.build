@@ -9,7 +9,7 @@ e2e_environment = {
 }
 pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider']
 
-foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'transports', 'watch', 'watch_command']
+foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'to_etcd', 'transports', 'watch', 'watch_command']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     priority: name in ['etcdctl_habits', 'kill', 'lease', 'lock', 'register', 'synod'] ? 1 : 0, # what takes long begins first
     args: [pytest, files('test_' + name + '.py')])
@@ -20,6 +20,9 @@ foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'pa
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, decree_archive, decree_shared], env: e2e_environment,
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
+
+test('e2e-auto_join', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
+  args: [pytest, files('test_auto_join.py')])
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
@@ -33,6 +36,11 @@ test('e2e-manual', e2e_python, suite: 'e2e', timeout: 180, depends: [manual, dec
   args: [pytest, files('test_manual.py')])
 
 foreach name, prefix : {'etcdctl_scripts': [], 'finding_servers': files('sandbox.py')}
+  test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
+    args: [prefix, pytest, files('test_' + name + '.py')])
+endforeach
+
+foreach name, prefix : {'takeover': [], 'folders': files('sandbox.py')}
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     args: [prefix, pytest, files('test_' + name + '.py')])
 endforeach

@@ -53,7 +53,7 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
                                           options->peers.list[0].has_plain);
         return 0;
     }
-    for (uint32_t i = 0; options->public_name != NULL && i < options->cluster.count; i++)
+    for (uint32_t i = 0; options->settings.srv_domain != NULL && i < options->cluster.count; i++)
         if (options->cluster.members[i].is_https)
             return tls_flags_fail_without_certificate(
                 TLS_SIDE_PEERS, "an SRV record of _etcd-server-ssl", error_text);
@@ -120,7 +120,7 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
                         const struct serve_flags *flags, char *error_text)
 {
     const struct tls_flags sides = {
-        .given = flags, .settings = &options->settings, .data_dir = options->data_dir};
+        .given = flags, .settings = &options->settings, .data_dir = security->fixtures_dir};
     struct serve_tls_options *tls = &options->tls;
     int error = tls_flags_read(&sides, TLS_SIDE_CLIENTS, &security->client_paths, &tls->clients,
                                error_text);

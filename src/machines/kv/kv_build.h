@@ -24,11 +24,17 @@ enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, ui
 bool kv_build_alarm(struct kv *kv, const struct kv_alarm *alarm);
 bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds);
 
+/* The lease begins with this time instead of its granted one. A lease that is missing, or has less, stays as it is. */
+void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds);
+
 /* Returns NULL, or why the change cannot follow the earlier ones. */
 const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 
 /* The same for a file that may still have changes which its last compaction removes. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
+
+/* Notes the change of kv_keyless(). The latest counts, and only a compacted revision can have one. */
+void kv_build_keyless(struct kv *kv, int64_t revision);
 
 /* Gives each lease the keys whose last change names it. A lease that is missing is granted for stand_in_seconds. Returns the
  * number of these. */
