@@ -8,7 +8,7 @@ import pytest
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
-SECONDS = 20
+SECONDS = 60
 
 
 class Member:

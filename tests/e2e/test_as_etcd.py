@@ -140,7 +140,7 @@ def test_each_flag_of_a_newer_etcd_is_known(etcd):
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
     for flag, words in {"--cert-file=a.pem": "TLS", "--peer-client-cert-auth": "TLS", "--proxy=on": "no proxy",
                         "--discovery-token=a": "--initial-cluster",
-                        "--listen-client-urls=https://127.0.0.1:2379": "TLS", "--proxy=on": "proxy",
+                        "--listen-client-urls=https://127.0.0.1:2379": "TLS",
                         "--initial-cluster-state=old": "new or existing"}.items():
         said = refusal(etcd, *flag.split("=", 1)) if "=" in flag else refusal(etcd, flag)
         assert flag.split("=")[0] in said and words in said, said
@@ -173,7 +173,8 @@ def test_the_client_takes_etcdctls_words(etcd, start):
     ready(start([etcd, "--listen-client-urls", "http://127.0.0.5:2399", "--advertise-client-urls", "http://127.0.0.5:2399"]))
 
     def decree(*words, **variables):
-        done = subprocess.run([DECREE, *words], capture_output=True, text=True, timeout=TIMEOUT, env=clean_environment(**variables))
+        done = subprocess.run([DECREE, *words], capture_output=True, text=True, timeout=TIMEOUT,
+                              env=clean_environment(**variables))
         return done.stdout or done.stderr
 
     there = {"ETCDCTL_ENDPOINTS": "http://127.0.0.5:2399"}

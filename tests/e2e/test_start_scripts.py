@@ -113,6 +113,9 @@ def test_the_verdicts_that_bitnami_waits_for(etcd, etcdctl, tmp_path):
     assert ESTABLISHED not in etcd(3, THREE, "--data-dir=kept").says(REMOVED).log
     assert "mismatch" not in first.log + second.log
     assert "fatal" not in etcd(1, THREE, "--data-dir=other").refusal(), "other data do not mend a busy port"
+    (tmp_path / "etcds/member/snap").mkdir(parents=True)
+    (tmp_path / "etcds/member/snap/db").write_bytes(b"damaged" * 9000)
+    assert "fatal" not in etcd(4, "--data-dir=etcds").refusal(), "the files of an etcd must stay"
 
 
 # ---- several peer URLs ----
@@ -136,7 +139,8 @@ def test_all_peer_urls_are_tried(etcd, etcdctl, transport):
         for member in [start(1, [1, 2]), start(2, [1, 2])]:
             member.serves().says("peer_url_unused host=192.0.2.1")
         assert ",".join(urls(2)) in etcdctl("member", "list").stdout
-        wait_until(lambda: etcdctl("member", "add", "m3", "--peer-urls", ",".join(urls(3))).returncode == 0, SECONDS, "it is added")
+        wait_until(lambda: etcdctl("member", "add", "m3", "--peer-urls", ",".join(urls(3))).returncode == 0, SECONDS,
+                   "it is added")
         start(3, [1, 2, 3], "--initial-cluster-state=existing").serves()
 
 
@@ -155,7 +159,8 @@ def test_members_from_srv_records(etcd, etcdctl, records):
     first.serves()
     wait_until(lambda: names(etcdctl) == ["m1", "m2"], SECONDS, "clients see the names of --name")
 
-    wait_until(lambda: etcdctl("member", "add", "m3", "--peer-urls=http://127.0.0.1:7003").returncode == 0, SECONDS, "it is added")
+    wait_until(lambda: etcdctl("member", "add", "m3", "--peer-urls=http://127.0.0.1:7003").returncode == 0, SECONDS,
+               "it is added")
     found.append(srv(0, 7003, "host3.db.test"))
     third = etcd(3, *flags, "--initial-cluster-state=existing").serves()
     records.clear()

@@ -49,7 +49,8 @@ def test_the_openssl_recipe_of_kubernetes_between_peers(etcd, etcdctl, tmp_path,
     """Its key usage lacks digitalSignature, which OpenSSL demands of an EC key in TLS 1.2."""
     written(tmp_path / "ca.pem", issue(tmp_path, "my", [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"]))
     cluster = "--initial-cluster=m1=https://127.0.0.1:7001,m2=https://127.0.0.1:7002"
-    flags = [f"--{side}{name}" for side in ("", "peer-") for name in ("cert-file=my.pem", "key-file=my.key", "trusted-ca-file=ca.pem")]
+    flags = [f"--{side}{name}" for side in ("", "peer-")
+             for name in ("cert-file=my.pem", "key-file=my.key", "trusted-ca-file=ca.pem")]
     members = [etcd(i, cluster, f"--initial-advertise-peer-urls=https://127.0.0.1:700{i}", f"--tls-max-version={version}",
                     f"--listen-client-urls=https://127.0.0.1:400{i}", *flags) for i in (1, 2)]
     assert "certificate_unfit" not in members[0].serves().log
@@ -67,15 +68,16 @@ def test_blocks_that_go_skips(etcd, etcdctl, ca, tmp_path):
     assert etcdctl("put", "a", "b", *as_client(ca.cert, former.issue("old")), "--command-timeout=1s", at=HTTPS).returncode != 0
     member.says("unknown CA 'former'")
     below = weak.issue("below")
-    assert "'weak' has a key of 1024 bits" in etcd(2, *serving(written(own.with_name("chain"), text(below.cert) + text(weak.cert)),
-                                                               below.key)).refusal()
+    chain = written(own.with_name("chain"), text(below.cert) + text(weak.cert))
+    assert "'weak' has a key of 1024 bits" in etcd(2, *serving(chain, below.key)).refusal()
     assert "is truncated" in etcd(2, *serving(pair.cert, pair.key, ca.cert), "--client-crl-file",
                                   written(tmp_path / "list", text(ca.crl("crl", der=False)) + HALF)).refusal()
 
 
 def test_an_ed25519_key_with_its_public_key(etcd, ca, tmp_path):
     key = ed25519.Ed25519PrivateKey.generate()
-    der = (bytes.fromhex("3051020101300506032b657004220420") + key.private_bytes(Encoding.Raw, PrivateFormat.Raw, NoEncryption()) +
+    der = (bytes.fromhex("3051020101300506032b657004220420") +
+           key.private_bytes(Encoding.Raw, PrivateFormat.Raw, NoEncryption()) +
            bytes.fromhex("812100") + key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
     pem = f"-----BEGIN PRIVATE KEY-----\n{base64.b64encode(der).decode()}\n-----END PRIVATE KEY-----\n"
     etcd(1, *serving(ca.issue("pair", private_key=key).cert, written(tmp_path / "key", pem))).serves()
@@ -130,7 +132,8 @@ def policy(folder, *lines, algorithms=""):
 def cipher(version):
     """The server's choice; None if it refuses."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode, context.minimum_version, context.maximum_version = False, ssl.CERT_NONE, version, version
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.minimum_version = context.maximum_version = version
     try:
         with socket.create_connection(("127.0.0.1", 4001)) as plain, context.wrap_socket(plain) as secure:
             return secure.cipher()[0]
@@ -153,7 +156,8 @@ def test_the_stricter_rule_counts(etcd, ca, tmp_path, lines, old, new):
 @pytest.mark.parametrize("line, flags, bits, words", [
     ("MinProtocol=TLSv1.3", ["--tls-max-version=TLS1.2"], 0, "openssl.cnf allows no version of TLS"),
     ("CipherString=AES256-SHA", ["--tls-max-version=TLS1.2"], 0, "openssl.cnf allows no cipher suite"),
-    ("CipherString=DEFAULT@SECLEVEL=0", [], 1024, "a key of 1024 bits"), ("CipherString=DEFAULT@SECLEVEL=3", [], 2048, "3072 bits")])
+    ("CipherString=DEFAULT@SECLEVEL=0", [], 1024, "a key of 1024 bits"),
+    ("CipherString=DEFAULT@SECLEVEL=3", [], 2048, "3072 bits")])
 def test_refusals_by_policy(etcd, ca, tmp_path, line, flags, bits, words):
     pair = ca.issue("pair", private_key=rsa.generate_private_key(65537, bits) if bits else None)
     assert words in etcd(1, *serving(pair.cert, pair.key), *flags, **policy(tmp_path, line)).refusal()
@@ -165,7 +169,8 @@ def test_fips_without_its_provider(etcd, etcdctl, ca, tmp_path):
     for said in [etcd(2, *serving(pair.cert, pair.key), **fips).refusal(), etcdctl("get", "a", at=HTTPS, **fips).stderr,
                  etcd(2, f"--auth-token=jwt,sign-method=ES256,priv-key={pair.key}", **fips).refusal(),
                  etcdctl("snapshot", "save", "file", **fips).stderr,
-                 subprocess.run([DECREE, "cert", "init", "n1=a:1"], cwd=tmp_path, env=fips, capture_output=True, text=True).stderr]:
+                 subprocess.run([DECREE, "cert", "init", "n1=a:1"], cwd=tmp_path, env=fips, capture_output=True,
+                                text=True).stderr]:
         assert "openssl.cnf demands fips=yes, but no FIPS provider is loaded" in said
 
 

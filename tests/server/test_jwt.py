@@ -78,7 +78,8 @@ def test_a_public_key_verifies_only_proper_tokens(start, folder):
 
 
 @pytest.mark.parametrize("option, ours, others", [
-    ("", [None, "etcd", ["web", "decree"]], ["web", ["web"], [], 7]), (",aud=web", [None, "web"], ["etcd"]), (",aud=*", ["any"], [])])
+    ("", [None, "etcd", ["web", "decree"]], ["web", ["web"], [], 7]), (",aud=web", [None, "web"], ["etcd"]),
+    (",aud=*", ["any"], [])])
 def test_a_token_for_another_audience_is_refused(start, folder, option, ours, others):
     nobody = serve(start, f"sign-method=ES256,pub-key={folder}/ES256.pub{option}")
     assert [nobody.with_token(signed(aud=name)).read() for name in ours + others] == [OK] * len(ours) + [BAD_TOKEN] * len(others)

@@ -16,7 +16,8 @@ LARGE_KEYS = 100
 def fill(caller, count, size):
     for first in range(0, count, 100 if size < 1000 else 10):
         numbers = range(first, min(first + (100 if size < 1000 else 10), count))
-        caller.call("KV/Txn", success=[dict(request_put=dict(key=b"k%04d" % (i * 7 % count), value=bytes(size))) for i in numbers])
+        caller.call("KV/Txn", success=[dict(request_put=dict(key=b"k%04d" % (i * 7 % count), value=bytes(size)))
+                                       for i in numbers])
 
 
 def merged(chunks):
@@ -50,7 +51,8 @@ def test_chunks_merge_into_the_answer_of_range(caller):
         assert merged(chunks) == caller.call("KV/Range", **request), request
         assert last.range_response.HasField("header")
         assert all([field.name for field, _ in chunk.range_response.ListFields()] == ["kvs"] for chunk in early)
-    for request in [dict(key=b"k0001", limit=1), dict(key=b"none"), dict(key=b"z", range_end=b"a"), dict(key=b"k2", range_end=b"\0"),
+    for request in [dict(key=b"k0001", limit=1), dict(key=b"none"), dict(key=b"z", range_end=b"a"),
+                    dict(key=b"k2", range_end=b"\0"),
                     dict(ALL, sort_order="ASCEND"), dict(ALL, sort_target="CREATE", revision=past)]:
         assert merged(caller.send("KV/RangeStream", **request)) == caller.call("KV/Range", **request), request
     assert len(next(caller.send("KV/RangeStream", **ALL, revision=past)).range_response.kvs) == 10
@@ -61,7 +63,8 @@ def test_refusals(caller):
     caller.call("KV/Compact", revision=3)
     for request, code, text in [
             (dict(ALL, sort_order="DESCEND"), "UNIMPLEMENTED", "RangeStream does not support custom sort orders"),
-            (dict(ALL, sort_order="ASCEND", sort_target="MOD"), "UNIMPLEMENTED", "RangeStream does not support custom sort orders"),
+            (dict(ALL, sort_order="ASCEND", sort_target="MOD"), "UNIMPLEMENTED",
+             "RangeStream does not support custom sort orders"),
             (dict(ALL, max_create_revision=2), "UNIMPLEMENTED", "RangeStream does not support revision filters"),
             ({}, "INVALID_ARGUMENT", "etcdserver: key is not provided"), (dict(ALL, revision=2), *COMPACTED),
             (dict(ALL, revision=9), "OUT_OF_RANGE", "etcdserver: mvcc: required revision is a future revision")]:

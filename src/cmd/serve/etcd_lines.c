@@ -2,12 +2,11 @@
 /* etcd_lines.c -- see etcd_lines.h. */
 #include "etcd_lines.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include "data_folder.h"
 
 #define EVENT "etcd_line"
 
@@ -85,19 +84,19 @@ void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs
         .options = options};
 }
 
-/* A script must not delete the files of an etcd that decree has not taken over. */
-static bool folder_has_only_etcd(const char *folder)
+/* A script must not delete etcd's files: they may be the only data, or the newer ones. */
+static bool folder_has_etcd(const char *folder)
 {
     char path[PATH_MAX];
 
     (void)snprintf(path, sizeof(path), "%s/member/snap/db", folder);
-    return access(path, F_OK) == 0 && !data_folder_has_data(folder);
+    return access(path, F_OK) == 0;
 }
 
 void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence)
 {
     if ((error != DECREE_IDENTITY && error != DECREE_CORRUPT) ||
-        folder_has_only_etcd(lines->options->data_dir))
+        folder_has_etcd(lines->options->given_dir))
         return;
     log_error(&lines->outputs->logger, LOG_EVENT_FATAL, "%smsg=\"%.900s\"",
               lines->outputs->format == LOG_FORMAT_JSON ? "" : "json=\"{\"level\":\"fatal\"}\" ",
