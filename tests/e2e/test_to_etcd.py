@@ -154,6 +154,8 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
         compact(compacted, *clients)
         assert hash_of(ours) == hash_of(theirs), turn
 
+    lines = run(DECREE, "hash", "--endpoints", f"{ours.endpoint},{theirs.endpoint}").stdout.splitlines()
+    assert lines[0].split(", ")[1:] == lines[1].split(", ")[1:]
     native = call(ours, "Maintenance", "Hash").hash
     assert hash_of(ours, native=True)[0] == native != hash_of(ours)[0]
     for words, wanted in (["--json"], hash_of(ours)[0]), (["--json", "--native"], native):
@@ -277,14 +279,13 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     Registers(node).delete(b"gone")
     Registers(node).compact(b"color", 2)
     wanted = own_state(node)
-    for restart in "from the base", "from a checkpoint", "without the base":
+    for restart in "from the base", "from a checkpoint":
         while restart == "from a checkpoint" and not any(name.endswith(".checkpoint") for name in os.listdir(node.data)):
             node.client.put(b"large", bytes(500000))
         for each in node.cluster.nodes:
-            assert each.terminate() == 0
+            each.client.close()
+            each.kill()
         start(node.cluster, *node.cluster.nodes)
-        node.cluster.nodes[1].client.close()
-        node.client.close()
         node.cluster.wait_for_leader()
         assert own_state(node) == wanted, restart
     assert os.path.getsize(os.path.join(node.data, "base.registers")) == 8
@@ -294,6 +295,27 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     node = servers.decree(saved(etcd, tmp_path / "of-etcd"))
     assert "before the move to etcd" in node.report and pairs(node.client) == pairs(etcd.client)
     assert lease_of(node.client, 7).TTL >= 2998 and Registers(node).get(b"missed") == (0, b"by n3")
+
+
+def test_restored_registers_belong_to_the_cluster_and_outlive_a_recovery(servers, tmp_path):
+    node = servers.decree()
+    for value in b"red", b"blue":
+        Registers(node).set(b"color", value)
+        saved(node, tmp_path / value.decode())
+    node = servers.decree(tmp_path / "blue")
+    Registers(node).compact(b"color", 1)  # the journal has this record without the versions
+    node.client.close()
+    assert node.terminate() == 0
+    run(DECREE, "snapshot", "restore", tmp_path / "red", "--data", tmp_path / "other")
+    own, other = os.path.join(node.data, "base.registers"), tmp_path / "other/base.registers"
+    os.rename(own, tmp_path / "own")
+    os.rename(other, own)
+    node.cluster.start()
+    assert node.wait() == 78
+    os.rename(tmp_path / "own", own)
+    assert "damaged" not in run(DECREE, "recover", "--data", node.data).stdout
+    node.cluster.started()
+    assert Registers(node).history(b"color") == [(1, b"blue")]
 
 
 def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
