@@ -1,14 +1,21 @@
 # SPDX-License-Identifier: MIT
 """test_patroni.py -- Patroni, Debian's own, with two PostgreSQL servers, on three members of decree in the place of etcd."""
 import contextlib
+import json
 import os
+import re
 import shutil
+import signal
+import subprocess
 import urllib.error
 import urllib.request
 
 import pytest
 
+from etcd_files import Etcd
+from manual_pages import text_of
 from members import Members
+from nodes import DECREE
 from patroni_nodes import TTL_SECONDS, Folder, PatroniNode
 from test_etcdctl import etcdctl
 from wait import holds_for, wait_until
@@ -131,3 +138,32 @@ def test_the_api_of_etcd_v2_is_not_there(members):
     with pytest.raises(urllib.error.HTTPError) as caught:
         urllib.request.urlopen(f"http://{members.nodes[0].endpoint}/v2/machines", timeout=10)
     assert caught.value.code == 404
+
+
+def test_a_live_migration_keeps_the_leader(members, tmp_path, request):
+    """By the commands of docs/migrating.md, and then back."""
+    follow, cut_over = re.search(r"## For Patroni\n.*?```sh\n(.*?)```", text_of("docs/migrating.md"), re.DOTALL)[1].splitlines()
+    etcd = Etcd(tmp_path / "old")
+    request.addfinalizer(etcd.stop)
+    etcd.await_start()
+    etcd.endpoints = etcd.endpoint
+    variables = dict(os.environ, ETCD=etcd.endpoint, DECREE_ENDPOINTS=members.endpoints,
+                     PATH=f"{os.path.dirname(DECREE)}:{os.environ['PATH']}")
+
+    def run(line):
+        subprocess.run(["sh", "-c", line], env=variables, timeout=SECONDS, check=True)
+
+    with patroni_pair(etcd, request) as nodes:
+        leader, _ = leader_and_replica(nodes)
+        run(follow + " --force")  # this etcd takes larger txns
+        for node in nodes:
+            with open(node.config, "r+", encoding="utf-8") as file:
+                configuration = json.load(file)
+                configuration["etcd3"]["hosts"] = members.endpoints.split(",")
+                file.seek(0)
+                json.dump(configuration, file)
+            node.process.send_signal(signal.SIGHUP)
+        for line in (cut_over, "decree migrate --back"):
+            run(line)
+            holds_for(lambda: leader.answers("leader"), TTL_SECONDS + 2, "the leader stays")
+        assert leads(leader) and leader.sql("SELECT timeline_id FROM pg_control_checkpoint()") == "1"

@@ -48,3 +48,6 @@ test('mutants-offers', import('python').find_installation(), suite: 'mutants', t
 test('mutants-synod', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('synod.txt'), 'tests/paxos/test_synod'],
   depends: test_synod)
+test('mutants-migration', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('migration.txt'), 'tests/server/test_mover'],
+  depends: test_mover)

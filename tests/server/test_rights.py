@@ -54,7 +54,7 @@ def watch(caller, key, end=b""):
 
 # ---- all methods ----
 
-OPEN = {"Auth/Authenticate", "Auth/AuthStatus", "Health/Check", "Health/List", "Health/Watch",
+OPEN = {"Auth/Authenticate", "Migration/Login", "Auth/AuthStatus", "Health/Check", "Health/List", "Health/Watch",
         "ServerReflection/ServerReflectionInfo"}
 FOR_USERS = {"Lease/LeaseGrant", "Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "Members/Status",
              "Members/Observe"}
