@@ -9,7 +9,7 @@ e2e_environment = {
 }
 pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider']
 
-foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'migrate', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'to_etcd', 'transports', 'watch', 'watch_command']
+foreach name : ['abuse', 'admin_outputs', 'admin_tools', 'auth_commands', 'certificate_forms', 'checkpoint', 'client_access', 'command_line', 'compacted', 'damage', 'divergence', 'etcd_members', 'etcdctl', 'etcdctl_habits', 'failpoints', 'from_etcd', 'gateway', 'helps', 'http2', 'kill', 'lease', 'lock', 'log', 'log_security', 'login', 'maintenance', 'member_command', 'members', 'metrics', 'migrate', 'old_copies', 'peer_tls', 'pictures', 'refusals', 'register', 'register_trust', 'relay', 'rights', 'slow_links', 'snapshot', 'stop', 'synod', 'tls', 'tls_advice', 'to_etcd', 'transports', 'watch', 'watch_command']
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
     priority: name in ['etcdctl_habits', 'kill', 'lease', 'lock', 'register', 'synod'] ? 1 : 0, # what takes long begins first
     args: [pytest, files('test_' + name + '.py')])

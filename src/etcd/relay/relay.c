@@ -24,7 +24,7 @@ struct passage {
     struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
     struct relay_call *upstream;
     bool is_unary, is_stream;   /* neither: a call of a lock, which may wait for long */
-    struct byte_buffer request; /* unless it is a stream */
+    struct byte_buffer request; /* of a stream, only while a message is on its way */
     bool has_request;
     uint64_t waiting_since_ms;
     bool is_busy;      /* the backend has a read or a command of it */
@@ -282,8 +282,7 @@ static void passage_depart(struct passage *passage)
         passage_fail(passage, ETCD_MIGRATING);
     } else if (passage_confirm(passage)) {
         verdict = passage->is_stream ? ETCD_OK
-                                     : relay_rights_judge(passage->call, passage->request.data,
-                                                          passage->request.size);
+                                     : relay_rights_judge(passage->call, &passage->request);
         if (verdict == ETCD_OK)
             passage_send(passage);
         else
@@ -519,12 +518,16 @@ static int relay_on_message(struct grpc_call *call, const uint8_t *message, size
     }
     if (passage == NULL || !passage->is_stream || passage->upstream == NULL)
         return DECREE_FULL;
-    verdict = relay_rights_judge(call, message, size);
+    byte_buffer_append(&passage->request, message, size);
+    verdict = passage->request.failed ? ETCD_NO_MEMORY
+                                      : relay_rights_judge(call, &passage->request);
     if (verdict != ETCD_OK) {
         passage_fail(passage, verdict);
         return 0;
     }
-    passage->has_request = passage->relay->port.send(passage->upstream, message, size) != 0;
+    passage->has_request = passage->relay->port.send(passage->upstream, passage->request.data,
+                                                     passage->request.size) != 0;
+    byte_buffer_release(&passage->request);
     if (!passage->has_request)
         return 0;
     tasks_poll(passage_tasks(passage), &passage->task);

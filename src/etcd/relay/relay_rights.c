@@ -166,31 +166,93 @@ static bool is_shallow(const uint8_t *message, size_t size, unsigned depth)
     return depth < COMMAND_DEPTH_MAX && !ops.failed;
 }
 
-enum etcd_error relay_rights_judge(struct grpc_call *call, const uint8_t *message, size_t size)
+static void drop_unknown_fields(ProtobufCMessage *message)
+{
+    message->n_unknown_fields = 0;
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        const void *quantifier = (char *)message + field->quantifier_offset;
+        void *member = (char *)message + field->offset;
+
+        if (field->type != PROTOBUF_C_TYPE_MESSAGE ||
+            ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+             *(const uint32_t *)quantifier != field->id))
+            continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED)
+            for (size_t k = 0; k < *(const size_t *)quantifier; k++)
+                drop_unknown_fields((*(ProtobufCMessage ***)member)[k]);
+        else if (*(ProtobufCMessage **)member != NULL)
+            drop_unknown_fields(*(ProtobufCMessage **)member);
+    }
+}
+
+/* The request is in an arena, and borrows nothing from the message. */
+static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer *message)
+{
+    uint8_t *room;
+
+    drop_unknown_fields(request);
+    message->size = 0;
+    room = byte_buffer_reserve(message, protobuf_c_message_get_packed_size(request));
+    if (room == NULL)
+        return ETCD_NO_MEMORY;
+    byte_buffer_grew(message, protobuf_c_message_pack(request, room));
+    return ETCD_OK;
+}
+
+/* protobuf-c would cut a name or a password at a zero byte. */
+static enum etcd_error write_login_anew(struct byte_buffer *message)
+{
+    static const struct wire_field fields[] = {{WIRE_BYTES, 0},
+                                               {WIRE_BYTES, sizeof(struct kv_bytes)}};
+    struct kv_bytes texts[2] = {{0}};
+    struct byte_buffer plain = {0};
+    struct writer writer;
+
+    if (!wire_read(message->data, message->size, fields, 2, texts))
+        return ETCD_MALFORMED_REQUEST;
+    plain.size = wire_bytes_size(texts[0].size) + wire_bytes_size(texts[1].size);
+    plain.capacity = plain.size + 1;
+    plain.data = malloc(plain.capacity);
+    if (plain.data == NULL)
+        return ETCD_NO_MEMORY;
+    writer_init(&writer, plain.data, plain.size);
+    wire_write_bytes(&writer, 1, texts[0]);
+    wire_write_bytes(&writer, 2, texts[1]);
+    explicit_bzero(message->data, message->size);
+    byte_buffer_release(message);
+    *message = plain;
+    return ETCD_OK;
+}
+
+enum etcd_error relay_rights_judge(struct grpc_call *call, struct byte_buffer *message)
 {
     const struct method *method = call_method(call);
     const struct caller_proof proof = {.common_name = grpc_call_peer(call)->common_name};
     struct arena arena;
     struct judge judge = {.kv = call_kv(call), .arena = &arena};
-    const ProtobufCMessage *request;
+    ProtobufCMessage *request;
     struct caller caller;
+    enum etcd_error verdict;
     enum kv_error error;
-    bool is_allowed;
 
-    if (call->has_token || !kv_auth_is_enabled(judge.kv) ||
-        method->handle == auth_authenticate_call)
+    if (method->handle == auth_authenticate_call)
+        return write_login_anew(message);
+    if (call->has_token || !kv_auth_is_enabled(judge.kv))
         return ETCD_OK;
     (void)caller_identify(call_services(call)->auth, &proof, &caller);
     judge.caller = caller_for_command(&caller);
     error = kv_permits_user(judge.kv, &judge.caller);
     if (error != KV_OK || kv_permits_root(judge.kv, &judge.caller) == KV_OK)
         return etcd_error_of_kv(error);
-    if (method->handle == kv_txn_call && !is_shallow(message, size, 0))
+    if (method->handle == kv_txn_call && !is_shallow(message->data, message->size, 0))
         return ETCD_MALFORMED_REQUEST;
     arena_init_small(&arena, DECODED_BYTES_MAX);
     request = protobuf_c_message_unpack(grpc_method_descriptor(call->server, method->path)->input,
-                                        &arena.allocator, size, message);
-    is_allowed = request != NULL && may_request(&judge, request);
+                                        &arena.allocator, message->size, message->data);
+    verdict = request == NULL                ? ETCD_MALFORMED_REQUEST
+              : may_request(&judge, request) ? write_anew(request, message)
+                                             : ETCD_PERMISSION_DENIED;
     arena_release(&arena);
-    return request == NULL ? ETCD_MALFORMED_REQUEST : is_allowed ? ETCD_OK : ETCD_PERMISSION_DENIED;
+    return verdict;
 }

@@ -9,7 +9,8 @@
 
 #include "etcd_errors.h"
 
-/* For each message of a call. */
-enum etcd_error relay_rights_judge(struct grpc_call *call, const uint8_t *message, size_t size);
+/* For each message of a call. Two decoders can read the same bytes differently, for example if a field comes twice, or is empty but
+ * present. So a message that decree has judged is written anew from what decree has read, and so is a login. */
+enum etcd_error relay_rights_judge(struct grpc_call *call, struct byte_buffer *message);
 
 #endif

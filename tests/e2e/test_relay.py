@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: MIT
+"""test_relay.py -- the calls that decree passes on to a real etcd while it migrates."""
+import grpc
+import pytest
+
+import rpc
+from rpc import messages
+from test_migrate import Sides, call
+
+
+def raw(client, path, request, token=None):
+    """Sends these very bytes."""
+    client.channel = client.channel or client.connect()
+    try:
+        return client.channel.unary_unary("/etcdserverpb." + path)(request, 20, [("token", token)] if token else [])
+    except grpc.RpcError as error:
+        raise rpc.Failure(error) from None
+
+
+def field(number, data):
+    return bytes([number << 3 | 2, len(data)]) + data
+
+
+def client_of(sides, name):
+    """Its certificate has this name."""
+    issued = sides.cluster.ca.issue(name, hosts=[], usage=["client"])
+    return rpc.Client(sides.cluster.endpoints, (sides.cluster.ca.cert, issued.key, issued.cert))
+
+
+def add_staff(sides, name):
+    sides.etcd("user", "add", name + ":first")
+    sides.etcd("user", "grant-role", name, "staff")
+    return client_of(sides, name)
+
+
+@pytest.fixture(scope="module")
+def guarded(tmp_path_factory):
+    """decree follows an etcd that has users, with root's certificate."""
+    sides = Sides(tmp_path_factory.mktemp("relay")).start(tls=True)
+    try:
+        sides.start_etcd()
+        for line in ("user add root:secret", "user grant-role root root", "role add staff",
+                     "role grant-permission staff readwrite staff/ --prefix", "put vault gold", "auth enable"):
+            sides.etcd(*line.split())
+        sides.alice = add_staff(sides, "alice")
+        sides.migrate("--from", sides.url)
+        yield sides
+    finally:
+        sides.stop_etcd()
+        sides.cluster.close()
+
+
+def test_a_login_has_one_name_for_both_sides(guarded):
+    rest, group = field(1, b"alice") + field(2, b"first"), bytes([9 << 3 | 3, 9 << 3 | 4])
+    with pytest.raises(rpc.Failure, match="unmarshal"):
+        raw(guarded.alice, "Auth/Authenticate", field(1, b"root") + group + rest)
+    token = messages.AuthenticateResponse.FromString(raw(guarded.alice, "Auth/Authenticate", field(1, b"root") + rest)).token
+    raw(guarded.alice, "Maintenance/Status", b"", token)
+    with pytest.raises(rpc.Failure, match="permission denied"):
+        raw(guarded.alice, "Maintenance/HashKV", b"", token)
+
+
+def test_etcd_gets_the_request_that_was_judged(guarded):
+    key = field(1, b"staff/a")
+    assert b"gold" not in raw(guarded.alice, "KV/Range", key + field(2, b""))
+    assert b"gold" not in raw(guarded.alice, "KV/Txn", field(2, field(1, key + field(2, b""))))
+    assert b"gold" not in raw(guarded.alice, "KV/Txn", field(2, field(1, field(1, b"vault")) + field(1, key) + field(9, b"new")))
+    raw(guarded.alice, "KV/Put", key + field(2, b"1") + field(15, b"new"))
+    assert guarded.etcd_client.range(b"staff/a").kvs[0].value == b"1"
