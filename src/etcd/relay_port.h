@@ -10,13 +10,23 @@
  * show whether it has other clients. */
 #define RELAY_API_VERSION "decree"
 
+struct kv;
 struct relay_call;
+
+/* etcd's users and roles, without passwords. The relay asks for them, and a mover answers (mover_tell_users()). */
+struct relay_users {
+    uint64_t asked,
+        answered;    /* count the questions; an answer shows etcd as it was after its question */
+    struct kv *kv;   /* of the last answer that has not failed; NULL: there was none */
+    bool has_failed; /* the last one */
+};
 
 struct relay_request { /* borrowed for begin() */
     const char *path;
     const char *token;   /* empty: none */
     uint64_t timeout_ms; /* 0: none */
     bool requires_leader;
+    bool hides_certificate; /* etcd takes no name from decree's */
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
     /* The last callback. It may come before begin() returns, and does not come after cancel(). */
@@ -32,6 +42,8 @@ struct relay_port {
     void (*cancel)(struct relay_call *call);
     /* Called after each turn in which the state of the migration has changed. */
     void (*follow)(void *context);
+    struct relay_users *users;
+    void (*ask_users)(void *context);      /* called after `asked` has grown */
     const char *(*trouble)(void *context); /* why there is no connection; empty: there is one */
     uint64_t (*disk_bytes)(void *context); /* that are free */
 };

@@ -6,6 +6,7 @@ import pytest
 import rpc
 from rpc import messages
 from test_migrate import Sides, call
+from wait import wait_until
 
 
 def raw(client, path, request, token=None):
@@ -67,3 +68,61 @@ def test_etcd_gets_the_request_that_was_judged(guarded):
     assert b"gold" not in raw(guarded.alice, "KV/Txn", field(2, field(1, field(1, b"vault")) + field(1, key) + field(9, b"new")))
     raw(guarded.alice, "KV/Put", key + field(2, b"1") + field(15, b"new"))
     assert guarded.etcd_client.range(b"staff/a").kvs[0].value == b"1"
+
+
+def is_refused(action):
+    try:
+        action()
+    except rpc.Failure as failure:
+        assert "permission denied" in failure.text or "user name" in failure.text, failure
+        return True
+    return False
+
+
+def first_answers(client, path, requests, response):
+    """Of a stream, one for each request."""
+    client.channel = client.channel or client.connect()
+    stream = client.channel.stream_stream("/etcdserverpb." + path, lambda request: request.SerializeToString(), response.FromString)
+    answers = stream(iter(requests), 20)
+    return [next(answers) for _ in requests]
+
+
+@pytest.mark.parametrize("phase", ["following", "passing"])
+def test_a_certificate_has_the_rights_that_etcd_gives_it_now(guarded, phase):
+    if phase == "passing":
+        guarded.migrate("--cancel")
+    bob = add_staff(guarded, phase)
+    own, other = (call(guarded.etcd_client, "Lease", "LeaseGrant", TTL=600).ID for _ in range(2))
+    bob.put(b"staff/b", b"1", lease=own)
+    guarded.etcd_client.put(b"vault/key", b"", lease=other)
+    assert is_refused(lambda: call(bob, "Lease", "LeaseRevoke", ID=other))
+    assert is_refused(lambda: call(bob, "Lease", "LeaseTimeToLive", ID=other, keys=True))
+    renewals = [messages.LeaseKeepAliveRequest(ID=own)] * 3
+    assert [answer.TTL for answer in first_answers(bob, "Lease/LeaseKeepAlive", renewals, messages.LeaseKeepAliveResponse)] == [600] * 3
+    watches = [messages.WatchRequest(create_request={"key": key}) for key in (b"staff/a", b"staff/b", b"vault")]
+    assert all(answer.created for answer in first_answers(bob, "Watch/Watch", watches[:2], messages.WatchResponse))
+    with pytest.raises(grpc.RpcError, match="permission denied"):
+        first_answers(bob, "Watch/Watch", watches, messages.WatchResponse)
+    call(bob, "Lease", "LeaseRevoke", ID=own)
+    raw(guarded.etcd_client, "Auth/UserDelete", field(1, phase.encode()))
+    assert is_refused(lambda: bob.put(b"staff/b", b"2"))
+    assert guarded.state()["phase"] == phase
+
+
+def test_nobody_is_root_once_etcd_has_authentication(tmp_path):
+    sides = Sides(tmp_path).start(tls=True)
+    try:
+        sides.start_etcd()
+        sides.migrate("--from", sides.url)
+        sides.migrate("--cancel")
+        stranger = client_of(sides, "stranger")
+        stranger.put(b"city", b"Rome")
+        raw(sides.etcd_client, "Auth/UserAdd", field(1, b"root") + field(2, b"secret"))
+        raw(sides.etcd_client, "Auth/UserGrantRole", field(1, b"root") + field(2, b"root"))
+        raw(sides.etcd_client, "Auth/AuthEnable", b"")
+        assert is_refused(lambda: stranger.put(b"city", b"Oslo"))
+        assert sides.client.range(b"city").kvs[0].value == b"Rome"
+        wait_until(lambda: is_refused(lambda: stranger.hash_kv(0)), 60, "decree's own calls need a user too")
+    finally:
+        sides.stop_etcd()
+        sides.cluster.close()

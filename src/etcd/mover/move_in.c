@@ -197,6 +197,20 @@ static bool follow_users(struct mover *mover)
            first_copy_run(mover, false);
 }
 
+/* The copy of the users still guards decree's own calls. While nobody checks rights, it is not worth a snapshot. */
+bool move_in_keep_users(struct mover *mover)
+{
+    bool is_enabled = false;
+    uint64_t mark;
+
+    if (mover->state.has_users == 0)
+        return true;
+    if (!mover->is_auth_enabled && !remote_users_mark(&mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(mover);
+    return (!(mover->is_auth_enabled || is_enabled) || follow_users(mover)) &&
+           (mover->noted_sum == 0 || mover_note(mover, ""));
+}
+
 /* Under the fence, the store then has all that etcd has. */
 static bool do_chores(struct mover *mover, bool is_last)
 {

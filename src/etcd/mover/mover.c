@@ -82,8 +82,11 @@ static bool work_in_phase(struct mover *mover)
     case MIGRATION_SERVING:
         (void)bound_history(mover);
         break;
-    case MIGRATION_NONE:
     case MIGRATION_PASSING:
+        if (!move_in_keep_users(mover))
+            return false;
+        break;
+    case MIGRATION_NONE:
         break;
     }
     mover_rest(mover, IDLE_MS);

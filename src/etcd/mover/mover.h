@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* mover.h -- makes all decisions of a live migration, and carries them out through its ports.
  *
- * Each member has two movers. The first calls mover_step() again and again; it acts only on the leader, and takes the migration
+ * Each member has three movers. The first calls mover_step() again and again; it acts only on the leader, and takes the migration
  * from phase to phase (migration.h). The second calls mover_tend(): it keeps etcd's leases alive and lifts fences that are void.
- * That work needs no leader, and must go on while the first is busy.
+ * That work needs no leader, and must go on while the first is busy. The third calls mover_tell_users(), which reads
+ * etcd's users whenever the member's relay asks for them.
  *
  * A mover remembers nothing that matters. So it may be killed between any two calls of its ports, or run on after another has
  * replaced it. docs/internals/migration.md says why that is safe.
@@ -25,5 +26,6 @@ void mover_free(struct mover *mover);
 /* Each does some work, or rests. They return false if the member stops. */
 bool mover_step(struct mover *mover);
 bool mover_tend(struct mover *mover);
+bool mover_tell_users(struct mover *mover);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* mover_inside.h -- the inside of struct mover, and the functions that work on it, from the top down.
  *
- *     mover.c                                  what to do in each phase; tending
+ *     mover.c           tell_users.c           what to do in each phase; tending; etcd's users for the relay
  *       move_in.c         move_back.c          following and the cut-over; returning
  *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
  *         other_clients.c                      whether etcd has clients of its own
@@ -56,6 +56,10 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     bool is_proven;
     unsigned mismatches, tries;
     uint64_t next_try_ms;
+
+    /* Of the users that the relay was told last: */
+    uint64_t told_mark; /* 0: none */
+    bool told_enabled;
 
     /* From etcd: */
     bool is_watching;
@@ -198,6 +202,7 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover);
 
 bool move_in_step(struct mover *mover);
+bool move_in_keep_users(struct mover *mover); /* in the phase PASSING */
 bool move_back_step(struct mover *mover);
 
 bool replay_up_to(struct mover *mover, int64_t revision);

@@ -11,11 +11,13 @@
 #include "grpc_status.h"
 #include "kv.h"
 #include "migration.pb-c.h"
+#include "relay_port.h"
 
 #define LINK_PATH_BYTES 64u
 #define LINK_TEXT_BYTES 384u /* of each reason below */
 
-struct link_call { /* one message each way; the link appends to answer, and the caller releases both */
+struct
+    link_call { /* one message each way; the link appends to answer, and the caller releases both */
     char path[LINK_PATH_BYTES];
     struct byte_buffer request, answer;
     enum grpc_status status;
@@ -65,6 +67,7 @@ struct link_port {
 
 struct member_view {
     const struct kv *kv;
+    struct relay_users *users; /* only mover_tell_users() needs them */
     uint64_t cluster_id;
     uint64_t identity; /* unlike the id, it differs between clusters with one token */
     bool leads, has_leader;

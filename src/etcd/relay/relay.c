@@ -9,12 +9,15 @@
 #include "kv_propose.h"
 #include "migration.h"
 #include "protobuf_wire.h"
-#include "relay_rights.h"
+#include "relay_hearing.h"
 #include "simple_token.h"
 
 #define QUEUED_BYTES_MAX ((size_t)8 << 20) /* of a stream; all together may have four times that */
 #define FENCE_RETRY_MS 20u
 #define TEXT_BYTES 512u
+#define NO_TOKEN "none"
+#define UNHEARD_TEXT \
+    "decree: cannot ask etcd for the rights of this certificate; try again, or see the log of this member"
 #define MOVED_TEXT "decree: the store moves between etcd and decree; open this stream again"
 
 struct passage {
@@ -26,6 +29,8 @@ struct passage {
     bool is_unary, is_stream;   /* neither: a call of a lock, which may wait for long */
     struct byte_buffer request; /* of a stream, only while a message is on its way */
     bool has_request;
+    bool borrows_certificate, has_no_token; /* how it goes to etcd; see pick_proof() */
+    struct relay_hearing hearing;
     uint64_t waiting_since_ms;
     bool is_busy;      /* the backend has a read or a command of it */
     bool is_confirmed; /* that has come back */
@@ -74,6 +79,7 @@ static void passage_free(struct passage *passage)
 {
     passage->call = NULL;
     passage_leave_etcd(passage);
+    relay_hearing_end(&passage->hearing);
     task_cancel(&passage->task);
     list_remove(&passage->link);
     if (passage->is_busy)
@@ -213,23 +219,68 @@ static bool copy_token(const struct grpc_call *call, char *text)
     return true;
 }
 
+static bool has_named_certificate(const struct grpc_call *call)
+{
+    return relay_rights_caller(call).kind == CALLER_USER &&
+           call_method(call)->handle != auth_authenticate_call;
+}
+
+static bool needs_certificate(const struct grpc_call *call)
+{
+    return kv_auth_is_enabled(call_kv(call)) && has_named_certificate(call);
+}
+
+/* Only a call that has a hearing gets the name in decree's certificate. etcd ignores that name in the calls of a gateway, but logs a
+ * warning for each. So while there are no users at all, a token that is none takes its place: it fails once authentication is on. */
+static void pick_proof(struct passage *passage, struct relay_request *request)
+{
+    struct kv_user user;
+
+    passage->has_no_token = !passage->call->has_token && !passage->borrows_certificate &&
+                            !passage->is_stream && !passage->relay->refuses_any_token &&
+                            !kv_user_at(call_kv(passage->call), 0, &user);
+    if (passage->has_no_token)
+        request->token = NO_TOKEN;
+    request->hides_certificate = !passage->borrows_certificate && !passage->has_no_token;
+}
+
+/* Returns true if the request may go to etcd. Otherwise the passage has another turn, or has ended. */
+static bool passage_hear(struct passage *passage)
+{
+    enum etcd_error verdict = ETCD_OK;
+
+    if (call_method(passage->call)->handle == auth_authenticate_call)
+        verdict = relay_rights_write_login(&passage->request);
+    else if (passage->borrows_certificate &&
+             !relay_hearing_step(&passage->hearing, &passage->request))
+        return false;
+    else
+        verdict = passage->hearing.verdict;
+    if (verdict == ETCD_MIGRATING)
+        passage_end(passage, GRPC_UNAVAILABLE, UNHEARD_TEXT);
+    else if (verdict != ETCD_OK)
+        passage_fail(passage, verdict);
+    return verdict == ETCD_OK;
+}
+
 static void passage_send(struct passage *passage)
 {
     const struct relay_port *port = &passage->relay->port;
     struct grpc_call *call = passage->call;
     char token[GRPC_TOKEN_BYTES_MAX + 1];
-    const struct relay_request request = {.path = call_method(call)->path,
-                                          .token = token,
-                                          .timeout_ms = call->has_timeout ? call->timeout_ms : 0,
-                                          .requires_leader = call->requires_leader,
-                                          .owner = passage,
-                                          .message = passage_on_message,
-                                          .ended = passage_on_end};
+    struct relay_request request = {.path = call_method(call)->path,
+                                    .token = token,
+                                    .timeout_ms = call->has_timeout ? call->timeout_ms : 0,
+                                    .requires_leader = call->requires_leader,
+                                    .owner = passage,
+                                    .message = passage_on_message,
+                                    .ended = passage_on_end};
 
     if (!copy_token(call, token)) {
         passage_fail(passage, ETCD_INVALID_AUTH_TOKEN);
         return;
     }
+    pick_proof(passage, &request);
     passage->upstream = port->begin(port->context, &request);
     if (passage->upstream == NULL) {
         passage->has_end = false;
@@ -267,7 +318,6 @@ static void passage_depart(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
     uint64_t waited_ms = tasks_now_ms(passage_tasks(passage)) - passage->waiting_since_ms;
-    enum etcd_error verdict;
 
     if (migration_serves(migration) && !is_delayed(passage->call, migration->delay_ms)) {
         passage_go_home(passage);
@@ -280,13 +330,10 @@ static void passage_depart(struct passage *passage)
         tasks_poll(passage_tasks(passage), &passage->task);
     } else if (!migration_relays(migration) || passage->relay->port.context == NULL) {
         passage_fail(passage, ETCD_MIGRATING);
-    } else if (passage_confirm(passage)) {
-        verdict = passage->is_stream ? ETCD_OK
-                                     : relay_rights_judge(passage->call, &passage->request);
-        if (verdict == ETCD_OK)
+    } else {
+        passage->borrows_certificate |= needs_certificate(passage->call);
+        if ((passage->is_stream || passage_hear(passage)) && passage_confirm(passage))
             passage_send(passage);
-        else
-            passage_fail(passage, verdict);
     }
 }
 
@@ -366,13 +413,32 @@ static void passage_reply(struct passage *passage)
     byte_buffer_release(&answer);
 }
 
+static bool etcd_says(const struct passage *passage, const char *words)
+{
+    return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
+}
+
+/* Returns true if etcd has refused the call, which has done nothing, and another proof may help. */
+static bool passage_change_proof(struct passage *passage)
+{
+    if (passage->has_no_token && etcd_says(passage, "invalid auth token"))
+        passage->relay->refuses_any_token = true;
+    else if (!passage->borrows_certificate && has_named_certificate(passage->call) &&
+             etcd_says(passage, "user name is empty"))
+        passage->borrows_certificate =
+            true; /* authentication is on, which the store does not show yet */
+    else
+        return false;
+    return true;
+}
+
 static void passage_answer(struct passage *passage)
 {
     const struct method *method = call_method(passage->call);
 
-    if (passage->status != GRPC_OK &&
-        strstr(passage->text, etcd_error_text(ETCD_CORRUPT)) != NULL) {
+    if (etcd_says(passage, etcd_error_text(ETCD_CORRUPT)) || passage_change_proof(passage)) {
         passage_drop_queue(passage);
+        relay_hearing_end(&passage->hearing);
         passage->is_sent = passage->has_end = false;
         if (!passage->is_unary)
             passage->waiting_since_ms = tasks_now_ms(passage_tasks(passage));
@@ -405,6 +471,39 @@ static void passage_forget_taken(struct passage *passage)
         byte_buffer_reset(&passage->queue, BYTE_BUFFER_FIRST_BYTES);
 }
 
+/* Passes on the message that a stream has taken from its client. Returns false if that has to wait, or the passage has ended. */
+static bool passage_pass_on(struct passage *passage)
+{
+    if (!passage->borrows_certificate && needs_certificate(passage->call)) {
+        passage_end(passage, GRPC_UNAVAILABLE,
+                    "decree: authentication is on now; open this stream again");
+        return false;
+    }
+    if (!passage_hear(passage))
+        return false;
+    if (passage->relay->port.send(passage->upstream, passage->request.data,
+                                  passage->request.size) != 0) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return false;
+    }
+    passage->has_request = false;
+    byte_buffer_release(&passage->request);
+    relay_hearing_end(&passage->hearing);
+    return true;
+}
+
+static void passage_go_on(struct passage *passage)
+{
+    if (passage->cleared < passage->queue.size && !passage->is_busy)
+        passage_wake(passage);
+    else if (!passage->has_request || passage->upstream == NULL || !passage_pass_on(passage))
+        return;
+    else if (passage->call->half_closed)
+        passage->relay->port.half_close(passage->upstream);
+    else
+        grpc_stream_resume(passage->call);
+}
+
 /* A renewal counts only if etcd still had the data after it. Events are true whenever they come. */
 static void passage_stream(struct passage *passage)
 {
@@ -427,10 +526,8 @@ static void passage_stream(struct passage *passage)
         passage_fail(passage, ETCD_NO_MEMORY);
     else if (queue->size == 0 && passage->has_end)
         passage_end(passage, passage->status, passage->text);
-    else if (passage->cleared < queue->size && !passage->is_busy)
-        passage_wake(passage);
-    else if (passage->has_request) /* etcd had no room for the client's next message */
-        grpc_stream_resume(passage->call);
+    else
+        passage_go_on(passage);
 }
 
 static void passage_run(struct task *task)
@@ -469,6 +566,8 @@ static struct passage *passage_new(struct grpc_call *call)
     }
     passage->relay = call_services(call)->relay;
     passage->call = call;
+    passage->hearing = (struct relay_hearing){
+        .relay = passage->relay, .call = call, .task = &passage->task};
     passage->is_unary = call_method(call)->stream == NULL;
     passage->is_stream = grpc_is_stream(call);
     passage->waiting_since_ms = tasks_now_ms(call_tasks(call));
@@ -510,35 +609,27 @@ static void relay_on_open(struct grpc_call *call)
 static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct passage *passage = *passage_place(call);
-    enum etcd_error verdict;
 
     if (passage != NULL && !passage->is_stream && !passage->has_request) {
         passage_take_request(passage, message, size);
         return DECREE_FULL;
     }
-    if (passage == NULL || !passage->is_stream || passage->upstream == NULL)
+    if (passage == NULL || passage->has_request || passage->upstream == NULL)
         return DECREE_FULL;
     byte_buffer_append(&passage->request, message, size);
-    verdict = passage->request.failed ? ETCD_NO_MEMORY
-                                      : relay_rights_judge(call, &passage->request);
-    if (verdict != ETCD_OK) {
-        passage_fail(passage, verdict);
-        return 0;
-    }
-    passage->has_request = passage->relay->port.send(passage->upstream, passage->request.data,
-                                                     passage->request.size) != 0;
-    byte_buffer_release(&passage->request);
-    if (!passage->has_request)
-        return 0;
-    tasks_poll(passage_tasks(passage), &passage->task);
-    return DECREE_FULL;
+    passage->has_request = true;
+    if (passage->request.failed)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else
+        (void)passage_pass_on(passage);
+    return 0;
 }
 
 static void relay_on_half_close(struct grpc_call *call)
 {
     struct passage *passage = *passage_place(call);
 
-    if (passage != NULL && passage->upstream != NULL)
+    if (passage != NULL && passage->upstream != NULL && !passage->has_request)
         passage->relay->port.half_close(passage->upstream);
     else if (passage != NULL && !passage->is_sent)
         passage_end(passage, GRPC_INTERNAL, "unexpected EOF");
@@ -580,12 +671,26 @@ static void end_local_stream(struct grpc_call *call)
         grpc_stream_end(call, GRPC_UNAVAILABLE, MOVED_TEXT);
 }
 
+static void wake_hearings(struct relay *relay)
+{
+    relay->answered = relay->port.users->answered;
+    for (struct list_link *at = relay->passages.next; at != &relay->passages; at = at->next) {
+        struct passage *passage = list_owner(at, struct passage, link);
+
+        if (passage->hearing.ticket != 0 && !passage->hearing.is_judged)
+            passage_wake(passage);
+    }
+}
+
 /* Streams outlast the pause before a return, because that may be taken back. */
 void relay_turn(struct relay *relay)
 {
     const struct migration *migration = relay_migration(relay);
     bool has_left = !migration_serves(migration) && migration->phase != MIGRATION_CLOSED;
 
+    if (relay->is_active && relay->port.users != NULL &&
+        relay->port.users->answered != relay->answered)
+        wake_hearings(relay);
     if (migration->attempt == relay->attempt && migration->order == relay->order &&
         migration->delay_ms == relay->delay_ms)
         return;

@@ -21,6 +21,10 @@ struct relay {
     struct relay_port port;
     struct list_link passages;
     size_t queued_bytes; /* answers of etcd that clients have not taken */
+    unsigned questions;  /* of hearings, under way to etcd */
+    uint64_t asked_ms,
+        answered; /* of etcd's users: the last question, and the answer as of the last turn */
+    bool refuses_any_token; /* etcd does so while its authentication is off; see pick_proof() */
     /* Of the migration, as of the last turn: */
     uint64_t attempt, order, delay_ms;
     bool is_active; /* calls have to pass relay_takes() */

@@ -3,19 +3,22 @@
 #include "relay_rights.h"
 
 #include "arena.h"
-#include "caller.h"
+#include "array.h"
 #include "election.pb-c.h"
+#include "kv_auth.h"
 #include "lock.pb-c.h"
 #include "protobuf_wire.h"
 #include "rpc.pb-c.h"
 #include "services.h"
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20)
+#define LEASES_MAX 1024u /* of one request */
 
 struct judge {
     const struct kv *kv;
     struct command_caller caller;
     struct arena *arena;
+    struct relay_leases *leases;
 };
 
 static bool may_use(const struct judge *judge, enum auth_access access, ProtobufCBinaryData key,
@@ -30,9 +33,22 @@ static bool may_use_key(const struct judge *judge, enum auth_access access, Prot
     return may_use(judge, access, key, (ProtobufCBinaryData){0});
 }
 
+/* Only etcd knows which keys a lease has now, so this notes the question. */
 static bool may_use_lease(const struct judge *judge, enum auth_access access, int64_t id)
 {
-    return kv_permits_lease(judge->kv, &judge->caller, access, id) == KV_OK;
+    struct relay_leases *leases = judge->leases;
+
+    leases->access = access;
+    for (size_t i = 0; i < leases->count; i++)
+        if (leases->ids[i] == id)
+            return true;
+    if (id == 0)
+        return true;
+    if (leases->count == LEASES_MAX ||
+        !ARRAY_RESERVE(leases->ids, leases->room, leases->count + 1, 4))
+        return false;
+    leases->ids[leases->count++] = id;
+    return true;
 }
 
 /* The keys of a lock or an election begin with its name and a slash. */
@@ -201,7 +217,7 @@ static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer 
 }
 
 /* protobuf-c would cut a name or a password at a zero byte. */
-static enum etcd_error write_login_anew(struct byte_buffer *message)
+enum etcd_error relay_rights_write_login(struct byte_buffer *message)
 {
     static const struct wire_field fields[] = {{WIRE_BYTES, 0},
                                                {WIRE_BYTES, sizeof(struct kv_bytes)}};
@@ -225,25 +241,28 @@ static enum etcd_error write_login_anew(struct byte_buffer *message)
     return ETCD_OK;
 }
 
-enum etcd_error relay_rights_judge(struct grpc_call *call, struct byte_buffer *message)
+struct command_caller relay_rights_caller(const struct grpc_call *call)
+{
+    const char *name = call->has_token || !call_settings(call)->cert_auth
+                           ? NULL
+                           : grpc_call_peer(call)->common_name;
+
+    if (name == NULL || name[0] == '\0')
+        return (struct command_caller){.kind = CALLER_NOBODY};
+    return (struct command_caller){CALLER_USER, {(const uint8_t *)name, strlen(name)}, UINT64_MAX};
+}
+
+enum etcd_error relay_rights_judge(struct grpc_call *call, const struct kv *users,
+                                   struct byte_buffer *message, struct relay_leases *leases)
 {
     const struct method *method = call_method(call);
-    const struct caller_proof proof = {.common_name = grpc_call_peer(call)->common_name};
     struct arena arena;
-    struct judge judge = {.kv = call_kv(call), .arena = &arena};
+    const struct judge judge = {users, relay_rights_caller(call), &arena, leases};
+    enum kv_error error = kv_permits_user(users, &judge.caller);
     ProtobufCMessage *request;
-    struct caller caller;
     enum etcd_error verdict;
-    enum kv_error error;
 
-    if (method->handle == auth_authenticate_call)
-        return write_login_anew(message);
-    if (call->has_token || !kv_auth_is_enabled(judge.kv))
-        return ETCD_OK;
-    (void)caller_identify(call_services(call)->auth, &proof, &caller);
-    judge.caller = caller_for_command(&caller);
-    error = kv_permits_user(judge.kv, &judge.caller);
-    if (error != KV_OK || kv_permits_root(judge.kv, &judge.caller) == KV_OK)
+    if (error != KV_OK || kv_permits_root(users, &judge.caller) == KV_OK)
         return etcd_error_of_kv(error);
     if (method->handle == kv_txn_call && !is_shallow(message->data, message->size, 0))
         return ETCD_MALFORMED_REQUEST;
@@ -255,4 +274,19 @@ enum etcd_error relay_rights_judge(struct grpc_call *call, struct byte_buffer *m
                                              : ETCD_PERMISSION_DENIED;
     arena_release(&arena);
     return verdict;
+}
+
+bool relay_rights_cover_lease(const struct grpc_call *call, const struct kv *users,
+                              enum auth_access access, struct kv_bytes answer)
+{
+    const struct command_caller caller = relay_rights_caller(call);
+    struct wire_item item;
+    struct reader reader;
+
+    reader_init(&reader, answer.data, answer.size);
+    while (wire_next(&reader, &item))
+        if (item.field == 5 &&
+            kv_permits_keys(users, &caller, access, item.bytes, (struct kv_bytes){0}) != KV_OK)
+            return false;
+    return !reader.failed;
 }

@@ -216,8 +216,10 @@ static enum kv_error step_enter(struct kv *kv, const struct command_migration *s
         hold_history(kv, kv->revision);
         migration->passwords_revision = kv->accounts.revision;
     }
-    if (phase == MIGRATION_OPENING)
+    if (phase == MIGRATION_OPENING) {
         migration->has_users = true;
+        migration->users_mark = 0;
+    }
     if (phase == MIGRATION_SERVING || phase == MIGRATION_PASSING)
         migration->touch = MIGRATION_UNTOUCHED;
     if (step->numbers[2] != 0) {
@@ -291,7 +293,8 @@ static enum kv_error apply_step(struct kv *kv, const struct command_migration *s
     case MIGRATION_LEASES:
         return copies ? migration_copy_leases(kv, step) : KV_OUT_OF_TURN;
     case MIGRATION_USERS:
-        return copies ? migration_copy_users(kv, step) : KV_OUT_OF_TURN;
+        return copies || is_in(kv, PHASE(PASSING)) ? migration_copy_users(kv, step)
+                                                   : KV_OUT_OF_TURN;
     case MIGRATION_HOLD:
         return is_in(kv, PHASE(SERVING) | PHASE(RETURNING)) ? step_hold(kv, step) : KV_OUT_OF_TURN;
     case MIGRATION_TOUCH:

@@ -77,6 +77,7 @@ static struct relay_call *relay_begin(void *context, const struct relay_request 
         .timeout_ms = request->timeout_ms,
         .requires_leader = request->requires_leader,
         .token = request->token,
+        .is_of_gateway = request->hides_certificate,
         .api_version = method_path_has_data(request->path) ? RELAY_API_VERSION : NULL,
         .done = on_relayed_done,
         .message = on_relayed_message,
@@ -178,8 +179,10 @@ static void keep_connection(struct migration_host *host)
 
 static void keep_threads(struct migration_host *host, bool are_wanted)
 {
-    for (size_t i = 0; i < 2; i++) {
-        host->options.step = i == 0 ? mover_step : mover_tend;
+    static bool (*const steps[])(struct mover *) = {mover_step, mover_tend, mover_tell_users};
+
+    for (size_t i = 0; i < 3; i++) {
+        host->options.step = steps[i];
         if (are_wanted && host->threads[i] == NULL) {
             host->threads[i] = mover_thread_start(&host->options);
         } else if (!are_wanted && host->threads[i] != NULL) {
@@ -236,6 +239,14 @@ static void host_follow(void *context)
             mover_thread_bring_news(host->threads[i]);
 }
 
+static void host_ask_users(void *context)
+{
+    struct migration_host *host = context;
+
+    if (host->threads[2] != NULL)
+        mover_thread_bring_news(host->threads[2]);
+}
+
 static const char *host_trouble(void *context)
 {
     return ((struct migration_host *)context)->trouble;
@@ -250,14 +261,20 @@ struct relay_port migration_host_init(struct migration_host *host, uv_loop_t *lo
                                       struct backend *backend, const char *folder,
                                       const struct logger *logger)
 {
-    host->options = (struct mover_thread_options){
-        .loop = loop, .owner = &host->part, .backend = backend, .folder = folder, .logger = logger};
+    host->options = (struct mover_thread_options){.loop = loop,
+                                                  .owner = &host->part,
+                                                  .backend = backend,
+                                                  .folder = folder,
+                                                  .logger = logger,
+                                                  .users = &host->users};
     return (struct relay_port){.context = folder != NULL ? host : NULL,
                                .begin = relay_begin,
                                .send = relay_send,
                                .half_close = relay_half_close,
                                .cancel = relay_cancel,
                                .follow = host_follow,
+                               .users = &host->users,
+                               .ask_users = host_ask_users,
                                .trouble = host_trouble,
                                .disk_bytes = host_disk_bytes};
 }
@@ -282,4 +299,5 @@ void migration_host_release(struct migration_host *host)
 {
     decree__v1__migration_source__free_unpacked(host->source, NULL);
     source_tls_release(&host->tls);
+    kv_free(host->users.kv);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* migration_host.h -- the I/O of a migration in a member: the connection over which calls pass to etcd (relay_port.h), and the
- * threads of the two movers. All of it exists only while the cluster has a migration. */
+ * threads of the three movers. All of it exists only while the cluster has a migration. */
 #ifndef DECREE_SERVER_MIGRATION_HOST_H
 #define DECREE_SERVER_MIGRATION_HOST_H
 
@@ -14,7 +14,8 @@ struct migration_host { /* all zero at first; the fields are for migration_host.
     struct loop_part part;
     bool is_started;
     uint64_t phase;                  /* as last logged */
-    struct mover_thread *threads[2]; /* NULL: not running */
+    struct mover_thread *threads[3]; /* NULL: not running */
+    struct relay_users users;
 
     Decree__V1__MigrationSource *source; /* NULL: none */
     uint64_t source_sum;

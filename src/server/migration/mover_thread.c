@@ -133,6 +133,7 @@ static void show_member(const struct mover_thread *thread)
         thread->errand.argument,
         &(struct member_view){
             .kv = backend->ops->kv(backend),
+            .users = thread->options.users,
             .cluster_id = backend->cluster_id,
             .identity = roster != NULL ? roster->identity : 0,
             .leads = status.leader_id != 0 && status.leader_id == backend->member_id,

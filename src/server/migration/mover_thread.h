@@ -16,6 +16,7 @@ struct mover_thread_options { /* borrowed until the thread has ended */
     struct backend *backend;
     const char *folder;
     const struct logger *logger;
+    struct relay_users *users;
     bool (*step)(struct mover *mover);
 };
 

@@ -221,7 +221,7 @@ static void grpc_client_note_unsent(struct grpc_client *client);
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call)
 {
     char timeout[32];
-    nghttp2_nv fields[11];
+    nghttp2_nv fields[12];
     size_t count = 0;
     nghttp2_data_provider body = {.read_callback = client_call_read_body};
 
@@ -255,6 +255,8 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
         fields[count++] = header_field("hasleader", "true");
     if (call->api_version != NULL)
         fields[count++] = header_field("client-api-version", call->api_version);
+    if (call->is_of_gateway)
+        fields[count++] = header_field("grpcgateway-accept", "application/grpc");
     if (call->token != NULL && call->token[0] != '\0')
         fields[count++] = secret_field("token", call->token);
     call->stream_id = nghttp2_submit_request(client->session, NULL, fields, count, &body, call);

@@ -48,6 +48,7 @@ struct grpc_client_call {
     bool requires_leader;    /* a member that knows no leader refuses the call */
     const char *token;       /* of a login; copied by grpc_client_start(); NULL or empty: none */
     const char *api_version; /* the metadata client-api-version; NULL: none */
+    bool is_of_gateway;      /* etcd then takes no name from the certificate of the connection */
     void (*done)(struct grpc_client_call *call);
     void *context;
 

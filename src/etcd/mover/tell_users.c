@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: MIT */
+/* tell_users.c -- reads etcd's users for the member's relay (struct relay_users); see mover.h.
+ *
+ * One answer serves all questions that came before it began. While the mark of the users stays the same, it costs one or two calls.
+ */
+#include "kv_auth.h"
+#include "kv_build.h"
+#include "mover_inside.h"
+#include "remote_users.h"
+
+#define IDLE_MS 10000u
+
+struct telling {
+    struct mover *mover;
+    uint64_t asked, answered;
+    struct kv *users; /* NULL: they have not changed */
+    bool has_failed;
+};
+
+static void look_at_questions(void *argument, const struct member_view *view)
+{
+    struct telling *telling = argument;
+
+    telling->asked = view->users->asked;
+    telling->answered = view->users->answered;
+}
+
+/* The telling gets the earlier users, to free them. */
+static void give_answer(void *argument, const struct member_view *view)
+{
+    struct telling *telling = argument;
+    struct kv *earlier = view->users->kv;
+
+    if (telling->asked <= view->users->answered)
+        return;
+    if (telling->has_failed && !view->users->has_failed)
+        log_warn(telling->mover->logger, "migration_trouble", "gives_up=0 reason=\"%s\"",
+                 telling->mover->trouble);
+    view->users->answered = telling->asked;
+    view->users->has_failed = telling->has_failed;
+    if (telling->has_failed || telling->users == NULL)
+        return;
+    view->users->kv = telling->users;
+    telling->users = earlier;
+}
+
+/* In etcd 3.4 the mark is a metric of one member, which may lag until it has answered a linearizable read. */
+static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+{
+    int64_t revision;
+
+    return remote_connect(remote) && (remote->minor >= 5 || remote_revision(remote, &revision)) &&
+           remote_users_mark(remote, ret_mark, is_enabled);
+}
+
+/* Users that were read during a change may be a mix that etcd has never had. */
+static bool read_users(struct mover *mover, struct telling *telling)
+{
+    struct mover_work *work = &mover->work;
+    bool is_enabled = work->told_enabled;
+    uint64_t mark, later_mark;
+
+    if (!read_mark(&mover->remote, &mark, &is_enabled))
+        return mover_fail_remote(mover);
+    if (mark == work->told_mark && is_enabled == work->told_enabled)
+        return true;
+    kv_free(telling->users);
+    telling->users = kv_new(NULL);
+    if (telling->users == NULL)
+        return mover_fail_memory(mover);
+    is_enabled = false;
+    if (!remote_users_read(&mover->remote, telling->users) ||
+        !read_mark(&mover->remote, &later_mark, &is_enabled))
+        return mover_fail_remote(mover);
+    if (is_enabled)
+        (void)kv_build_auth(telling->users, &(struct command_auth){.action = AUTH_ENABLE}, 0);
+    if (later_mark != mark || kv_auth_is_enabled(telling->users) != is_enabled)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users change while decree reads them");
+    work->told_mark = mark;
+    work->told_enabled = is_enabled;
+    return true;
+}
+
+bool mover_tell_users(struct mover *mover)
+{
+    struct telling telling = {.mover = mover, .has_failed = true};
+
+    if (!mover_visit(mover, look_at_questions, &telling) || !mover_look(mover))
+        return false;
+    if (telling.asked == telling.answered) {
+        mover_rest(mover, IDLE_MS);
+        return true;
+    }
+    if (mover->attempt != mover->state.attempt)
+        mover->work.told_mark = 0;
+    mover->attempt = mover->state.attempt;
+    for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
+        telling.has_failed = !read_users(mover, &telling);
+    (void)mover_visit(mover, give_answer, &telling);
+    kv_free(telling.users);
+    return !mover->is_stopping;
+}
