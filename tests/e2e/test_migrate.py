@@ -172,8 +172,22 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
     sides.client.put(b"city", b"Lima")
     assert sides.etcd_client.range(b"city").kvs[0].value == b"Lima"
     assert "take the snapshot from etcd" in sides.decree("snapshot", "save", sides.folder / "old", status=1).stderr
+
+    # The second contender waits in etcd, and gets the lock from decree.
+    def post(path, **fields):
+        return subprocess.Popen(["curl", "-sS", "--noproxy", "*", "-m", "60", "-d", json.dumps(fields),
+                                 f"http://{sides.cluster.endpoints}/v3/lock/{path}"], stdout=subprocess.PIPE, text=True)
+
+    for lease in (1, 2):
+        call(sides.client, "Lease", "LeaseGrant", ID=lease, TTL=600)
+    key = json.loads(post("lock", name="bG9jaw==", lease=1).communicate()[0])["key"]
+    second = post("lock", name="bG9jaw==", lease=2)
+    wait_until(lambda: sides.client.range(b"lock/", b"lock0").count == 2, 60, "the second contender waits")
     sides.migrate("--from", sides.url, "--cut-over", "--ignore-clients")
     sides.assert_equal()
+    assert second.poll() is None
+    post("unlock", key=key).communicate()
+    assert json.loads(second.communicate()[0])["key"] == "bG9jay8y"
 
 
 def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):

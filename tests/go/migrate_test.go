@@ -315,3 +315,50 @@ func TestSlowMigrationSurvivesKills(t *testing.T) {
 	}
 	m.judge()
 }
+
+// Together these writers are faster than etcd takes one txn after the other.
+func TestSlowMigrationBackCatchesUpWithFastWriters(t *testing.T) {
+	m := newMove(t, 1)
+	m.migrate("--cut-over")
+	ctx, stop := context.WithCancel(context.Background())
+	var fast sync.WaitGroup
+	for writer := 0; writer < 8; writer++ {
+		fast.Add(1)
+		go func(key string) {
+			defer fast.Done()
+			for ctx.Err() == nil {
+				m.client.Put(ctx, key, "")
+			}
+		}(fmt.Sprint("fast/", writer))
+	}
+	m.goOn(5)
+	m.migrate("--back")
+	stop()
+	fast.Wait()
+	m.judge()
+}
+
+// A lease runs out in the fenced etcd while decree is down. Without the fence, etcd would then delete its key.
+func TestSlowMigrationBackRenewsLeasesThatRanOut(t *testing.T) {
+	m := &move{t: t, etcd: threeOfEtcd(t), decree: three(t)}
+	m.fill(0)
+	m.migrate(m.from())
+	ctx := context.Background()
+	m.client = m.decree.dial(t)
+	lease := sure(m.client.Grant(ctx, 8)).ID
+	sure(m.client.KeepAlive(ctx, lease))
+	revision := sure(m.client.Put(ctx, "leased", "", clientv3.WithLease(lease))).Header.Revision
+	m.migrate("--cut-over")
+	for _, member := range m.decree.members {
+		member.kill()
+	}
+	direct := m.etcd.dial(t)
+	m.await("the lease runs out", func() bool { return sure(direct.TimeToLive(ctx, lease)).TTL < 0 })
+	for _, member := range m.decree.members {
+		member.start(t)
+	}
+	m.migrate("--back")
+	if found := sure(direct.Get(ctx, "leased")); found.Header.Revision != revision {
+		t.Errorf("etcd is at revision %d, not at %d", found.Header.Revision, revision)
+	}
+}

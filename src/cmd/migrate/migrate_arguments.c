@@ -20,7 +20,7 @@ enum { KEY_QUIET = 0x200, KEY_PAUSE, KEY_USER };
 #define FIELD(name) FIELD_KEY(migrate_arguments, name)
 
 static const struct argp_option options[] = {
-    {0, 0, 0, 0, "What to do:", 1},
+    {0, 0, 0, 0, "Actions:", 1},
     {"from", FIELD(from), "URLS", 0, "Check this etcd, copy it, and follow it", 1},
     {"check", FIELD(only_checks), 0, 0, "With --from: only check", 1},
     {"cut-over", FIELD(cuts_over), 0, 0, "Fence etcd, take the rest, and serve", 1},
