@@ -78,8 +78,8 @@ static enum migration_phase phase(void)
 
 static bool decree_has_data(void)
 {
-    return phase() == MIGRATION_SERVING || phase() == MIGRATION_RETURNING || phase() == MIGRATION_CLOSED ||
-           phase() == MIGRATION_RECALLING;
+    return phase() == MIGRATION_SERVING || phase() == MIGRATION_RETURNING ||
+           phase() == MIGRATION_CLOSED || phase() == MIGRATION_RECALLING;
 }
 
 static void write_somewhere(void)
@@ -92,15 +92,18 @@ static void write_somewhere(void)
     enum kv_error error;
 
     (void)snprintf(key, sizeof(key), "k%u", (unsigned)(draw >> 8) % 4);
-    command.u.put = (struct command_put){.key = TEXT(key), .value = {(const uint8_t *)&draw, sizeof(draw)}};
+    command.u.put = (struct command_put){.key = TEXT(key),
+                                         .value = {(const uint8_t *)&draw, sizeof(draw)}};
     if (!kv_lease(world.truth, lease, &found))
-        command = (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {lease, (uint64_t)(600 + lease)}};
+        command = (struct command){.op = COMMAND_LEASE_GRANT,
+                                   .u.lease_grant = {lease, (uint64_t)(600 + lease)}};
     else if (draw % 8 == 0 && kv_lease(world.truth, lease - 1, &found))
         command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease - 1};
     else if (draw % 8 == 1)
         command = (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT(key)};
     else if (draw % 16 == 2 && kv_compacted(world.truth) < kv_revision(world.truth) - 2)
-        command = (struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)kv_revision(world.truth) - 1};
+        command = (struct command){.op = COMMAND_COMPACT,
+                                   .u.compact = (uint64_t)kv_revision(world.truth) - 1};
     else if (draw % 8 == 3)
         command.u.put.lease = lease;
     error = apply_to(world.backend.kv, &command);
@@ -119,8 +122,10 @@ static void write_somewhere(void)
 static enum kv_error order(enum migration_kind kind)
 {
     Decree__V1__MigrationSource source = DECREE__V1__MIGRATION_SOURCE__INIT;
-    struct command command = {.op = COMMAND_MIGRATION, .caller.kind = CALLER_SERVER,
-                              .u.migration = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
+    struct command command = {
+        .op = COMMAND_MIGRATION,
+        .caller.kind = CALLER_SERVER,
+        .u.migration = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
     char url[] = "http://etcd:2379", *urls = url;
     uint8_t bytes[64];
 
@@ -128,7 +133,8 @@ static enum kv_error order(enum migration_kind kind)
     source.n_urls = 1;
     if (kind == MIGRATION_FOLLOW) {
         command.u.migration.numbers[0] = world.backend.base.cluster_id;
-        command.u.migration.data = (struct kv_bytes){bytes, decree__v1__migration_source__pack(&source, bytes)};
+        command.u.migration.data = (struct kv_bytes){
+            bytes, decree__v1__migration_source__pack(&source, bytes)};
     }
     return apply_to(world.decree, &command);
 }
@@ -161,7 +167,8 @@ static void disarm(void)
 
     if (count > 0)
         (void)apply_to(world.backend.kv,
-                       &(struct command){.op = COMMAND_ALARM, .u.alarm = {alarms[0].member, ALARM_CORRUPT, false}});
+                       &(struct command){.op = COMMAND_ALARM,
+                                         .u.alarm = {alarms[0].member, ALARM_CORRUPT, false}});
 }
 
 /* Comes before each call of a port. Returns true if this call has the fault. */
@@ -216,7 +223,8 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
     answer->is_over = true;
 }
 
-static void on_done(void *context, enum grpc_status status, const char *text, const uint8_t *message, size_t size)
+static void on_done(void *context, enum grpc_status status, const char *text,
+                    const uint8_t *message, size_t size)
 {
     (void)on_message(context, message, size);
     on_ended(context, status, text);
@@ -225,9 +233,14 @@ static void on_done(void *context, enum grpc_status status, const char *text, co
 static void call_model(struct link_call *call, const char *token)
 {
     struct answer answer = {call, false};
-    const struct grpc_local_events events = {strstr(call->path, "Snapshot") != NULL ? on_blob : on_message, on_ended};
-    const struct grpc_local_request request = {.path = call->path, .message = call->request.data, .size = call->request.size,
-                                               .token = token, .done = on_done, .context = &answer};
+    const struct grpc_local_events events = {
+        strstr(call->path, "Snapshot") != NULL ? on_blob : on_message, on_ended};
+    const struct grpc_local_request request = {.path = call->path,
+                                               .message = call->request.data,
+                                               .size = call->request.size,
+                                               .token = token,
+                                               .done = on_done,
+                                               .context = &answer};
     struct grpc_local *local;
 
     if (grpc_local_stream(&local, etcd_calls(world.etcd), &request, &events) != 0)
@@ -241,7 +254,8 @@ static void call_model(struct link_call *call, const char *token)
 }
 
 /* Calls that are under way together arrive in any order. */
-static void link_exchange(void *context, struct link_call *const *calls, size_t count, const struct link_terms *terms)
+static void link_exchange(void *context, struct link_call *const *calls, size_t count,
+                          const struct link_terms *terms)
 {
     struct actor *actor = context;
     bool is_lost = meets_fault(actor, true) && world.fault == FAULT_LOSS;
@@ -269,8 +283,8 @@ static void link_rest(void *context, uint64_t ms)
     world.now_ms += ms;
 }
 
-static bool link_connect(void *context, const Decree__V1__MigrationSource *source, const char *url, uint64_t timeout_ms,
-                         char *reason)
+static bool link_connect(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, char *reason)
 {
     (void)source, (void)url, (void)timeout_ms;
     ((struct actor *)context)->watch_next = 0;
@@ -280,7 +294,8 @@ static bool link_connect(void *context, const Decree__V1__MigrationSource *sourc
 
 static void link_watch_open(void *context, struct kv_bytes bytes, const char *token)
 {
-    Etcdserverpb__WatchRequest *request = etcdserverpb__watch_request__unpack(NULL, bytes.size, bytes.data);
+    Etcdserverpb__WatchRequest *request = etcdserverpb__watch_request__unpack(NULL, bytes.size,
+                                                                              bytes.data);
     struct actor *actor = context;
 
     (void)token;
@@ -300,12 +315,16 @@ static bool append_event(void *context, const struct kv_change *change)
     const struct kv_pair *from = &change->pair;
     Mvccpb__KeyValue pair = {PROTOBUF_C_MESSAGE_INIT(&mvccpb__key_value__descriptor),
                              {from->key.size, (uint8_t *)(uintptr_t)from->key.data},
-                             from->create_revision, from->mod_revision, from->version,
-                             {from->value.size, (uint8_t *)(uintptr_t)from->value.data}, from->lease};
+                             from->create_revision,
+                             from->mod_revision,
+                             from->version,
+                             {from->value.size, (uint8_t *)(uintptr_t)from->value.data},
+                             from->lease};
     Etcdserverpb__WatchResponse response = ETCDSERVERPB__WATCH_RESPONSE__INIT;
     Mvccpb__Event event = MVCCPB__EVENT__INIT, *events = &event;
 
-    event.type = change->deleted ? MVCCPB__EVENT__EVENT_TYPE__DELETE : MVCCPB__EVENT__EVENT_TYPE__PUT;
+    event.type = change->deleted ? MVCCPB__EVENT__EVENT_TYPE__DELETE
+                                 : MVCCPB__EVENT__EVENT_TYPE__PUT;
     event.kv = &pair;
     response.events = &events;
     response.n_events = 1;
@@ -314,13 +333,15 @@ static bool append_event(void *context, const struct kv_change *change)
 }
 
 /* The model never frees its history, as if the link had kept the messages. */
-static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message, char *reason)
+static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv_bytes *ret_message,
+                                      char *reason)
 {
     Etcdserverpb__WatchResponse end = ETCDSERVERPB__WATCH_RESPONSE__INIT;
     struct actor *actor = context;
 
     reason[0] = '\0';
-    if ((meets_fault(actor, true) && world.fault == FAULT_LOSS) || actor->is_dead || actor->watch_next == 0)
+    if ((meets_fault(actor, true) && world.fault == FAULT_LOSS) || actor->is_dead ||
+        actor->watch_next == 0)
         return LINK_END;
     if (actor->watch_next > kv_revision(world.backend.kv)) {
         world.now_ms += wait_ms;
@@ -331,7 +352,8 @@ static enum link_news link_watch_next(void *context, uint64_t wait_ms, struct kv
     if (actor->is_watch_compacted)
         append_message(&actor->message, &end.base);
     else
-        kv_changes(world.backend.kv, actor->watch_next, actor->watch_next, append_event, &actor->message);
+        kv_changes(world.backend.kv, actor->watch_next, actor->watch_next, append_event,
+                   &actor->message);
     actor->watch_next++;
     *ret_message = (struct kv_bytes){actor->message.data, actor->message.size};
     return LINK_MESSAGE;
@@ -366,18 +388,21 @@ static void link_snapshot_close(void *context)
     byte_buffer_release(&((struct actor *)context)->snapshot);
 }
 
-static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url, uint64_t timeout_ms,
-                         struct byte_buffer *page, char *reason)
+static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url,
+                         uint64_t timeout_ms, struct byte_buffer *page, char *reason)
 {
     char text[400];
 
     (void)context, (void)source, (void)url, (void)timeout_ms;
     reason[0] = '\0';
-    byte_buffer_append(page, text, (size_t)snprintf(text, sizeof(text),
-        "etcd_server_id{server_id=\"%llx\"} 1\n"
-        "grpc_server_started_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1.00000%de+06\n"
-        "grpc_server_handled_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1e+06\n",
-        (unsigned long long)world.backend.base.member_id, 1 + world.has_other_client));
+    byte_buffer_append(
+        page, text,
+        (size_t)snprintf(
+            text, sizeof(text),
+            "etcd_server_id{server_id=\"%llx\"} 1\n"
+            "grpc_server_started_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1.00000%de+06\n"
+            "grpc_server_handled_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1e+06\n",
+            (unsigned long long)world.backend.base.member_id, 1 + world.has_other_client));
     return true;
 }
 
@@ -385,8 +410,12 @@ static bool link_metrics(void *context, const Decree__V1__MigrationSource *sourc
 
 static bool look_at_member(void *context, member_look *look, void *argument)
 {
-    look(argument, &(struct member_view){.kv = world.decree, .cluster_id = 1, .identity = 77, .leads = true,
-                                         .has_leader = true, .quota_bytes = -1});
+    look(argument, &(struct member_view){.kv = world.decree,
+                                         .cluster_id = 1,
+                                         .identity = 77,
+                                         .leads = true,
+                                         .has_leader = true,
+                                         .quota_bytes = -1});
     return !((struct actor *)context)->is_dead;
 }
 
@@ -414,11 +443,14 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
 static void actor_init(struct actor *actor)
 {
-    const struct link_port link = {actor, now_ms, link_rest, link_connect, link_exchange, link_watch_open, link_watch_next,
-                                   link_watch_close, link_snapshot, link_snapshot_close, link_metrics};
+    const struct link_port link = {
+        actor,           now_ms,          link_rest,        link_connect,  link_exchange,
+        link_watch_open, link_watch_next, link_watch_close, link_snapshot, link_snapshot_close,
+        link_metrics};
 
     *actor = (struct actor){0};
-    actor->mover = mover_new(&link, &(struct member_port){actor, look_at_member, member_confirm, member_propose}, NULL);
+    actor->mover = mover_new(
+        &link, &(struct member_port){actor, look_at_member, member_confirm, member_propose}, NULL);
 }
 
 static void actor_release(struct actor *actor)
@@ -456,13 +488,20 @@ static void audit(void *context, const struct audit_entry *entry)
 
 static void world_init(enum fault fault, unsigned fault_at)
 {
-    const struct etcd_options options = {
-        .backend = &world.backend.base,
-        .ports = {.clock = {.now_ms = now_ms, .now_ns = now_ns}, .wall_ms = now_ms, .random = draw_bytes, .add_job = run_job,
-                  .audit = audit, .crypto = &etcd_fake_crypto},
-        .settings = {SETTINGS_DEFAULTS}};
+    const struct etcd_options options = {.backend = &world.backend.base,
+                                         .ports = {.clock = {.now_ms = now_ms, .now_ns = now_ns},
+                                                   .wall_ms = now_ms,
+                                                   .random = draw_bytes,
+                                                   .add_job = run_job,
+                                                   .audit = audit,
+                                                   .crypto = &etcd_fake_crypto},
+                                         .settings = {SETTINGS_DEFAULTS}};
 
-    world = (struct world){.now_ms = 1000, .fault = fault, .fault_at = fault_at, .decree = kv_new(NULL), .truth = kv_new(NULL)};
+    world = (struct world){.now_ms = 1000,
+                           .fault = fault,
+                           .fault_at = fault_at,
+                           .decree = kv_new(NULL),
+                           .truth = kv_new(NULL)};
     prng_init(&world.prng, 1);
     uv_loop_init(&world.loop);
     memory_backend_init(&world.backend, &world.loop, NULL);
@@ -503,7 +542,8 @@ static void assert_one_side_has_all(void)
     assert_int_equal(world.writes, writes + 1);
     assert_int_equal(kv_revision(kv), kv_revision(world.truth));
     assert_int_equal(kv_compacted(kv), kv_compacted(world.truth));
-    assert_true(kv_hash(kv, 0, &hashes[0]) == KV_OK && kv_hash(world.truth, 0, &hashes[1]) == KV_OK);
+    assert_true(kv_hash(kv, 0, &hashes[0]) == KV_OK &&
+                kv_hash(world.truth, 0, &hashes[1]) == KV_OK);
     assert_int_equal(hashes[0], hashes[1]);
     for (size_t at = 0; kv_next_lease(world.truth, &at, &lease);)
         assert_true(kv_lease(kv, lease.id, &twin) && twin.granted == lease.granted);
@@ -520,7 +560,8 @@ static void run_until(bool has_served)
         assert_in_range(steps, 0, STEPS_MAX);
         if (phase() == (has_served ? MIGRATION_SERVING : MIGRATION_PASSING)) {
             world.has_served = has_served;
-        } else if (phase() == MIGRATION_SERVING || phase() == MIGRATION_PASSING || phase() == MIGRATION_NONE) {
+        } else if (phase() == MIGRATION_SERVING || phase() == MIGRATION_PASSING ||
+                   phase() == MIGRATION_NONE) {
             for (unsigned i = 0; i < 20; i++)
                 write_somewhere();
             assert_int_equal(order(has_served ? MIGRATION_FOLLOW : MIGRATION_BACK), KV_OK);
@@ -532,7 +573,8 @@ static void run_until(bool has_served)
             restart_from_image();
         }
         if (kv_migration(world.decree)->failure.size > 0)
-            fail_msg("fault %d at %u: %.*s", world.fault, world.fault_at, (int)kv_migration(world.decree)->failure.size,
+            fail_msg("fault %d at %u: %.*s", world.fault, world.fault_at,
+                     (int)kv_migration(world.decree)->failure.size,
                      (const char *)kv_migration(world.decree)->failure.data);
     }
     actor_release(&actor);
@@ -586,10 +628,34 @@ static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
     world_release();
 }
 
+static enum kv_error enter(uint64_t attempt, enum migration_phase next)
+{
+    return apply_to(
+        world.decree,
+        &(struct command){.op = COMMAND_MIGRATION,
+                          .u.migration = {MIGRATION_ENTER, attempt, {next, 1, 0}, {0}}});
+}
+
+/* etcd was open in between, so the first mover's knowledge is old. */
+static void a_commit_of_an_earlier_try_is_void(void **state)
+{
+    (void)state;
+    world_init(FAULT_NONE, 0);
+    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+    for (uint64_t attempt = 1; attempt <= 4; attempt++)
+        assert_int_equal(enter(attempt, attempt % 2 == 1 ? MIGRATION_FOLLOWING : MIGRATION_FENCED),
+                         KV_OK);
+    assert_int_equal(enter(3, MIGRATION_SERVING), KV_OUT_OF_TURN);
+    assert_int_equal(enter(5, MIGRATION_SERVING), KV_OK);
+    world_release();
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
-                                       cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
+        cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
+        cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

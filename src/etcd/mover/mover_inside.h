@@ -69,7 +69,7 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     /* To etcd: */
     bool is_prepared, knows_position;
     int64_t position, etcd_compacted;
-    size_t window, rounds;
+    size_t rounds;
     uint64_t paced_ms;
     int64_t paced_position, paced_revision;
 };

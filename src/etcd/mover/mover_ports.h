@@ -15,7 +15,8 @@
 #define LINK_PATH_BYTES 64u
 #define LINK_TEXT_BYTES 384u /* of each reason below */
 
-struct link_call { /* one message each way; the link appends to answer, and the caller releases both */
+struct
+    link_call { /* one message each way; the link appends to answer, and the caller releases both */
     char path[LINK_PATH_BYTES];
     struct byte_buffer request, answer;
     enum grpc_status status;
@@ -25,8 +26,6 @@ struct link_call { /* one message each way; the link appends to answer, and the 
 struct link_terms {
     const char *token; /* empty: none */
     uint64_t timeout_ms;
-    bool
-        is_paced; /* the calls leave a moment apart, so that etcd mostly takes them in their order */
 };
 
 enum link_news { LINK_MESSAGE = 1, LINK_SILENCE, LINK_END };

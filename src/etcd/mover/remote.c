@@ -179,8 +179,7 @@ static struct remote_call authenticate(struct remote *remote, const char *user,
 
     request.name = (char *)(uintptr_t)user;
     request.password = (char *)(uintptr_t)password;
-    send_calls(remote, &call, 1, &(struct link_terms){"", remote_left_ms(remote, LOGIN_MS), false},
-               false);
+    send_calls(remote, &call, 1, &(struct link_terms){"", remote_left_ms(remote, LOGIN_MS)}, false);
     call.request = NULL;
     return call;
 }
@@ -221,14 +220,12 @@ static bool log_in_again(struct remote *remote, bool changes_user)
     return has_own_user && remote->is_connected && log_in(remote);
 }
 
-static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count,
-                          bool is_paced)
+static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count)
 {
     for (unsigned logins = 0;; logins++) {
         const struct link_terms terms = {
             remote->token,
-            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS),
-            is_paced};
+            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS)};
         size_t first = 0;
 
         send_calls(remote, calls, count, &terms, logins > 0);
@@ -288,7 +285,7 @@ bool remote_connect_to(struct remote *remote, size_t index)
         return fail_at(remote, index, GRPC_UNAVAILABLE, "cannot connect", reason);
     remote->timeout_ms = 0;
     remote->is_connected = (remote->token[0] != '\0' || log_in_again(remote, false)) &&
-                           exchange_here(remote, &call, 1, false) &&
+                           exchange_here(remote, &call, 1) &&
                            take_status(remote, (Etcdserverpb__StatusResponse *)call.response);
     remote->timeout_ms = timeout_ms;
     remote->at = index;
@@ -319,13 +316,13 @@ bool remote_connect(struct remote *remote)
     return remote->is_connected;
 }
 
-bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count, bool is_paced)
+bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count)
 {
     assert(count <= REMOTE_BATCH);
     for (size_t i = 0; i < count; i++)
         calls[i] = (struct remote_call){.request = calls[i].request,
                                         .wire.status = GRPC_UNAVAILABLE};
-    return remote_connect(remote) && exchange_here(remote, calls, count, is_paced);
+    return remote_connect(remote) && exchange_here(remote, calls, count);
 }
 
 void remote_release(struct remote_call *calls, size_t count)
@@ -340,7 +337,7 @@ void *remote_ask(struct remote *remote, const ProtobufCMessage *request)
 {
     struct remote_call call = {.request = request};
 
-    (void)remote_exchange(remote, &call, 1, false);
+    (void)remote_exchange(remote, &call, 1);
     return call.response;
 }
 

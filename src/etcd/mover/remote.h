@@ -69,7 +69,7 @@ bool remote_connect_to(struct remote *remote, size_t index);
 void remote_leave(struct remote *remote);
 
 /* Makes at most REMOTE_BATCH calls at once. Only their requests are set before. Returns false if any has failed. */
-bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count, bool is_paced);
+bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count);
 void remote_release(struct remote_call *calls, size_t count);
 
 /* Makes one call. Returns its response, for remote_free(), or NULL. */

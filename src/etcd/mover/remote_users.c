@@ -80,7 +80,7 @@ static bool read_each(struct remote *remote, struct kv *kv, char *const *names, 
             roles[i].role = users[i].name = names[at + i];
             calls[i].request = are_roles ? &roles[i].base : &users[i].base;
         }
-        is_done = remote_exchange(remote, calls, count, false);
+        is_done = remote_exchange(remote, calls, count);
         for (size_t i = 0; is_done && i < count; i++)
             is_done = are_roles
                           ? take_role(remote, kv, names[at + i], (const void *)calls[i].response)
@@ -218,7 +218,7 @@ bool remote_users_change(struct remote *remote, const struct command_auth *chang
     }
     remote->timeout_ms = changes[0].action == AUTH_USER_ADD ? 60000
                                                             : 0; /* etcd hashes each password */
-    is_done = remote_exchange(remote, calls, count, false);
+    is_done = remote_exchange(remote, calls, count);
     remote->timeout_ms = 0;
     remote_release(calls, count);
     free(requests);

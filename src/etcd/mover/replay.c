@@ -2,9 +2,12 @@
 /* replay.c -- sends each of decree's revisions to etcd as one txn, so that revisions and versions come out equal.
  *
  * A txn takes effect only if etcd is at the revision before it. It compares a key of that revision, which fails if etcd is not there
- * yet. And it compares one of its own keys with the state before, which fails if etcd is further. So many txns can be under way at
- * once, and one that comes twice does no harm. A read at the revision before would be a simpler guard, but most versions of etcd
+ * yet. And it compares one of its own keys with the state before, which fails if etcd is further. So a txn that comes twice
+ * does no harm. A read at the revision before would be a simpler guard, but most versions of etcd
  * check it only on the member that answers, and the others would apply the txn.
+ *
+ * Calls that are under way together reach etcd's log in any order. So the txns of a window of small revisions are chained by their
+ * else branches, the latest first, and the chain is sent once for each of them. Each copy makes whichever revision is next.
  *
  * etcd takes 128 ops in a txn, and 1.5 MiB. A larger revision has nested txns, and a large deletion is sent as what it was: the
  * deletion of a range, or the end of a lease.
@@ -24,6 +27,9 @@
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
 #define NESTED_OPS 32u /* three levels of them stay below etcd's limit */
+#define WINDOW_REVISIONS 16u
+#define WINDOW_BYTES ((size_t)48 << 10) /* of a chain */
+#define COMPARES_MAX 3u
 #define RUN_MIN 64u
 #define STAND_IN_SECONDS 60 /* of a lease that has ended in decree by now */
 #define PACE_MS 500u
@@ -208,7 +214,8 @@ struct revision_txn {
         *before; /* a change of the revision before; NULL: none is needed or known */
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
-    Etcdserverpb__Compare compares[3], *compare_list[3];
+    Etcdserverpb__Compare compares[COMPARES_MAX], *compare_list[COMPARES_MAX];
+    Etcdserverpb__RequestOp earlier, *earlier_list; /* the else branch */
     Etcdserverpb__LeaseRevokeRequest revoke;
     const ProtobufCMessage *request;
 };
@@ -405,29 +412,41 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
 
 /* ---- sending ---- */
 
-/* Returns true if the txn was the next revision of etcd, or if it only came too early. */
-static bool judge_answer(struct mover *mover, const struct remote_call *call, bool is_first)
+/* Returns the revision that a copy of the chain was meant to make when it ran, or 0 if none of its txns did. */
+static int64_t revision_made(const ProtobufCMessage *message, int64_t last)
 {
-    const Etcdserverpb__TxnResponse *response = (const void *)call->response;
-    struct mover_work *work = &mover->work;
-    bool has_run = response != NULL &&
-                   (call->request->descriptor != &etcdserverpb__txn_request__descriptor ||
-                    response->succeeded);
+    const Etcdserverpb__TxnResponse *response = (const void *)message;
 
-    if (has_run && response->header->revision == work->position + 1) {
-        work->position++;
-        return true;
+    if (message->descriptor != &etcdserverpb__txn_response__descriptor)
+        return last;
+    for (; !response->succeeded; last--) {
+        if (response->n_responses != 1 || response->responses[0]->response_case !=
+                                              ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN)
+            return 0;
+        response = response->responses[0]->response_txn;
     }
-    if (!is_first && !has_run && response != NULL && response->header->revision <= work->position)
+    return last;
+}
+
+/* last is the window's last revision. */
+static bool judge_answer(struct mover *mover, const struct remote_call *call, int64_t last)
+{
+    struct mover_work *work = &mover->work;
+    int64_t made = call->response != NULL ? revision_made(call->response, last) : 0;
+    int64_t reached = call->response != NULL
+                          ? ((const Etcdserverpb__TxnResponse *)call->response)->header->revision
+                          : 0;
+
+    if (made != 0 && made == reached)
         return true;
     work->knows_position = false;
-    if (has_run || (response != NULL && response->header->revision == work->position))
+    if (made != 0 || (call->response != NULL && reached < last))
         return mover_fail(mover, MOVER_GIVES_UP,
                           "etcd has a change that decree lacks, at about revision %" PRId64
                           ": a client with root's rights has "
                           "written to it, or a lease has ended there" RESTORE,
-                          work->position + 1);
-    if (response != NULL)
+                          reached);
+    if (call->response != NULL)
         return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected");
     work->is_prepared = work->is_prepared && strstr(call->wire.text, "corrupt cluster") == NULL;
     if (strstr(call->wire.text, "too large") != NULL ||
@@ -453,24 +472,34 @@ static bool shows_its_revision(const struct kv_change *start, const struct kv_ch
     return true;
 }
 
-/* etcd is at the revision before the window. A revision with many changes goes alone, because its txn depends on what etcd has. */
-static bool send_window(struct mover *mover, struct portion *portion, size_t at)
+static void chain(struct revision_txn *txn, struct revision_txn *earlier)
 {
-    struct revision_txn txns[REMOTE_BATCH];
-    struct remote_call calls[REMOTE_BATCH];
-    struct mover_work *work = &mover->work;
-    int64_t position = work->position;
-    size_t count = 0;
-    bool is_fine = true;
+    etcdserverpb__request_op__init(&txn->earlier);
+    txn->earlier.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+    txn->earlier.request_txn = &earlier->txn;
+    txn->earlier_list = &txn->earlier;
+    txn->txn.failure = &txn->earlier_list;
+    txn->txn.n_failure = 1;
+}
 
-    for (size_t end = at; at < portion->count && count <= work->window; at = end) {
+/* Returns the number of txns, or 0 after a failure. The ops of nested txns add up in etcd's limit, so a revision with many changes
+ * stays alone. */
+static size_t make_window(struct mover *mover, struct portion *portion, size_t at,
+                          struct revision_txn *txns)
+{
+    size_t count = 0, ops = 0, bytes = 0;
+
+    for (size_t end = at; at < portion->count && count < WINDOW_REVISIONS; at = end) {
         const struct kv_change *first = &portion->changes[at];
 
-        while (end < portion->count &&
-               portion->changes[end].pair.mod_revision == first->pair.mod_revision)
-            end++;
-        if (count > 0 &&
-            (end - at > FLAT_OPS_MAX || !shows_its_revision(txns[0].changes, first - 1)))
+        for (; end < portion->count &&
+               portion->changes[end].pair.mod_revision == first->pair.mod_revision;
+             end++)
+            bytes += migration_change_bytes_max(&portion->changes[end]) +
+                     COMPARES_MAX * portion->changes[end].pair.key.size;
+        ops += end - at > COMPARES_MAX ? end - at : COMPARES_MAX;
+        if (count > 0 && (ops > FLAT_OPS_MAX || bytes > WINDOW_BYTES ||
+                          !shows_its_revision(txns[0].changes, first - 1)))
             break;
         txns[count] = (struct revision_txn){.changes = first,
                                             .count = end - at,
@@ -478,22 +507,36 @@ static bool send_window(struct mover *mover, struct portion *portion, size_t at)
                                             .skipped = end == portion->count ? portion->skipped
                                                                              : 0};
         if (!make_txn(mover, portion, &txns[count]))
-            return false;
-        calls[count].request = txns[count].request;
-        if (txns[count++].count > FLAT_OPS_MAX)
-            break;
+            return 0;
+        if (count > 0)
+            chain(&txns[count], &txns[count - 1]);
+        count++;
     }
-    if (!mover_may_act(mover))
+    return count;
+}
+
+/* etcd is at the revision before the change `at`. */
+static bool send_window(struct mover *mover, struct portion *portion, size_t at)
+{
+    struct revision_txn txns[WINDOW_REVISIONS];
+    struct remote_call calls[WINDOW_REVISIONS];
+    size_t count = make_window(mover, portion, at, txns);
+    int64_t last = mover->work.position + (int64_t)count;
+    bool is_fine = true;
+
+    if (count == 0 || !mover_may_act(mover))
         return false;
+    for (size_t i = 0; i < count; i++)
+        calls[i].request = txns[count - 1].request;
     mover->remote.timeout_ms = txns[0].count > FLAT_OPS_MAX ? MOVER_HASH_MS : 0;
-    (void)remote_exchange(&mover->remote, calls, count, true);
+    (void)remote_exchange(&mover->remote, calls, count);
     mover->remote.timeout_ms = 0;
-    for (size_t i = 0; i < count && is_fine && work->position == position + (int64_t)i; i++)
-        is_fine = judge_answer(mover, &calls[i], i == 0);
+    for (size_t i = 0; i < count && is_fine; i++)
+        is_fine = judge_answer(mover, &calls[i], last);
     remote_release(calls, count);
     arena_reset(&portion->arena);
-    work->window = (size_t)(2 * (work->position - position));
-    work->window = work->window < REMOTE_BATCH ? work->window : REMOTE_BATCH - 1;
+    if (is_fine)
+        mover->work.position = last;
     return is_fine;
 }
 

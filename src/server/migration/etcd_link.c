@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <decree/error.h>
@@ -19,7 +18,6 @@
 #include "unnamed_file.h"
 
 #define CALLS_MAX 64u
-#define PACE_NS 100000L
 #define PING_MS 10000u /* etcd drops a client that pings more often than every 5 s */
 #define PROGRESS_MS 100u
 #define SNAPSHOT_SILENCE_MS 60000u
@@ -245,10 +243,6 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
                         (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
             continue;
         grpc_client_half_close(link->connection, &link->calls[i]);
-        if (terms->is_paced && i + 1 < count) {
-            grpc_client_flush(link->connection);
-            (void)nanosleep(&(struct timespec){.tv_nsec = PACE_NS}, NULL);
-        }
     }
     link->is_late = false;
     uv_update_time(&link->loop);
