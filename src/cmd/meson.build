@@ -28,7 +28,7 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
   'maintenance/etcdutl.c', 'maintenance/file_store.c', 'maintenance/snapshot_convert.c',
-  'maintenance/snapshot_target.c',
+  'maintenance/snapshot_series.c', 'maintenance/snapshot_target.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "line_server.h"
+#include "listen_address.h"
 
 #define BLANKS " \t,"
 #define LINE_BYTES 1024u
@@ -25,14 +26,7 @@ struct failpoint_port {
 
 bool failpoint_host_is_safe(const char *host, char *error_text)
 {
-    struct in_addr four;
-    struct in6_addr six;
-
-    if (strcasecmp(host, "localhost") == 0)
-        return true;
-    if (inet_pton(AF_INET, host, &four) == 1 && (ntohl(four.s_addr) >> 24) == 127)
-        return true;
-    if (inet_pton(AF_INET6, host, &six) == 1 && IN6_IS_ADDR_LOOPBACK(&six))
+    if (listen_address_is_loopback(host))
         return true;
     snprintf(
         error_text, SENTENCE_BYTES,

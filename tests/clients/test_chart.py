@@ -3,11 +3,11 @@
 
 The class Release stands in for the controllers and for DNS. A pod that is made anew gets another address.
 """
+import json
 import os
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 import yaml
@@ -16,7 +16,7 @@ from nodes import DECREE
 from pods import CHART, SECONDS, Container, kubernetes_program
 from wait import wait_until
 
-IMAGE = {"decree": DECREE, "find": shutil.which("find")}
+IMAGE = {"decree": DECREE}
 SERVICE = "db.town.svc.cluster.local"
 DOMAIN = "db-peers.town.svc.cluster.local"
 
@@ -26,15 +26,28 @@ def helm_template(values, chart=CHART):
                           capture_output=True, text=True)
 
 
+def objects_of(done):
+    assert done.returncode == 0, done.stderr
+    return {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(done.stdout) if it}
+
+
+def chart_beside(folder, pods, ready, members):
+    """helm looks the StatefulSet up only at an API server, so a copy of the chart is told of it."""
+    found = objects_of(helm_template(f"replicas={members}"))["StatefulSet", "db"]
+    found["spec"]["replicas"], found["status"] = pods, {"readyReplicas": ready} if ready else {}
+    chart = shutil.copytree(CHART, folder / "chart")
+    template = chart / "templates/upgrade.yaml"
+    template.write_text(re.sub(r"lookup [^|]*", lambda _: f"fromJson `{json.dumps(found)}` ", template.read_text()))
+    return chart
+
+
 class Release:
     def __init__(self, network, values):
         self.network, self.values, self.pods, self.hidden = network, values, {}, set()
         self.render()
 
     def render(self, more="", chart=CHART):
-        done = helm_template(f"{self.values},{more}", chart)
-        assert done.returncode == 0, done.stderr
-        self.objects = {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(done.stdout) if it}
+        self.objects = objects_of(helm_template(f"{self.values},{more}", chart))
         self.set = self.objects["StatefulSet", "db"]["spec"]
 
     def store(self, name):
@@ -93,7 +106,7 @@ class Release:
 
     def job(self, name, spec):
         pod, address = spec["template"]["spec"], self.network.add()
-        for container in pod.get("initContainers", []) + pod["containers"]:
+        for container in pod["containers"]:
             self.run(name, pod, container, address).finish()
 
     def decree(self, number, line):
@@ -121,15 +134,12 @@ def check_alerts(release):
     metrics = {"up", *re.findall(r"^(\w+)[ {]", release.pods[0].get("metrics", "/metrics"), re.MULTILINE)}
     for rule in release.objects["PrometheusRule", "db"]["spec"]["groups"][0]["rules"]:
         used = set(re.findall(r'(\w+)\{job="town/db"\}', rule["expr"]))
-        assert used and used <= metrics and set(re.findall(r"(?:etcd|decree)_\w+", rule["expr"])) <= used, rule
+        assert used or rule["alert"] == "DecreeBackupFails"
+        assert used <= metrics and set(re.findall(r"(?:etcd|decree)_\w+", rule["expr"])) <= used, rule
 
 
 def shrink(release, count):
-    """helm renders this job only if it finds more replicas at an API server, so a copy of the chart is told of them."""
-    chart = shutil.copytree(CHART, release.network.folder / "chart")
-    template = chart / "templates/shrink.yaml"
-    template.write_text(re.sub(r"lookup [^|]*", f'dict "spec" (dict "replicas" {len(release.pods)}) ', template.read_text()))
-    release.render(f"replicas={count}", chart)
+    release.render(f"replicas={count}", chart_beside(release.network.folder, *[len(release.pods)] * 3))
     release.job("db-shrink", release.objects["Job", "db-shrink"]["spec"])
     for number in range(count, len(release.pods)):
         release.pods[number].finish()
@@ -138,17 +148,15 @@ def shrink(release, count):
 
 def back_up(release):
     """Returns the name of the new file."""
-    backups, long_ago = release.store("db-backups"), time.time() - 169 * 3600
-    for name in ("db-backup-1-old.db", "db-backup-2-young.db", "by-hand.db"):
-        (backups / name).touch()
-        os.utime(backups / name, (long_ago, long_ago + (7200 if "young" in name else 0)))
-    release.job("db-backup-3-new", release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
-    assert sorted(os.listdir(backups)) == ["by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"]
+    release.job("db-bind", next(it["spec"] for (_, name), it in release.objects.items() if name.startswith("db-bind-")))
+    for name in ("by-hand", "db-backup-1-old", "db-backup-2-young", "db-backup-3-new"):
+        release.job(name, release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
+    assert sorted(os.listdir(release.store("db-backups"))) == ["by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"]
     return "db-backup-3-new.db"
 
 
 def test_the_life_of_a_release_with_tls_and_users(network):
-    release = Release(network, "tls.enabled=true,backup.enabled=true,monitoring.enabled=true")
+    release = Release(network, "tls.enabled=true,backup.enabled=true,backup.keep=2,monitoring.enabled=true")
     make_secrets(release)
     release.hidden = {2}
     release.create(0, 1, 2)
@@ -191,7 +199,7 @@ def test_the_life_of_a_release_with_tls_and_users(network):
 
 
 def test_a_lost_majority_without_tls(network):
-    release = Release(network, "rootPasswordSecret=db-password,backup.enabled=true")
+    release = Release(network, "rootPasswordSecret=db-password,backup.enabled=true,backup.keep=2")
     (release.store("db-password") / "password").write_text("secret")
     release.create(0, 1, 2)
     release.wait()
@@ -212,11 +220,40 @@ def test_a_lost_majority_without_tls(network):
 
 @pytest.mark.parametrize("values, complaint", [
     ("replicas=0", "replicas"), ("replicaCount=3", "replicaCount"), ("storage.size=10", "size"),
-    ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "such as db-2"),
+    ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
+    ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
     assert done.returncode != 0 and complaint in done.stderr
+
+
+@pytest.mark.parametrize("pods, ready, members, values, complaint", [
+    (3, 2, 3, "", "only 2 of 3 members are ready"), (5, 4, 5, "replicas=3", "--set forceRevision=1"),
+    (3, 2, 3, "forceRevision=7", "only 2 of 3"),  # the value of another upgrade, which --reuse-values has kept
+    (0, 0, 5, "replicas=3", "Start all 5 first"),
+    (3, 3, 3, "", None), (3, 2, 3, "forceRevision=1", None), (3, 0, 3, "", None), (5, 3, 5, "replicas=5,recoverPod=db-4", None),
+    (0, 0, 5, "replicas=5", None), (5, 3, 3, "replicas=5", None)])  # the last follows `kubectl scale`
+def test_checks_before_an_upgrade(tmp_path, pods, ready, members, values, complaint):
+    done = helm_template(values, chart_beside(tmp_path, pods, ready, members))
+    assert (done.returncode == 0) == (complaint is None) and (complaint or "") in done.stderr, done.stderr
+
+
+def test_a_job_binds_the_claim_of_the_backups_at_once():
+    def jobs(values):
+        return {name: it for (kind, name), it in objects_of(helm_template(values)).items() if kind == "Job"}
+
+    (name, job), = jobs("backup.enabled=true").items()
+    assert job["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"] == {"claimName": "db-backups"}
+    assert "annotations" not in job["metadata"]  # helm runs a hook before the claim exists, or after it has waited
+    assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
+
+
+@pytest.mark.parametrize("has_backups", [False, True])
+def test_the_alert_on_backups(has_backups):
+    objects = objects_of(helm_template(f"monitoring.enabled=true,backup.enabled={str(has_backups).lower()}"))
+    rules = objects["PrometheusRule", "db"]["spec"]["groups"][0]["rules"]
+    assert sum(rule["expr"].count('{namespace="town",cronjob="db-backup"}') for rule in rules) == 2 * has_backups
 
 
 def test_the_chart_has_the_version_of_the_program():

@@ -126,11 +126,11 @@ def take_chart(kubernetes):
     kubernetes.kubectl("create namespace chart")
     kubernetes.kubectl("label namespace chart pod-security.kubernetes.io/enforce=restricted")
     helm("install db --set tls.enabled=true,backup.enabled=true,backup.schedule=@yearly")
-    has_pods(3)
+    has_pods(4)  # one binds the claim of the backups
     kubernetes.kubectl("-n chart create job by-hand --from=cronjob/db-backup")
     helm("install restored --set restoreFile=x.db,rootPasswordSecret=root")
     helm("install recovered --set recoverPod=recovered-2")
-    has_pods(6)
+    has_pods(7)
     assert "db-shrink" not in helm("upgrade db --reuse-values --set replicas=5 --dry-run=server")
     hook = re.search(r"HOOKS:\n(.*)\nMANIFEST:", helm("upgrade db --reuse-values --set replicas=2 --dry-run=server"), re.DOTALL)
     job = yaml.safe_load(hook[1])

@@ -122,6 +122,55 @@ def test_a_restore_of_replica_0(replicas):
     assert replicas.has_city(0, 1, 2)
 
 
+def test_a_restore_that_was_told_of_members(replicas):
+    def restore(number, *listed):
+        node, members = replicas.nodes[number], ",".join(f"db-{n}=http://{replicas.nodes[n].peer}" for n in listed)
+        subprocess.run([DECREE, "snapshot", "restore", replicas.folder / "backup", "--data", node.data, "--name", node.name,
+                        "--initial-cluster", members, "--initial-cluster-token=other"], check=True, capture_output=True)
+
+    replicas.count = 2
+    replicas.arguments.append("--cluster-token=db.town")
+    replicas.run(0, 1)
+    replicas.voters(0, 1)
+    replicas.put_city()
+    assert replicas.ask(0, "snapshot", "save", replicas.folder / "backup")
+    replicas.lose(0)
+    restore(0, 0)
+    replicas.run(0)
+    replicas.logs(0, "restored from a snapshot, but a cluster runs at db-1")
+    replicas.lose(1)
+    replicas.run(1)
+    replicas.voters(0, 1)
+    replicas.nodes[0].kill()
+    replicas.run(0)
+    assert replicas.has_city(0, 1)
+
+    replicas.lose(0, 1)
+    for number, listed, remedy in ((0, (0, 2), "restore again without"), (1, (1,), "only db-0 founds")):
+        restore(number, *listed)
+        replicas.run(number)
+        assert replicas.nodes[number].wait() == 78 and remedy in replicas.nodes[number].text_of_log()
+        replicas.lose(number)
+        restore(number, 0, 1)
+    replicas.run(0, 1)
+    assert replicas.has_city(0, 1)
+
+
+def test_a_short_secret_stops_only_the_founding(replicas):
+    (replicas.folder / "secret").write_text("x" * 13)
+    flag = f"--auth-token=jwt,sign-method=HS256,priv-key={replicas.folder}/secret"
+    replicas.arguments.append(flag)
+    replicas.run(0, 1, 2)
+    assert replicas.nodes[0].wait() == 64 and "is too short" in replicas.nodes[0].text_of_log()
+    replicas.arguments[-1] = flag + ",short-key=allow"
+    replicas.run(0)
+    replicas.voters(0, 1, 2)
+    replicas.lose(0)
+    replicas.arguments[-1] = flag
+    replicas.run(0)
+    replicas.voters(0, 1, 2)
+
+
 def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
     first = replicas.nodes[0]
     first.process = subprocess.Popen(

@@ -2,11 +2,13 @@
 """test_full_disk.py -- a full disk: nothing acknowledged is lost, and space is all it takes to go on."""
 import os
 import subprocess
+import time
 
 import pytest
 
 import rpc
 from load import Load
+from nodes import DECREE
 from registers import Registers
 from wait import wait_until
 
@@ -114,3 +116,38 @@ def test_a_full_disk_stops_the_registers_of_a_single_node_too(make_cluster, smal
     for number in range(len(acknowledged)):
         assert registers.get(f"full/{number}".encode()) == (0, bytes(100000))
     assert registers.get(b"after")[1] == b"y"
+
+
+def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_disk):
+    node = make_cluster(1).started().nodes[0]
+
+    def save(name, status=0, flags=("--rotate=db-*", "--keep=4")):
+        done = subprocess.run([DECREE, "snapshot", "save", name, *flags, "--endpoints", node.endpoint, "--timeout=20s"],
+                              cwd=small_disk, capture_output=True, text=True)
+        assert done.returncode == status, done.stderr
+        return " ".join(sorted(set(os.listdir(small_disk)) - {"other", "db-notes", "db-link", "ballast"}))
+
+    node.client.put(b"a", bytes(200000))
+    save("other")
+    (small_disk / "db-notes").write_text("no snapshot")
+    (small_disk / "db-link").symlink_to("other")
+    for name, age in (("db-killed.part", 700), ("db-busy.part", 0)):
+        (small_disk / name).touch()
+        os.utime(small_disk / name, (time.time() - age,) * 2)
+    assert [save(f"db-{name}") for name in "z1234"][-1] == "db-1 db-2 db-3 db-4 db-busy.part"
+    (small_disk / "db-busy.part").unlink()
+    for flags in (["--keep=1"], ["--rotate=db-*"], ["--rotate=db-*", "--keep=0"], ["--rotate=./db-*", "--keep=1"]):
+        save("db-5", 64, flags)
+    (small_disk / "db-null").symlink_to("/dev/null")
+    assert save("db-null", 0, ["--rotate=db-*", "--keep=1"]) == "db-1 db-2 db-3 db-4 db-null"
+    (small_disk / "db-null").unlink()
+
+    fill(small_disk)
+    assert save("db-5", 74, []) == "db-1 db-2 db-3 db-4"
+    assert save("db-5") == "db-2 db-3 db-4 db-5"
+    node.client.put(b"b", bytes(100000))
+    assert save("db-6") == "db-4 db-5 db-6"
+    node.client.put(b"c", bytes(1000000))
+    assert save("db-7", 74) == "db-6"
+    assert {"other", "db-notes", "db-link"} <= set(os.listdir(small_disk))
+    subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)

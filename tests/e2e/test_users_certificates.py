@@ -13,7 +13,8 @@ from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
 from certificates import Authority, in_days, subject_of
-from nodes import DECREE
+from etcd_files import program
+from nodes import DECREE, WITH_PARENT
 from test_certificate_forms import CA, HOST, issue
 
 pytest_plugins = ["as_etcd"]
@@ -119,6 +120,41 @@ def test_certificates_that_no_url_uses(etcd, etcdctl, ca):
                   [*peers, "--initial-advertise-peer-urls=https://127.0.0.1:7002"], [*peers, "--cluster=m2=127.0.0.1:7002"],
                   [*peers, "--listen-peer-urls=http://127.0.0.1:7002,https://127.0.0.1:7003"]]:
         assert "certificate_unused" not in etcd(2, *flags).refusal()
+
+
+@pytest.mark.parametrize("flags", [
+    "--initial-advertise-peer-urls=http://0.0.0.0:7001", "--initial-cluster=m1=http://0.0.0.0:7001",
+    "--initial-advertise-peer-urls=http://127.0.0.1:7001,http://0.0.0.0:7002", "--peer-allow-plaintext"])
+def test_an_expired_certificate_opens_no_peer_port(etcd, ca, flags):
+    old = ca.issue("old", days=(-9, -1))
+    peers = ["--peer-cert-file", old.cert, "--peer-key-file", old.key, "--peer-trusted-ca-file", ca.cert,
+             "--peer-client-cert-auth", flags]
+    member = etcd(1, *peers).says("expired at")
+    assert "certificate_unused" not in member.log and member.refusal()
+    if "urls" in flags:
+        etcd(2, *peers, "--listen-peer-urls=http://127.0.0.1:7003").serves().says("certificate_unused")
+
+
+def test_an_expired_certificate_opens_no_client_port(etcd, ca):
+    old = ca.issue("old", days=(-9, -1))
+    for flag in ("--listen=127.0.0.1:4001", "--client-allow-plaintext", "--listen-client-http-urls=https://127.0.0.1:4003"):
+        done = subprocess.run([DECREE, "serve", "--cert-file", old.cert, "--key-file", old.key, flag], timeout=60,
+                              cwd=pathlib.Path(old.cert).parent, capture_output=True, text=True)
+        assert done.returncode != 0 and "expired at" in done.stderr and "certificate_unused" not in done.stderr
+
+
+def test_the_address_in_the_folder_counts_for_missing_certificates(etcd, tmp_path):
+    first = subprocess.Popen([*WITH_PARENT, program("etcd"), "--name=m1", "--initial-cluster=m1=http://0.0.0.0:7001",
+                              "--initial-advertise-peer-urls=http://0.0.0.0:7001", "--heartbeat-interval=10",
+                              "--election-timeout=100"], cwd=tmp_path, stderr=subprocess.PIPE, text=True)
+    assert any("ready to serve client requests" in line for line in first.stderr)
+    first.terminate()
+    first.communicate()
+    missing = ["--peer-cert-file=none", "--peer-key-file=none"]
+    assert "No such file" in etcd(1, *missing).refusal()
+    assert not (tmp_path / "m1.etcd/member/decree/base.snapshot").exists()
+    etcd(1, "--initial-advertise-peer-urls=http://0.0.0.0:7001").serves().stop()
+    assert "certificate_unused" not in etcd(1, *missing).says("No such file").log
 
 
 # ---- the system's policy ----

@@ -47,14 +47,15 @@ networkPolicy: true
 backup:
   enabled: false
   schedule: "17 * * * *"
-  # Older snapshots are deleted, but only after a new one was saved.
-  keepHours: 168
+  # So many snapshots stay. In a full claim the oldest make room for the next, but the newest always stays.
+  keep: 24
   # An existing claim for the snapshots. By default the chart makes NAME-backups, and leaves it when it is uninstalled.
   claim: ""
-  size: 20Gi
+  # Enough for 25 snapshots of a store at the default quota, which is 2 GiB.
+  size: 64Gi
   className: ""
 
-# A PodMonitor and a PrometheusRule with alerts, for the Prometheus operator.
+# A PodMonitor and a PrometheusRule with alerts, for the Prometheus operator. The alert on backups needs kube-state-metrics.
 monitoring:
   enabled: false
   labels: {}
@@ -64,6 +65,9 @@ monitoring:
 restoreFile: ""
 # The pod, such as NAME-2, whose data become a new cluster after a lost majority.
 recoverPod: ""
+
+# The revision whose upgrade may endanger the cluster. A refused upgrade names the number, and later ones are checked again.
+forceRevision: 0
 
 podAnnotations: {}
 priorityClassName: ""

@@ -11,6 +11,7 @@
 
 #include "base_annex.h"
 #include "directory.h"
+#include "listen_address.h"
 #include "notify.h"
 #include "takeover_inside.h"
 
@@ -222,6 +223,20 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
 
 /* ---- the steps ---- */
 
+/* Without --listen-peer-urls, the port is at the address in etcd's folder, which serve_security.c has not seen.
+ * It logs nothing, because the start warns of the same settings. */
+static int takeover_open_tls(struct takeover *takeover)
+{
+    const struct takeover_view *view = &takeover->members.view;
+    struct serve_tls_options tls = takeover->options->tls;
+
+    for (uint32_t i = 0; i < view->count && takeover->options->peers.count == 0; i++)
+        if (view->members[i].contact.port != 0 &&
+            !listen_address_is_loopback(view->members[i].contact.host))
+            tls.peers_are_spare = false;
+    return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
+}
+
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -395,8 +410,8 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
         error = etcd_view_read(&takeover->folder, &takeover->members);
     if (error == 0)
         error = lock_home(takeover);
-    if (error == 0) /* without a logger, because the start warns of the same settings */
-        error = serve_tls_open(&takeover->tls, &options->tls, NULL, sentence);
+    if (error == 0)
+        error = takeover_open_tls(takeover);
     if (error == 0)
         error = takeover_make_claim(takeover);
     if (error == 0)

@@ -16,9 +16,21 @@
 #include "sha256.h"
 #include "short_text.h"
 #include "snapshot_commands.h"
+#include "snapshot_series.h"
 #include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
+
+enum { KEY_ROTATE = 0x300, KEY_KEEP };
+
+static const struct argp_option options[] = {
+    {"rotate", KEY_ROTATE, "PATTERN", 0,
+     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. On a full disk, the oldest make room; "
+     "the newest always stays",
+     1},
+    {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
+    {0},
+};
 
 static const char doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
@@ -32,6 +44,7 @@ static const char doc[] =
     "  decree snapshot save backup\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2381 --json\n"
     "  decree snapshot save /dev/stdout | gzip > backup.gz\n"
+    "  decree snapshot save db-$(date +%F) --rotate 'db-*' --keep 7\n"
     "\n"
     "--timeout limits the time without data from the server (default 60s).\n"
     "\n"
@@ -40,7 +53,8 @@ static const char doc[] =
 
 struct save_arguments {
     struct client_settings settings; /* first: see command_line_default() */
-    const char *file;
+    const char *file, *pattern;
+    uint64_t kept_count;
 };
 
 struct saving {
@@ -63,6 +77,18 @@ static error_t snapshot_save_parse_option(int key, char *argument, struct argp_s
         if (argument[0] == '\0')
             argp_error(state, "the name of the file is empty");
         arguments->file = argument;
+        return 0;
+    case KEY_ROTATE:
+        if (argument[0] == '\0' || strchr(argument, '/') != NULL)
+            argp_error(state, "--rotate takes a pattern without a folder, such as 'db-*'");
+        arguments->pattern = argument;
+        return 0;
+    case KEY_KEEP:
+        arguments->kept_count = command_line_number(argument, "--keep", 1, UINT32_MAX, state);
+        return 0;
+    case ARGP_KEY_END:
+        if ((arguments->pattern != NULL) != (arguments->kept_count > 0))
+            argp_error(state, "--rotate and --keep must be given together");
         return 0;
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the file is missing: decree snapshot save FILE");
@@ -91,7 +117,7 @@ static bool take_blob(void *context, uint64_t left, const uint8_t *data, size_t 
         sha256_add(saving->sha256, data, size);
     saving->all_came = left == 0;
     saving->write_status = snapshot_target_write(&saving->target, data, size);
-    saving->size += size;
+    saving->size += saving->write_status == EXIT_OK ? size : 0;
     return saving->write_status == EXIT_OK;
 }
 
@@ -140,18 +166,48 @@ static void print_saved(const struct saving *saving, const struct save_arguments
     printf(",\"totalSize\":%llu,\"sha256\":\"%s\"}\n", (unsigned long long)saving->size, sum);
 }
 
+static int save_once(struct saving *saving, const struct save_arguments *arguments)
+{
+    int status;
+
+    *saving = (struct saving){.sha256 = sha256_new()};
+    if (saving->sha256 == NULL)
+        return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
+    status = snapshot_target_open(&saving->target, arguments->file);
+    if (status == EXIT_OK)
+        status = snapshot_target_close(&saving->target, receive(saving, arguments));
+    sha256_free(saving->sha256);
+    return status;
+}
+
+/* A try begins anew, because a file system on the network may report a lack of space for earlier writes. Each try at
+ * least doubles the room, so few are needed. */
 static int save(struct saving *saving, const struct save_arguments *arguments)
 {
-    int status = snapshot_target_open(&saving->target, arguments->file);
+    int status = save_once(saving, arguments);
 
-    return status == EXIT_OK ? snapshot_target_close(&saving->target, receive(saving, arguments))
-                             : status;
+    if (arguments->pattern == NULL)
+        return status;
+    while (saving->target.is_full) {
+        bool has_deleted = false;
+
+        if (snapshot_series_make_room(arguments->file, arguments->pattern, saving->size,
+                                      &has_deleted) != EXIT_OK)
+            return status;
+        if (!has_deleted)
+            return command_fail(
+                status, "decree: the newest snapshot stays, so the disk needs room for two\n");
+        status = save_once(saving, arguments);
+    }
+    if (status != EXIT_OK || saving->target.part[0] == '\0')
+        return status; /* a pipe leaves no snapshot that could replace the old ones */
+    return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
 int snapshot_save(int argc, char **argv)
 {
     static const struct argp argp = {
-        NULL, snapshot_save_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
+        options, snapshot_save_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
     static struct endpoints endpoints;
     static struct saving saving;
     struct save_arguments arguments = {0};
@@ -165,11 +221,7 @@ int snapshot_save(int argc, char **argv)
         return command_fail(
             etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INTERRUPTED),
             "decree snapshot save: a snapshot comes from one server; name one endpoint only\n");
-    saving.sha256 = sha256_new();
-    if (saving.sha256 == NULL)
-        return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
     status = save(&saving, &arguments);
-    sha256_free(saving.sha256);
     if (status != EXIT_OK)
         return etcdctl_status(status, ETCDCTL_EXIT_INTERRUPTED);
     if (!saving.target.is_stdout)

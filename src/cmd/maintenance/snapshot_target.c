@@ -14,10 +14,17 @@
 
 #include "exit_status.h"
 #include "fs.h"
+#include "store_error.h"
 
 static int target_fail(const char *path, const char *reason)
 {
     return command_fail(EX_IOERR, "decree: cannot write '%s': %s\n", path, reason);
+}
+
+static int target_fail_by(struct snapshot_target *target, const char *path, int number)
+{
+    target->is_full = target->part[0] != '\0' && store_errno_is_full(number);
+    return target_fail(path, strerror(number));
 }
 
 static bool target_is_open_as(const char *path, int file)
@@ -38,7 +45,7 @@ static int target_open_part(struct snapshot_target *target)
         return target_fail(target->part, "it exists, and is not a plain file; move it away");
     (void)unlink(target->part);
     target->file = open(target->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return target->file >= 0 ? EXIT_OK : target_fail(target->part, strerror(errno));
+    return target->file >= 0 ? EXIT_OK : target_fail_by(target, target->part, errno);
 }
 
 /* Standard output is not opened again: it may be a socket, or another user's pipe. */
@@ -78,7 +85,7 @@ int snapshot_target_open(struct snapshot_target *target, const char *path)
                                                 : target_fail(path, strerror(errno));
 }
 
-int snapshot_target_write(const struct snapshot_target *target, const uint8_t *data, size_t size)
+int snapshot_target_write(struct snapshot_target *target, const uint8_t *data, size_t size)
 {
     for (size_t at = 0; at < size;) {
         ssize_t written = write(target->file, data + at, size - at);
@@ -86,7 +93,7 @@ int snapshot_target_write(const struct snapshot_target *target, const uint8_t *d
         if (written > 0)
             at += (size_t)written;
         else if (written == 0 || errno != EINTR)
-            return target_fail(target->path, strerror(written == 0 ? ENOSPC : errno));
+            return target_fail_by(target, target->path, written == 0 ? ENOSPC : errno);
     }
     return EXIT_OK;
 }
@@ -104,7 +111,7 @@ static int target_keep(struct snapshot_target *target)
         error = fs->ops->rename(fs, target->part, target->path);
     if (error == 0)
         error = fs->ops->sync_directory(fs, dirname(folder));
-    return error == 0 ? EXIT_OK : target_fail(target->path, strerror(-error));
+    return error == 0 ? EXIT_OK : target_fail_by(target, target->path, -error);
 }
 
 int snapshot_target_close(struct snapshot_target *target, int status)

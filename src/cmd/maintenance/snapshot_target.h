@@ -19,12 +19,13 @@
 struct snapshot_target {
     int file;
     bool is_stdout;
+    bool is_full; /* the part has failed for lack of space */
     char path[PATH_MAX];
     char part[PATH_MAX + sizeof(".part")]; /* empty: the snapshot is written through */
 };
 
 int snapshot_target_open(struct snapshot_target *target, const char *path);
-int snapshot_target_write(const struct snapshot_target *target, const uint8_t *data, size_t size);
+int snapshot_target_write(struct snapshot_target *target, const uint8_t *data, size_t size);
 
 /* Keeps the file if status is 0, and otherwise deletes the part and returns status. */
 int snapshot_target_close(struct snapshot_target *target, int status);

@@ -88,9 +88,11 @@ static void explain_busy_port(const struct serve_flags *flags, const struct serv
                                 is_etcd ? "--initial-cluster" : "--cluster");
 }
 
+/* A replica learns only from the others whether it founds a cluster. */
 static bool is_founding(const struct serve_options *options)
 {
-    return !options->join && !data_folder_has_data(options->data_dir);
+    return !options->join && options->replicas.count == 0 &&
+           !data_folder_has_data(options->data_dir);
 }
 
 /* Without TLS and JWTs, a member can work although OpenSSL cannot. */

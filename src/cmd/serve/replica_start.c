@@ -10,6 +10,7 @@
 #include "replica_wait.h"
 #include "serve.h"
 #include "start.h"
+#include "system_ports.h"
 
 #define STARTS_MAX 3u /* that leave the folder without data */
 
@@ -80,20 +81,18 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
 
 enum replica_folder {
     FOLDER_EMPTY = 1,
-    FOLDER_RESTORED, /* it has a snapshot, and no members */
+    FOLDER_RESTORED, /* it has a snapshot, and has never started */
     FOLDER_USED      /* the start judges it; it erases one that a first start has left unfinished */
 };
 
 static enum replica_folder replica_look(const char *folder)
 {
     char token[SNAPSHOT_TOKEN_BYTES], ignored[SENTENCE_BYTES];
-    struct folder_members founders;
     struct store_error error;
     struct standing standing;
     bool has_base;
 
     if (start_read_standing(fs_system(), folder, &standing, &error) != DECREE_NOT_FOUND ||
-        founders_file_read(folder, &founders, token) ||
         snapshot_base_find(folder, "", token, &has_base, ignored) != 0)
         return FOLDER_USED;
     if (has_base)
@@ -129,22 +128,53 @@ static int replica_await(const struct serve_options *options, enum replica_folde
     return error;
 }
 
+/* A restore that was told of members has fixed them and the token. If they are all replicas, these are founders like
+ * any others, and *folder becomes USED. Otherwise replica 0 must begin alone. */
+static int replica_check_restore(struct serve_options *options, enum replica_folder *folder,
+                                 char token[static SNAPSHOT_TOKEN_BYTES], char *error_text)
+{
+    const char *first = options->cluster.members[0].name;
+    struct folder_members founders;
+    bool has_list = founders_file_read(options->data_dir, &founders, token);
+    const char *name = has_list ? cluster_spec_name(&founders.cluster, founders.self) : first;
+
+    if (has_list)
+        options->cluster_token = token;
+    if (has_list && founders.cluster.count > 1 && founders.self == options->self &&
+        cluster_spec_id(&founders.cluster, "", 1, 1) ==
+            cluster_spec_id(&options->cluster, "", 1, 1)) {
+        *folder = FOLDER_USED;
+        return 0;
+    }
+    if (options->self != 1)
+        return sentence_fail(
+            error_text, DECREE_IDENTITY,
+            "%s was restored from a snapshot, but only %s founds a cluster; restore that replica, and start "
+            "this one with an empty folder",
+            options->data_dir, first);
+    if (has_list && (founders.cluster.count > 1 || strcmp(name, first) != 0))
+        return sentence_fail(
+            error_text, DECREE_IDENTITY,
+            "%s was restored for other members than those of --auto-join; empty it, and restore again without "
+            "--cluster, --initial-cluster and --cluster-token",
+            options->data_dir);
+    return 0;
+}
+
 /* With a roster in its options, even an empty one, the member asks no peer. With join, it founds no cluster. */
 static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
-                              struct roster *roster, char *error_text)
+                              struct roster *roster, char *token, char *error_text)
 {
     enum replica_step step = REPLICA_JOIN;
     int error = 0;
 
     roster->count = 0;
-    if (folder == FOLDER_RESTORED && options->self != 1)
-        return sentence_fail(
-            error_text, DECREE_IDENTITY,
-            "%s was restored from a snapshot, but only %s founds a cluster; restore that replica, and start "
-            "this one with an empty folder",
-            options->data_dir, options->cluster.members[0].name);
-    if (folder != FOLDER_USED)
+    if (folder == FOLDER_RESTORED)
+        error = replica_check_restore(options, &folder, token, error_text);
+    if (error == 0 && folder != FOLDER_USED)
         error = replica_await(options, folder, &step, roster, error_text);
+    if (error == 0 && step == REPLICA_FOUND && folder == FOLDER_EMPTY)
+        error = system_ports_check(&options->settings, true, error_text);
     if (error != 0 || step == REPLICA_WAIT)
         return error;
     options->admission = roster;
@@ -167,8 +197,9 @@ int replica_serve(const struct serve_options *options, char *error_text)
     for (unsigned starts = 1;; starts++) {
         enum replica_folder folder = replica_look(options->data_dir);
         struct serve_options present = *options;
+        char token[SNAPSHOT_TOKEN_BYTES];
 
-        error = replica_serve_once(&present, folder, roster, error_text);
+        error = replica_serve_once(&present, folder, roster, token, error_text);
         if (error == 0 || starts == STARTS_MAX ||
             (folder != FOLDER_USED && error != DECREE_IDENTITY) ||
             replica_look(options->data_dir) != FOLDER_EMPTY)

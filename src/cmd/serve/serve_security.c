@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "data_folder.h"
+#include "listen_address.h"
+
 /* ---- addresses ---- */
 
 static bool any_has_tls(const struct serve_addresses *addresses)
@@ -67,8 +70,24 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
     return 0;
 }
 
-/* As in etcd, only the schemes of the URLs say whether a side has TLS. An address without a scheme asks for it, and so
- * does a member that has peers and no http:// address to listen on. */
+/* The folder may know of other members or of a new address, which the flags still lack. */
+static bool is_alone_on_loopback(const struct serve_options *options)
+{
+    struct folder_members known;
+
+    for (size_t i = 0; i < options->more_peers.count; i++)
+        if (!listen_address_is_loopback(options->more_peers.list[i].host))
+            return false;
+    if (options->cluster.count > 1 || !listen_address_is_loopback(options->cluster.members[0].host))
+        return false;
+    return !data_folder_read_members(options->data_dir, &known) ||
+           (known.cluster.count == 1 &&
+            (known.cluster.members[0].port == 0 ||
+             listen_address_is_loopback(known.cluster.members[0].host)));
+}
+
+/* A side can do without its files only if that opens no port to others: all its addresses to listen on have http://, and
+ * so admit plaintext anyway. Without such an address the peer port demands TLS, so then it must be on loopback. */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
 {
     const struct settings *given = &options->settings;
@@ -81,9 +100,10 @@ static void find_spare_sides(struct serve_options *options, const struct serve_f
     for (uint32_t i = 0; i < options->cluster.count; i++)
         peers_have_tls = peers_have_tls || options->cluster.members[i].is_https ||
                          strstr(options->cluster.members[i].more_urls, "https://") != NULL;
-    options->tls.peers_are_spare = !peers_have_tls && !given->peers_allow_plain &&
+    options->tls.peers_are_spare = serve_tls_is_on(&options->tls.peers) && !peers_have_tls &&
+                                   !given->peers_allow_plain &&
                                    (options->peers.count > 0 ||
-                                    (options->cluster.count == 1 &&
+                                    (is_alone_on_loopback(options) &&
                                      !setting_has_own(flags, SETTING(cluster)) &&
                                      (flags->as_etcd || given->advertise_peer_urls != NULL)));
 }

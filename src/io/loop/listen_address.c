@@ -2,9 +2,11 @@
 /* listen_address.c -- see listen_address.h. */
 #include "listen_address.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -134,4 +136,14 @@ int listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *addre
     if (error == 0)
         *ret_port = listen_port_of(&bound);
     return error;
+}
+
+bool listen_address_is_loopback(const char *host)
+{
+    struct in_addr four;
+    struct in6_addr six;
+
+    return strcasecmp(host, "localhost") == 0 ||
+           (inet_pton(AF_INET, host, &four) == 1 && (ntohl(four.s_addr) >> 24) == 127) ||
+           (inet_pton(AF_INET6, host, &six) == 1 && IN6_IS_ADDR_LOOPBACK(&six));
 }

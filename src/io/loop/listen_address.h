@@ -3,7 +3,11 @@
 #ifndef DECREE_LOOP_LISTEN_ADDRESS_H
 #define DECREE_LOOP_LISTEN_ADDRESS_H
 
+#include <stdbool.h>
 #include <uv.h>
+
+/* Returns true for "localhost" and for loopback addresses. It looks no name up. */
+bool listen_address_is_loopback(const char *host);
 
 /* The first address that host stands for and that this machine has, or the last one. host is a
  * name, or an address without brackets; NULL: all addresses. Looks names up, and waits for that. 0

@@ -11,6 +11,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # A pod that never starts would hold up all later backups.
+      activeDeadlineSeconds: 7200
       template:
         metadata:
           labels:
@@ -18,25 +20,17 @@ spec:
         spec:
           {{- include "decree.pod" . | nindent 10 }}
           restartPolicy: OnFailure
-          # The second container runs only if the first has succeeded, so the last snapshot is never deleted.
-          initContainers:
+          containers:
             - name: save
               {{- include "decree.container" . | nindent 14 }}
               {{- include "decree.smallResources" . | nindent 14 }}
-              command: [decree, snapshot, save, /backups/$(POD_NAME).db]
+              command: [decree, snapshot, save, /backups/$(POD_NAME).db,
+                        "--rotate={{ .Release.Name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
               env:
                 {{- include "decree.clientEnv" (list . (include "decree.service" .)) | nindent 16 }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "decree.tlsMounts" (list . "root") | indent 16 }}
-          containers:
-            - name: prune
-              {{- include "decree.container" . | nindent 14 }}
-              {{- include "decree.smallResources" . | nindent 14 }}
-              command: [find, /backups, -maxdepth, "1", -type, f, -name, "{{ .Release.Name }}-backup-*.db*",
-                        -mmin, "+{{ mul .Values.backup.keepHours 60 }}", -delete, -printf, 'deleted %f\n']
-              volumeMounts:
-                - {name: backups, mountPath: /backups}
           volumes:
             - name: backups
               persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}
@@ -50,5 +44,30 @@ metadata:
   annotations: {helm.sh/resource-policy: keep}
 spec:
   {{- include "decree.claim" .Values.backup | nindent 2 }}
+---
+# Many classes bind a claim only for a pod, and `helm --wait` waits for that. A job cannot change, so its name does.
+{{- $sum := list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 8 }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "decree.metadata" (list . "bind" (print .Release.Name "-bind-" $sum)) | nindent 2 }}
+spec:
+  template:
+    metadata:
+      labels:
+        {{- include "decree.labels" (list . "bind") | nindent 8 }}
+    spec:
+      {{- include "decree.pod" . | nindent 6 }}
+      restartPolicy: OnFailure
+      containers:
+        - name: bind
+          {{- include "decree.container" . | nindent 10 }}
+          {{- include "decree.smallResources" . | nindent 10 }}
+          command: [decree, --version]
+          volumeMounts:
+            - {name: backups, mountPath: /backups}
+      volumes:
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ include "decree.backupClaim" . | quote }}}
 {{- end }}
 {{- end }}

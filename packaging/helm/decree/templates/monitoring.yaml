@@ -29,7 +29,7 @@ spec:
   groups:
     - name: decree
       rules:
-        {{- range list
+        {{- $alerts := list
           (list "NoLeader" "critical" "1m" "(max(etcd_server_has_leader@) or vector(0)) == 0"
             "No member has a leader, so writes fail. Read the logs of the pods.")
           (list "MemberDown" "warning" "5m" (print "(sum(up@) or vector(0)) < " .Values.replicas)
@@ -53,6 +53,13 @@ spec:
           (list "CertificateExpires" "warning" "10m" "decree_tls_certificate_expiry_timestamp_seconds@ - time() < 30 * 86400"
             "A certificate expires within 30 days.")
         }}
+        {{- if .Values.backup.enabled }}
+        {{- $time := printf "max(kube_cronjob_status_last_%%s_time{namespace=%q,cronjob=\"%s-backup\"})" .Release.Namespace .Release.Name }}
+        {{- $alerts = append $alerts (list "BackupFails" "warning" "90m"
+          (printf "%s > (%s or vector(0))" (printf $time "schedule") (printf $time "successful"))
+          "A backup is due, and none has succeeded since. Read the events and the log of its job.") }}
+        {{- end }}
+        {{- range $alerts }}
         - alert: Decree{{ index . 0 }}
           expr: {{ index . 3 | replace "@" $of | quote }}
           for: {{ index . 2 }}

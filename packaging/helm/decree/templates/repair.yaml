@@ -3,8 +3,12 @@
 {{- if and .Values.restoreFile .Values.recoverPod }}
 {{- fail "set restoreFile or recoverPod, not both" }}
 {{- end }}
-{{- if and .Values.recoverPod (not (regexMatch (print "^" .Release.Name "-[0-9]+$") .Values.recoverPod)) }}
-{{- fail (print "recoverPod must name a pod, such as " .Release.Name "-2") }}
+{{- $pods := list }}
+{{- range until (int .Values.replicas) }}
+{{- $pods = append $pods (print $.Release.Name "-" .) }}
+{{- end }}
+{{- if and .Values.recoverPod (not (has .Values.recoverPod $pods)) }}
+{{- fail (print "recoverPod must be one of " (join ", " $pods) ". Keep the number of replicas until the cluster is back") }}
 {{- end }}
 {{- if or .Values.restoreFile .Values.recoverPod }}
 {{- $task := ternary "recover" "restore" (empty .Values.restoreFile) }}

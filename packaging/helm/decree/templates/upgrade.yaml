@@ -1,7 +1,21 @@
 {{- /* SPDX-License-Identifier: MIT */}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | default dict }}
+{{- $running := dig "spec" "replicas" 0 $set | int }}
+{{- $ready := dig "status" "readyReplicas" 0 $set | int }}
+{{- $members := dig "spec" dict $set | toJson | regexFind "--replicas=[0-9]+" | trimPrefix "--replicas=" | int }}
+{{- $repairs := or .Values.restoreFile .Values.recoverPod }}
+{{- if not (or $repairs (eq (int .Values.forceRevision) .Release.Revision)) }}
+{{- $force := print ", or accept that with --set forceRevision=" .Release.Revision }}
+{{- /* Kubernetes restarts the highest pod although a lower one is down. If none is ready, no quorum can be lost. */}}
+{{- if and (gt $ready 0) (lt $ready (min $running $members)) }}
+{{- fail (print "only " $ready " of " (min $running $members) " members are ready, so a restart may stop the cluster. Mend them first" $force) }}
+{{- end }}
+{{- if and (eq $running 0) (lt (int .Values.replicas) $members) }}
+{{- fail (print "no member runs, so fewer replicas may found an empty cluster. Start all " $members " first" $force) }}
+{{- end }}
+{{- end }}
 {{- /* Before an upgrade deletes pods, their members leave the cluster. If that fails, the upgrade changes nothing. */}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 | int }}
-{{- if and (gt $running (int .Values.replicas)) (not .Values.restoreFile) (not .Values.recoverPod) }}
+{{- if and (gt $running (int .Values.replicas)) (not $repairs) }}
 {{- $kept := list }}
 {{- range until (int .Values.replicas) }}
 {{- $kept = append $kept (print $.Release.Name "-" .) }}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/* snapshot_series.c -- see snapshot_series.h. */
+#include "snapshot_series.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sysexits.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "exit_status.h"
+#include "sha256.h"
+
+#define BLOCK_BYTES 512 /* both formats have a multiple of this before their sum */
+#define PART_ENDING ".part"
+#define PART_SECONDS 600
+
+struct series_file {
+    char name[NAME_MAX + 1];
+    struct timespec written;
+    uint64_t bytes;
+};
+
+struct series {
+    const char *pattern;
+    char folder[PATH_MAX];
+    DIR *directory;
+    struct stat own; /* of the file that is saved; all zero if it is missing */
+    struct series_file *files;
+    size_t count, capacity;
+    uint64_t deleted_count, deleted_bytes;
+};
+
+static int series_fail(const struct series *series, const char *verb, const char *name)
+{
+    return command_fail(EX_IOERR, "decree: cannot %s '%s/%s': %s\n", verb, series->folder, name,
+                        strerror(errno));
+}
+
+static int series_delete(struct series *series, const struct series_file *file)
+{
+    if (unlinkat(dirfd(series->directory), file->name, 0) != 0 && errno != ENOENT)
+        return series_fail(series, "delete", file->name);
+    fprintf(stderr, "Deleted %s/%s\n", series->folder, file->name);
+    series->deleted_count++;
+    series->deleted_bytes += file->bytes;
+    return EXIT_OK;
+}
+
+static int series_add(struct series *series, const struct series_file *file)
+{
+    if (series->count == series->capacity) {
+        size_t capacity = 2 * series->capacity + 16;
+        struct series_file *files = reallocarray(series->files, capacity, sizeof(*files));
+
+        if (files == NULL)
+            return series_fail(series, "list", "");
+        series->files = files;
+        series->capacity = capacity;
+    }
+    series->files[series->count++] = *file;
+    return EXIT_OK;
+}
+
+static int series_visit(struct series *series, const char *name)
+{
+    const char *ending = strrchr(name, '.');
+    bool is_part = ending != NULL && strcmp(ending, PART_ENDING) == 0;
+    struct series_file file;
+    char stem[NAME_MAX + 1];
+    struct stat found;
+
+    (void)snprintf(stem, sizeof(stem), "%.*s", is_part ? (int)(ending - name) : NAME_MAX, name);
+    if (fnmatch(series->pattern, stem, FNM_PERIOD) != 0 ||
+        fstatat(dirfd(series->directory), name, &found, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(found.st_mode) ||
+        (found.st_dev == series->own.st_dev && found.st_ino == series->own.st_ino))
+        return EXIT_OK;
+    file = (struct series_file){.written = found.st_mtim, .bytes = (uint64_t)found.st_size};
+    (void)snprintf(file.name, sizeof(file.name), "%s", name);
+    if (is_part)
+        return found.st_mtime < time(NULL) - PART_SECONDS ? series_delete(series, &file) : EXIT_OK;
+    return file.bytes > BLOCK_BYTES && file.bytes % BLOCK_BYTES == SHA256_BYTES
+               ? series_add(series, &file)
+               : EXIT_OK;
+}
+
+static int series_compare(const void *left, const void *right)
+{
+    const struct series_file *a = left, *b = right;
+
+    if (a->written.tv_sec != b->written.tv_sec)
+        return a->written.tv_sec < b->written.tv_sec ? -1 : 1;
+    if (a->written.tv_nsec != b->written.tv_nsec)
+        return a->written.tv_nsec < b->written.tv_nsec ? -1 : 1;
+    return strcmp(a->name, b->name);
+}
+
+/* Deletes from the oldest on, until `kept` files besides `file` are left, or more than `bytes` are gone. */
+static int series_shorten(struct series *series, const char *file, uint64_t kept, uint64_t bytes)
+{
+    char path[PATH_MAX];
+    const struct dirent *entry;
+    int status = EXIT_OK;
+
+    (void)snprintf(path, sizeof(path), "%s", file);
+    (void)snprintf(series->folder, sizeof(series->folder), "%s", dirname(path));
+    if (stat(file, &series->own) != 0)
+        series->own = (struct stat){0};
+    series->directory = opendir(series->folder);
+    if (series->directory == NULL)
+        return series_fail(series, "list", "");
+    while (status == EXIT_OK && (entry = readdir(series->directory)) != NULL)
+        status = series_visit(series, entry->d_name);
+    if (series->count > 0)
+        qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
+    for (size_t i = 0; status == EXIT_OK && i + kept < series->count; i++)
+        if (series->deleted_bytes <= bytes)
+            status = series_delete(series, &series->files[i]);
+    closedir(series->directory);
+    free(series->files);
+    return status;
+}
+
+int snapshot_series_trim(const char *file, const char *pattern, uint64_t count)
+{
+    struct series series = {.pattern = pattern};
+
+    return series_shorten(&series, file, count - 1, UINT64_MAX);
+}
+
+int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,
+                              bool *ret_has_deleted)
+{
+    struct series series = {.pattern = pattern};
+    int status = series_shorten(&series, file, 1, bytes);
+
+    if (status == EXIT_OK)
+        *ret_has_deleted = series.deleted_count > 0;
+    return status;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* snapshot_series.h -- deletes the oldest of the snapshots beside a file whose names match a pattern.
+ *
+ * The newest one always stays. Only a plain file with the size of a whole snapshot counts, so that other files stay, and
+ * one that was cut off does not pass for the newest. NAME.part is deleted when no save has written to it for ten minutes.
+ *
+ * Both functions print what they delete on stderr, and return 0, or an exit status after an error text.
+ */
+#ifndef DECREE_CMD_SNAPSHOT_SERIES_H
+#define DECREE_CMD_SNAPSHOT_SERIES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* After file was saved: leaves it, and the newest count - 1 others. */
+int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
+
+/* Before another try to save file: deletes more than so many bytes, if it can. */
+int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,
+                              bool *ret_has_deleted);
+
+#endif
