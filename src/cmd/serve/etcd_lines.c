@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "folder_layout.h"
+
 #define EVENT "etcd_line"
 
 static void lines_tell_serving(const struct etcd_lines *lines)
@@ -90,7 +92,7 @@ static bool folder_has_etcd(const char *folder)
     char path[PATH_MAX];
 
     (void)snprintf(path, sizeof(path), "%s/member/snap/db", folder);
-    return access(path, F_OK) == 0;
+    return access(path, F_OK) == 0 && !folder_is_placeholder(path);
 }
 
 void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence)
