@@ -327,7 +327,8 @@ def test_a_lost_folder_is_given_up_by_a_flag(cluster):
     assert pairs(a.serves().client) == wanted
     b.as_decree().says("run `decree member replace b`")
     run(DECREE, "member", "replace", "b", "--endpoints", a.endpoint)
-    assert pairs(b.serves().client) == wanted
+    b.serves()  # it may not have heard of its promotion yet, and a learner only reads its own store
+    assert list(b.client.range(b"\0", b"\0", serializable=True).kvs) == wanted
 
 
 def test_one_folder_of_three_becomes_a_cluster_by_force(cluster):
