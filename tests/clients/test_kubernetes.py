@@ -7,6 +7,7 @@ It is one test, because each start of the API server is costly.
 import json
 import re
 import threading
+from base64 import b64decode
 
 import yaml
 
@@ -33,7 +34,7 @@ class Writers:
             if version:
                 self.acknowledged[name] = version
             self.failures += not version
-            pass_time(0.1)  # the rate is bounded, so that lists stay small
+            pass_time(0.2)  # the rate is bounded, so that the way back stays short
 
     def go_on(self, what):
         some = len(self.acknowledged) + 20
@@ -43,6 +44,13 @@ class Writers:
         acknowledged = dict(self.acknowledged)
         items = json.loads(self.kubernetes.kubectl("-n town get configmaps -o json --chunk-size=50"))["items"]
         return acknowledged.items() <= {(it["metadata"]["name"], int(it["metadata"]["resourceVersion"])) for it in items}
+
+    def are_in_etcd(self, host):
+        """The API server asks only one member, and another may differ."""
+        acknowledged, pki = dict(self.acknowledged), "/etc/kubernetes/pki/etcd"
+        found = json.loads(host.run(f"decree get /registry/configmaps/town/ --prefix --keys-only -w json --cacert {pki}/ca.crt "
+                                    f"--cert {pki}/peer.crt --key {pki}/peer.key --timeout 60s"))["kvs"]
+        return acknowledged.items() <= {(b64decode(it["key"]).decode().rpartition("/")[2], it["mod_revision"]) for it in found}
 
     def stop(self):
         self.over = True
@@ -180,6 +188,7 @@ def test_a_control_plane_moves_to_decree_and_back(network):
         failures = writers.failures
         recipe.step("--back")
         writers.go_on("through decree again")
+        assert all(writers.are_in_etcd(host) for host in kubernetes.hosts)
         assert watch.has_told(writers) and writers.failures == failures
         for host in kubernetes.hosts:
             (host.manifests / "decree.yaml").unlink()
