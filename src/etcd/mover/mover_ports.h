@@ -27,8 +27,6 @@ struct
 struct link_terms {
     const char *token; /* empty: none */
     uint64_t timeout_ms;
-    bool
-        is_paced; /* the calls leave a moment apart, so that etcd mostly takes them in their order */
 };
 
 enum link_news { LINK_MESSAGE = 1, LINK_SILENCE, LINK_END };
