@@ -34,6 +34,9 @@ enum fault {
     FAULTS
 };
 
+/* Where the first call of one method is held up, until the way back has ended. */
+enum hold { HOLD_NONE = 0, HOLD_BEFORE_PROOF, HOLD_AFTER_PROOF, HOLD_IN_NETWORK, HOLDS };
+
 struct actor {
     struct mover *mover;
     bool is_dead;
@@ -53,6 +56,10 @@ static struct world {
     unsigned calls, fault_at, writes;
     bool has_served, is_quiet;
     bool has_other_client;
+    enum hold hold;
+    const char *held_method;
+    struct link_call late; /* in the network */
+    uint64_t late_until_ms;
 } world;
 
 /* ---- stores and clients ---- */
@@ -253,6 +260,36 @@ static void call_model(struct link_call *call, const char *token)
     }
 }
 
+/* Returns false if the calls do not reach etcd, which drops them at their deadline if it has had their headers. */
+static bool calls_arrive(struct link_call *const *calls, size_t count,
+                         const struct link_terms *terms)
+{
+    enum hold hold = world.hold != HOLD_NONE && strstr(calls[0]->path, world.held_method) != NULL
+                         ? world.hold
+                         : HOLD_NONE;
+    enum grpc_status status = GRPC_OK;
+    uint64_t until_ms;
+
+    world.hold = hold != HOLD_NONE ? HOLD_NONE : world.hold;
+    if (hold == HOLD_BEFORE_PROOF)
+        run_until(false);
+    until_ms = terms->may_send != NULL ? world.now_ms + terms->timeout_ms : UINT64_MAX;
+    if (terms->may_send != NULL && !terms->may_send(terms->argument))
+        status = GRPC_ABORTED;
+    if (hold == HOLD_AFTER_PROOF)
+        run_until(false);
+    if (hold == HOLD_IN_NETWORK) {
+        memcpy(world.late.path, calls[0]->path, LINK_PATH_BYTES);
+        byte_buffer_append(&world.late.request, calls[0]->request.data, calls[0]->request.size);
+        world.late_until_ms = until_ms;
+    }
+    if (hold == HOLD_IN_NETWORK || world.now_ms >= until_ms)
+        status = GRPC_UNAVAILABLE;
+    for (size_t i = 0; i < count; i++)
+        calls[i]->status = status;
+    return status == GRPC_OK;
+}
+
 /* Calls that are under way together arrive in any order. */
 static void link_exchange(void *context, struct link_call *const *calls, size_t count,
                           const struct link_terms *terms)
@@ -261,6 +298,8 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     bool is_lost = meets_fault(actor, true) && world.fault == FAULT_LOSS;
     size_t early = prng_next(&world.prng) % (2 * count);
 
+    if (!calls_arrive(calls, count, terms))
+        return;
     if (early < count && !actor->is_dead)
         call_model(calls[early], terms->token);
     for (size_t i = 0; i < count; i++) {
@@ -595,7 +634,7 @@ static unsigned run(enum fault fault, unsigned fault_at)
     world.fault_at = 0;
     assert_one_side_has_all();
     assert_false(kv_auth_is_enabled(world.backend.kv));
-    assert_true(fault == FAULT_STALL || !kv_user_at(world.backend.kv, 0, &user));
+    assert_true(!kv_user_at(world.backend.kv, 0, &user));
     world_release();
     return calls;
 }
@@ -650,10 +689,57 @@ static void a_commit_of_an_earlier_try_is_void(void **state)
     world_release();
 }
 
+static void write_to_decree(struct command command)
+{
+    assert_true(apply_to(world.decree, &command) == KV_OK &&
+                apply_to(world.truth, &command) == KV_OK);
+}
+
+static void world_init_serving(void)
+{
+    world_init(FAULT_NONE, 0);
+    run_until(true);
+    world.is_quiet = true;
+}
+
+/* A lock that was taken and released leaves no trace that a compare could see. */
+static void a_late_call_changes_nothing(void **state)
+{
+    static const char *const methods[] = {"/Txn", "/AuthEnable", "/LeaseGrant"};
+
+    (void)state;
+    for (unsigned i = 0; i < 3 * (HOLDS - 1); i++) {
+        struct kv_lease lease;
+
+        world_init_serving();
+        write_to_decree((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("lock")});
+        write_to_decree(
+            (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT("lock")});
+        write_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, 600}});
+        write_to_decree(
+            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
+        write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+        world.held_method = methods[i % 3];
+        world.hold = (enum hold)(1 + i / 3);
+        assert_int_equal(order(MIGRATION_BACK), KV_OK);
+        run_until(false);
+        assert_int_equal(world.hold, HOLD_NONE);
+        if (world.now_ms < world.late_until_ms)
+            call_model(&world.late, "");
+        byte_buffer_release(&world.late.request);
+        byte_buffer_release(&world.late.answer);
+        assert_false(kv_auth_is_enabled(world.backend.kv) ||
+                     kv_lease(world.backend.kv, 99, &lease));
+        assert_one_side_has_all();
+        world_release();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
+        cmocka_unit_test(a_late_call_changes_nothing),
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
         cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};
 

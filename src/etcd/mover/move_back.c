@@ -355,15 +355,33 @@ static bool go_back(struct mover *mover)
            hand_over(mover);
 }
 
+/* From this step on, no other mover can prove its attempt. Calls that one has proved before may still be on their way. */
+static bool begin_own_attempt(struct mover *mover)
+{
+    if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
+        return false;
+    mover->work.has_own_attempt = true;
+    if (mover->state.touch != MIGRATION_UNTOUCHED)
+        mover->remote.doubt_until_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
+    return true;
+}
+
 /* A mover that finds the phase CLOSED has not entered it itself, and knows nothing of that try. */
 bool move_back_step(struct mover *mover)
 {
+    uint64_t now_ms = mover_now_ms(mover);
     bool is_fine;
 
-    if (mover->state.phase == MIGRATION_OPENING)
-        return open_etcd(mover, 0);
     if (mover->state.phase == MIGRATION_CLOSED)
         return mover_enter(mover, MIGRATION_RETURNING, 0);
+    if (!mover->work.has_own_attempt)
+        return begin_own_attempt(mover);
+    if (now_ms < mover->remote.doubt_until_ms) {
+        mover_rest(mover, mover->remote.doubt_until_ms - now_ms);
+        return true;
+    }
+    if (mover->state.phase == MIGRATION_OPENING)
+        return open_etcd(mover, 0);
     if (mover->state.phase == MIGRATION_RECALLING) {
         mover->remote.lacks_own_user = false;
         return mover_note(mover, "fencing etcd again") &&

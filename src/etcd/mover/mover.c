@@ -14,6 +14,15 @@
 #define RENEW_MS 1000u       /* for a call */
 #define LEADERLESS_MS 60000u /* then a member may have missed the end of the migration */
 
+/* The proof must be newer than the calls, so an earlier one does not count. */
+static bool may_act_now(void *actor)
+{
+    struct mover *mover = actor;
+
+    mover->confirmed_ms = 0;
+    return mover_now_ms(mover) >= mover->remote.doubt_until_ms && mover_may_act(mover);
+}
+
 struct mover *mover_new(const struct link_port *link, const struct member_port *member,
                         const struct logger *logger)
 {
@@ -22,6 +31,8 @@ struct mover *mover_new(const struct link_port *link, const struct member_port *
     if (mover == NULL)
         return NULL;
     mover->remote.link = *link;
+    mover->remote.may_act = may_act_now;
+    mover->remote.actor = mover;
     mover->member = *member;
     mover->logger = logger;
     decree__v1__migration_progress__init(&mover->progress);

@@ -71,7 +71,7 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     struct other_clients clients;
 
     /* To etcd: */
-    bool is_prepared, knows_position;
+    bool has_own_attempt, is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
     uint64_t paced_ms;

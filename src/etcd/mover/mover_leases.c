@@ -152,7 +152,8 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
             make_request(action, &rows->all[at + i], &requests[i]);
             calls[i].request = &requests[i].base;
         }
-        (void)remote_exchange(&mover->remote, calls, count);
+        (void)(action <= LEASES_REVOKE ? remote_act : remote_exchange)(&mover->remote, calls,
+                                                                       count);
         for (size_t i = 0; i < count; i++)
             is_done = take_answer(action, &calls[i], &rows->all[at + i]) && is_done;
         remote_release(calls, count);

@@ -27,6 +27,10 @@ struct
 struct link_terms {
     const char *token; /* empty: none */
     uint64_t timeout_ms;
+    /* If this is set, the calls begin without their messages. It is asked once etcd has begun to count their time, and the messages
+     * leave only if it returns true. Otherwise the calls end as ABORTED. */
+    bool (*may_send)(void *argument);
+    void *argument;
 };
 
 enum link_news { LINK_MESSAGE = 1, LINK_SILENCE, LINK_END };

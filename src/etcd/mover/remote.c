@@ -12,6 +12,8 @@
 #define LOGINS_MAX \
     3u /* for one call: the same user again, the other one, and once more after a change of users */
 
+_Static_assert(REMOTE_DOUBT_MS > CALL_MS, "the clocks of both sides may differ in speed");
+
 static const ProtobufCServiceDescriptor *const SERVICES[] = {
     &etcdserverpb__kv__descriptor, &etcdserverpb__lease__descriptor,
     &etcdserverpb__cluster__descriptor, &etcdserverpb__maintenance__descriptor,
@@ -179,7 +181,9 @@ static struct remote_call authenticate(struct remote *remote, const char *user,
 
     request.name = (char *)(uintptr_t)user;
     request.password = (char *)(uintptr_t)password;
-    send_calls(remote, &call, 1, &(struct link_terms){"", remote_left_ms(remote, LOGIN_MS)}, false);
+    send_calls(remote, &call, 1,
+               &(struct link_terms){.token = "", .timeout_ms = remote_left_ms(remote, LOGIN_MS)},
+               false);
     call.request = NULL;
     return call;
 }
@@ -220,15 +224,27 @@ static bool log_in_again(struct remote *remote, bool changes_user)
     return has_own_user && remote->is_connected && log_in(remote);
 }
 
-static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count)
+static void note_doubt(struct remote *remote, const struct remote_call *calls, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (calls[i].wire.status == GRPC_UNAVAILABLE ||
+            calls[i].wire.status == GRPC_DEADLINE_EXCEEDED ||
+            calls[i].wire.status == GRPC_INTERNAL || calls[i].wire.status == GRPC_CANCELLED)
+            remote->doubt_until_ms = remote_now_ms(remote) + REMOTE_DOUBT_MS;
+}
+
+static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count, bool acts)
 {
     for (unsigned logins = 0;; logins++) {
         const struct link_terms terms = {
             remote->token,
-            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS)};
+            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS),
+            acts ? remote->may_act : NULL, remote->actor};
         size_t first = 0;
 
         send_calls(remote, calls, count, &terms, logins > 0);
+        if (acts)
+            note_doubt(remote, calls, count);
         while (first < count && calls[first].response != NULL)
             first++;
         if (first == count)
@@ -285,7 +301,7 @@ bool remote_connect_to(struct remote *remote, size_t index)
         return fail_at(remote, index, GRPC_UNAVAILABLE, "cannot connect", reason);
     remote->timeout_ms = 0;
     remote->is_connected = (remote->token[0] != '\0' || log_in_again(remote, false)) &&
-                           exchange_here(remote, &call, 1) &&
+                           exchange_here(remote, &call, 1, false) &&
                            take_status(remote, (Etcdserverpb__StatusResponse *)call.response);
     remote->timeout_ms = timeout_ms;
     remote->at = index;
@@ -316,13 +332,24 @@ bool remote_connect(struct remote *remote)
     return remote->is_connected;
 }
 
-bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count)
+static bool exchange(struct remote *remote, struct remote_call *calls, size_t count, bool acts)
 {
     assert(count <= REMOTE_BATCH);
     for (size_t i = 0; i < count; i++)
         calls[i] = (struct remote_call){.request = calls[i].request,
                                         .wire.status = GRPC_UNAVAILABLE};
-    return remote_connect(remote) && exchange_here(remote, calls, count);
+    return remote_connect(remote) && exchange_here(remote, calls, count, acts);
+}
+
+bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count)
+{
+    return exchange(remote, calls, count, false);
+}
+
+bool remote_act(struct remote *remote, struct remote_call *calls, size_t count)
+{
+    assert(remote->may_act != NULL);
+    return exchange(remote, calls, count, true);
 }
 
 void remote_release(struct remote_call *calls, size_t count)

@@ -18,6 +18,8 @@
 #define REMOTE_SECRET_BYTES 33u
 #define REMOTE_OWN_USER "decree-migration" /* it has etcd to itself on the way back */
 #define REMOTE_BATCH 64u
+#define REMOTE_DOUBT_MS \
+    3500u /* after which etcd has dropped a call of remote_act() that it had begun to count */
 
 struct remote {
     struct link_port link;
@@ -26,6 +28,9 @@ struct remote {
     char secret[REMOTE_SECRET_BYTES];    /* the password of the own user; empty: there is none */
     uint64_t deadline_ms;                /* of all calls; 0: each has a time of its own */
     uint64_t timeout_ms;                 /* that time; 0: the default */
+    bool (*may_act)(void *actor);        /* for remote_act() */
+    void *actor;
+    uint64_t doubt_until_ms; /* so long a change without an answer may still reach etcd */
 
     char urls[REMOTE_URLS_MAX]
              [REMOTE_URL_BYTES]; /* of the source, then those that members advertise */
@@ -71,6 +76,10 @@ void remote_leave(struct remote *remote);
 /* Makes at most REMOTE_BATCH calls at once. Only their requests are set before. Returns false if any has failed. */
 bool remote_exchange(struct remote *remote, struct remote_call *calls, size_t count);
 void remote_release(struct remote_call *calls, size_t count);
+
+/* Likewise, for changes that would do harm if they came late. They leave only if may_act() agrees after etcd has begun to count their
+ * time, so none comes later than REMOTE_DOUBT_MS after that. A longer timeout_ms weakens this. */
+bool remote_act(struct remote *remote, struct remote_call *calls, size_t count);
 
 /* Makes one call. Returns its response, for remote_free(), or NULL. */
 void *remote_ask(struct remote *remote, const ProtobufCMessage *request);

@@ -218,7 +218,7 @@ bool remote_users_change(struct remote *remote, const struct command_auth *chang
     }
     remote->timeout_ms = changes[0].action == AUTH_USER_ADD ? 60000
                                                             : 0; /* etcd hashes each password */
-    is_done = remote_exchange(remote, calls, count);
+    is_done = remote_act(remote, calls, count);
     remote->timeout_ms = 0;
     remote_release(calls, count);
     free(requests);

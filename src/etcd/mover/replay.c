@@ -300,7 +300,7 @@ static void add_compare(struct revision_txn *txn, struct kv_bytes key,
 }
 
 /* A key that exists and is older than the revision has not been changed by it, now or ever. A key that is missing could have been
- * deleted again; then only the change before it stops a txn that comes very late. */
+ * deleted again; then no compare can tell the two states apart, and only remote_act() stops a txn that comes late. */
 static void add_guards(struct revision_txn *txn)
 {
     const struct kv_change *change = txn->changes;
@@ -528,9 +528,7 @@ static bool send_window(struct mover *mover, struct portion *portion, size_t at)
         return false;
     for (size_t i = 0; i < count; i++)
         calls[i].request = txns[count - 1].request;
-    mover->remote.timeout_ms = txns[0].count > FLAT_OPS_MAX ? MOVER_HASH_MS : 0;
-    (void)remote_exchange(&mover->remote, calls, count);
-    mover->remote.timeout_ms = 0;
+    (void)remote_act(&mover->remote, calls, count);
     for (size_t i = 0; i < count && is_fine; i++)
         is_fine = judge_answer(mover, &calls[i], last);
     remote_release(calls, count);

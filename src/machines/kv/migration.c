@@ -8,17 +8,17 @@
 #define TAKES_COPIES (PHASE(COPYING) | PHASE(FOLLOWING) | PHASE(FENCED))
 #define GIVES_COPIES (PHASE(RETURNING) | PHASE(CLOSED))
 
-/* For each phase, those from which a mover may enter it. */
+/* For each phase, those from which a mover may enter it. On the way back, each mover first enters the phase that it finds. */
 static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
     [MIGRATION_FOLLOWING] = TAKES_COPIES,
     [MIGRATION_FENCED] = PHASE(FOLLOWING),
     [MIGRATION_SERVING] = PHASE(FENCED) | PHASE(RECALLING),
-    [MIGRATION_RETURNING] = PHASE(CLOSED),
+    [MIGRATION_RETURNING] = GIVES_COPIES,
     [MIGRATION_CLOSED] = PHASE(RETURNING),
-    [MIGRATION_OPENING] = PHASE(CLOSED),
+    [MIGRATION_OPENING] = PHASE(CLOSED) | PHASE(OPENING),
     [MIGRATION_PASSING] = PHASE(OPENING) | PHASE(LIFTING),
     [MIGRATION_LIFTING] = TAKES_COPIES,
-    [MIGRATION_RECALLING] = GIVES_COPIES,
+    [MIGRATION_RECALLING] = GIVES_COPIES | PHASE(RECALLING),
 };
 
 const struct migration *kv_migration(const struct kv *kv)

@@ -46,6 +46,8 @@ struct etcd_link {
     char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
     struct grpc_client_call calls[CALLS_MAX];
     size_t open_calls;
+    struct grpc_client_call marker; /* its answer shows that etcd has read all calls before it */
+    bool is_marker_over, is_marker_answered;
     struct spooled watch, snapshot;
     struct byte_buffer message; /* of the watch, the last one taken */
 };
@@ -180,9 +182,8 @@ static bool link_connect(void *context, const Decree__V1__MigrationSource *sourc
     return false;
 }
 
-/* Each call is a stream here, so its message needs no prefix. Returns false if it has ended already. */
-static bool link_start(struct etcd_link *link, struct grpc_client_call *call,
-                       struct kv_bytes request)
+/* Returns false if the call has ended already, as does the next. */
+static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
 {
     call->api_version = method_path_has_data(call->path) ? RELAY_API_VERSION : NULL;
     if (!link->is_ready || atomic_load(&link->is_stopped)) {
@@ -193,8 +194,14 @@ static bool link_start(struct etcd_link *link, struct grpc_client_call *call,
         return false;
     }
     grpc_client_start(link->connection, call);
-    if (!list_alone(&call->link) &&
-        grpc_client_send(link->connection, call, request.data, request.size) != 0)
+    return !list_alone(&call->link);
+}
+
+/* Each call is a stream here, so its message needs no prefix. */
+static bool link_send(struct etcd_link *link, struct grpc_client_call *call,
+                      struct kv_bytes request)
+{
+    if (grpc_client_send(link->connection, call, request.data, request.size) != 0)
         grpc_client_cancel(link->connection, call, GRPC_INTERNAL, "out of memory");
     return !list_alone(&call->link);
 }
@@ -224,10 +231,46 @@ static void count_open_calls(struct etcd_link *link, size_t count)
         link->open_calls += link->calls[i].context != NULL;
 }
 
+static void on_marker_done(struct grpc_client_call *call)
+{
+    struct etcd_link *link = call->context;
+
+    link->is_marker_over = true;
+    link->is_marker_answered = call->reply.has_status;
+    reply_release(&call->reply);
+}
+
+/* Any answer will do, also a refusal. A ping would be simpler, but etcd drops a client that pings often. */
+static bool link_await_marker(struct etcd_link *link, uint64_t timeout_ms)
+{
+    static const uint8_t empty[REPLY_HEAD_BYTES];
+
+    link->marker = (struct grpc_client_call){.path = "/grpc.health.v1.Health/Check",
+                                             .body = empty,
+                                             .body_size = sizeof(empty),
+                                             .done = on_marker_done,
+                                             .context = link};
+    link->is_marker_over = false;
+    if (link_begin(link, &link->marker))
+        link_wait(link, &link->is_marker_over, timeout_ms);
+    if (!link->is_marker_over)
+        grpc_client_cancel(link->connection, &link->marker, GRPC_DEADLINE_EXCEEDED, "");
+    return link->is_marker_answered;
+}
+
+static void link_end_calls(struct etcd_link *link, size_t count, enum grpc_status status,
+                           const char *text)
+{
+    for (size_t i = 0; i < count; i++)
+        if (link->calls[i].context != NULL)
+            grpc_client_cancel(link->connection, &link->calls[i], status, text);
+}
+
 static void link_exchange(void *context, struct link_call *const *calls, size_t count,
                           const struct link_terms *terms)
 {
     struct etcd_link *link = context;
+    uint64_t until_ms = link_now_ms(link) + terms->timeout_ms, now_ms;
 
     assert(count <= CALLS_MAX);
     uv_run(&link->loop, UV_RUN_NOWAIT); /* hears of a connection that has ended meanwhile */
@@ -239,23 +282,27 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
                                                    .done = on_call_done,
                                                    .message = on_answer,
                                                    .context = calls[i]};
-        if (!link_start(link, &link->calls[i],
-                        (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
-            continue;
-        grpc_client_half_close(link->connection, &link->calls[i]);
+        (void)link_begin(link, &link->calls[i]);
     }
+    if (terms->may_send != NULL && !link_await_marker(link, terms->timeout_ms))
+        link_end_calls(link, count, GRPC_DEADLINE_EXCEEDED, "no answer in time");
+    else if (terms->may_send != NULL && !terms->may_send(terms->argument))
+        link_end_calls(link, count, GRPC_ABORTED, "decree has withheld the call");
+    for (size_t i = 0; i < count; i++)
+        if (link->calls[i].context != NULL &&
+            link_send(link, &link->calls[i],
+                      (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
+            grpc_client_half_close(link->connection, &link->calls[i]);
     link->is_late = false;
+    now_ms = link_now_ms(link);
     uv_update_time(&link->loop);
-    uv_timer_start(&link->timer, on_late, terms->timeout_ms, 0);
+    uv_timer_start(&link->timer, on_late, until_ms > now_ms ? until_ms - now_ms : 1, 0);
     for (count_open_calls(link, count);
          link->open_calls > 0 && !link->is_late && !atomic_load(&link->is_stopped);
          count_open_calls(link, count))
         uv_run(&link->loop, UV_RUN_ONCE);
     uv_timer_stop(&link->timer);
-    for (size_t i = 0; i < count; i++)
-        if (link->calls[i].context != NULL)
-            grpc_client_cancel(link->connection, &link->calls[i], GRPC_DEADLINE_EXCEEDED,
-                               "no answer in time");
+    link_end_calls(link, count, GRPC_DEADLINE_EXCEEDED, "no answer in time");
     link->open_calls = 0;
 }
 
@@ -340,7 +387,8 @@ static bool spooled_open(struct spooled *stream, struct grpc_client_call call,
     stream->call.done = on_stream_done;
     stream->call.context = stream;
     stream->is_open = true;
-    return link_start(stream->link, &stream->call, request);
+    return link_begin(stream->link, &stream->call) &&
+           link_send(stream->link, &stream->call, request);
 }
 
 static void on_watch_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
