@@ -23,6 +23,7 @@
 
 #define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
 #define STEPS_MAX 400u
+#define LEASES_MAX 1024
 
 enum fault {
     FAULT_NONE = 0,
@@ -60,6 +61,7 @@ static struct world {
     const char *held_method;
     struct link_call late; /* in the network */
     uint64_t late_until_ms;
+    bool is_renewed[LEASES_MAX]; /* in etcd, since decree has last served */
 } world;
 
 /* ---- stores and clients ---- */
@@ -249,7 +251,13 @@ static void call_model(struct link_call *call, const char *token)
                                                .done = on_done,
                                                .context = &answer};
     struct grpc_local *local;
+    struct wire_item id;
+    struct reader reader;
 
+    reader_init(&reader, call->request.data, call->request.size);
+    if (strstr(call->path, "KeepAlive") != NULL && wire_next(&reader, &id) &&
+        id.number < LEASES_MAX)
+        world.is_renewed[id.number] = true;
     if (grpc_local_stream(&local, etcd_calls(world.etcd), &request, &events) != 0)
         assert_int_equal(grpc_local_call(etcd_calls(world.etcd), &request), 0);
     for (unsigned turns = 0; !answer.is_over; turns++) {
@@ -471,6 +479,8 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
     if (actor->is_dead)
         return DECREE_LOST;
+    if (migration_serves(kv_migration(old)))
+        memset(world.is_renewed, 0, sizeof(world.is_renewed));
     *ret_error = apply_to(old, command);
     if (kv_migration(old)->needs_store) {
         world.decree = kv_new(NULL);
@@ -619,6 +629,20 @@ static void run_until(bool has_served)
     actor_release(&actor);
 }
 
+/* A new leader finds etcd serving. */
+static void assert_leases_were_renewed(void)
+{
+    struct kv_lease lease;
+    struct actor actor;
+
+    actor_init(&actor);
+    assert_true(mover_step(actor.mover));
+    actor_release(&actor);
+    for (size_t at = 0; kv_next_lease(world.decree, &at, &lease);)
+        assert_true(world.is_renewed[lease.id]);
+    assert_int_equal(kv_migration(world.decree)->owes_renewals, 0);
+}
+
 /* Returns the number of calls. */
 static unsigned run(enum fault fault, unsigned fault_at)
 {
@@ -632,6 +656,7 @@ static unsigned run(enum fault fault, unsigned fault_at)
     run_until(false);
     calls = world.calls;
     world.fault_at = 0;
+    assert_leases_were_renewed();
     assert_one_side_has_all();
     assert_false(kv_auth_is_enabled(world.backend.kv));
     assert_true(!kv_user_at(world.backend.kv, 0, &user));
@@ -735,11 +760,37 @@ static void a_late_call_changes_nothing(void **state)
     }
 }
 
+static void grant_many_leases(uint64_t seconds)
+{
+    for (int64_t id = 100; id < 500; id++)
+        write_to_decree(
+            (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, seconds}});
+}
+
+static void renewals_that_are_owed_outlast_the_leader(void **state)
+{
+    struct actor actor;
+
+    (void)state;
+    world_init_serving();
+    grant_many_leases(600);
+    assert_int_equal(order(MIGRATION_BACK), KV_OK);
+    actor_init(&actor);
+    for (unsigned steps = 0; phase() != MIGRATION_PASSING; steps++)
+        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+    actor_release(&actor);
+    assert_false(world.is_renewed[100]);
+    restart_from_image();
+    assert_leases_were_renewed();
+    world_release();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
         cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};
 

@@ -328,6 +328,11 @@ static int follow(struct run *run)
                              : conclude(run, "following serving", "the migration was called off");
 }
 
+static bool owes_renewals(const struct run *run)
+{
+    return run->report->owes_renewals;
+}
+
 static int go_back(struct run *run)
 {
     int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__BACK);
@@ -340,6 +345,8 @@ static int go_back(struct run *run)
         migrate_print_line(stderr, "giving up: ", run->report->failure);
     if (status == EXIT_OK)
         status = await_end(run, "recalling", NULL);
+    if (status == EXIT_OK)
+        status = await_end(run, "passing", owes_renewals);
     return status != EXIT_OK
                ? status
                : conclude(run, "passing",

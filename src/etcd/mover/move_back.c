@@ -14,6 +14,7 @@
 #define RETRY_MS 1000u
 #define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 60
+#define LONG_LEASES_IN_PAUSE_MAX 256u
 #define REVOKED_MS 200u /* in which a former leader's revocations have failed at the fence */
 #define RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
@@ -266,39 +267,68 @@ static bool prove(struct mover *mover)
 
 /* ---- handing over ---- */
 
-/* Clients count from their last renewal in decree, so etcd has to count from a later time. */
-static bool renew_leases(struct mover *mover, bool are_short)
+static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_ones,
+                                  struct lease_rows *long_ones)
 {
-    struct lease_rows rows = {0};
     int64_t revision;
     size_t count = 0;
-    bool is_done = mover_list_leases_here(mover, &rows, &revision);
 
-    for (size_t i = 0; i < rows.count; i++)
-        if ((rows.all[i].number <= SHORT_LEASE_SECONDS) == are_short)
-            rows.all[count++] = rows.all[i];
-    rows.count = count;
-    is_done = is_done && mover_call_for_leases(mover, LEASES_RENEW, &rows);
-    lease_rows_release(&rows);
+    if (!mover_list_leases_here(mover, long_ones, &revision))
+        return false;
+    for (size_t i = 0; i < long_ones->count; i++) {
+        if (long_ones->all[i].number > SHORT_LEASE_SECONDS)
+            long_ones->all[count++] = long_ones->all[i];
+        else if (!lease_rows_add(short_ones, long_ones->all[i].id, 0))
+            return mover_fail_memory(mover);
+    }
+    long_ones->count = count;
+    return true;
+}
+
+/* Clients count from their last renewal in decree, so etcd has to count from a later time. Tending has left each lease three
+ * quarters of its time, so many long ones can wait until after the pause. */
+static bool renew_in_pause(struct mover *mover)
+{
+    struct lease_rows short_ones = {0}, long_ones = {0};
+    bool is_done = list_leases_by_length(mover, &short_ones, &long_ones) &&
+                   mover_call_for_leases(mover, LEASES_RENEW, &short_ones) &&
+                   (long_ones.count <= LONG_LEASES_IN_PAUSE_MAX
+                        ? mover_call_for_leases(mover, LEASES_RENEW, &long_ones)
+                        : mover_propose(mover, MIGRATION_OWE, true, 0, 0, (struct kv_bytes){0}));
+
+    lease_rows_release(&short_ones);
+    lease_rows_release(&long_ones);
     return is_done;
+}
+
+bool move_back_renew_the_rest(struct mover *mover)
+{
+    struct lease_rows short_ones = {0}, long_ones = {0};
+    bool is_done = mover_note(mover, "renewing the leases in etcd") &&
+                   list_leases_by_length(mover, &short_ones, &long_ones) &&
+                   mover_call_for_leases(mover, LEASES_RENEW, &long_ones);
+
+    lease_rows_release(&short_ones);
+    lease_rows_release(&long_ones);
+    return is_done && mover_propose(mover, MIGRATION_OWE, false, 0, 0, (struct kv_bytes){0}) &&
+           mover_note(mover, "");
 }
 
 static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
 {
-    mover->remote.lacks_own_user = false;
-    if ((!renew_leases(mover, true) && !mover->remote.lacks_own_user) ||
-        !return_users_set(mover, USERS_OPEN) || !mover_enter(mover, MIGRATION_PASSING, 0))
+    if (!return_users_set(mover, USERS_OPEN) || !mover_enter(mover, MIGRATION_PASSING, 0))
         return false;
     mover->progress.paused_ms = paused_since_ms != 0 ? mover_now_ms(mover) - paused_since_ms : 0;
     mover->work = (struct mover_work){0};
-    return mover_note(mover, "") && renew_leases(mover, false);
+    return mover_note(mover, "");
 }
 
 static bool send_the_rest(struct mover *mover)
 {
     int64_t revision;
 
-    if (!run_round(mover) || !return_users_can_travel(mover, mover->state.passwords_revision))
+    if (!run_round(mover) || !return_users_can_travel(mover, mover->state.passwords_revision) ||
+        !renew_in_pause(mover))
         return false;
     if (!remote_revision(&mover->remote, &revision))
         return mover_fail_remote(mover);

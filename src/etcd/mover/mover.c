@@ -78,6 +78,8 @@ static bool bound_history(struct mover *mover)
 
 static bool work_in_phase(struct mover *mover)
 {
+    if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))
+        return move_back_renew_the_rest(mover);
     switch ((enum migration_phase)mover->state.phase) {
     case MIGRATION_COPYING:
     case MIGRATION_FOLLOWING:

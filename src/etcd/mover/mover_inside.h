@@ -204,6 +204,7 @@ bool other_clients_stay_away(struct mover *mover);
 bool move_in_step(struct mover *mover);
 bool move_in_keep_users(struct mover *mover); /* in the phase PASSING */
 bool move_back_step(struct mover *mover);
+bool move_back_renew_the_rest(struct mover *mover); /* while renewals are owed */
 
 bool replay_up_to(struct mover *mover, int64_t revision);
 

@@ -87,6 +87,7 @@ static void reply_report(struct grpc_call *call)
     report.revision = kv_revision(call_kv(call));
     report.keeps_history = migration->holds != 0 && migration_serves(migration);
     report.failure = failure;
+    report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
     if (port->context != NULL && migration_relays(migration))

@@ -220,6 +220,8 @@ static enum kv_error step_enter(struct kv *kv, const struct command_migration *s
         migration->has_users = true;
         migration->users_mark = 0;
     }
+    if (phase == MIGRATION_RETURNING || phase == MIGRATION_SERVING)
+        migration->owes_renewals = false;
     if (phase == MIGRATION_SERVING || phase == MIGRATION_PASSING)
         migration->touch = MIGRATION_UNTOUCHED;
     if (step->numbers[2] != 0) {
@@ -299,6 +301,9 @@ static enum kv_error apply_step(struct kv *kv, const struct command_migration *s
         return is_in(kv, PHASE(SERVING) | PHASE(RETURNING)) ? step_hold(kv, step) : KV_OUT_OF_TURN;
     case MIGRATION_TOUCH:
         return is_in(kv, PHASE(RETURNING)) ? step_touch(kv, step) : KV_OUT_OF_TURN;
+    case MIGRATION_OWE:
+        kv->migration.owes_renewals = step->numbers[0] != 0;
+        return KV_OK;
     case MIGRATION_NOTE:
         set_bytes(kv, &kv->migration.note, step->data);
         return KV_OK;

@@ -25,6 +25,7 @@
  *     USERS      the auth revision; users_mark                       for each: BYTES an auth command
  *     HOLD       floor, plus 1; delay_ms; 1: holds no more
  *     TOUCH      enum migration_touch; passwords_revision
+ *     OWE        1: renewals are owed; 0: they were made
  *     NOTE                                                           the note
  *
  *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
@@ -69,6 +70,7 @@ enum migration_kind {
     MIGRATION_USERS,
     MIGRATION_HOLD,
     MIGRATION_TOUCH,
+    MIGRATION_OWE,
     MIGRATION_NOTE
 };
 
@@ -94,6 +96,7 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(floor)              /* a revision, plus 1 */                                            \
     X(delay_ms)           /* of each write, so that etcd catches up */                        \
     X(touch)              /* enum migration_touch */                                          \
+    X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
     X(secret_high)        /* with the next: the password of the user that locks etcd */       \
     X(secret_low)
 
