@@ -56,7 +56,7 @@ static struct world {
     enum fault fault;
     unsigned calls, fault_at, writes;
     bool has_served, is_quiet;
-    bool has_other_client;
+    bool has_other_client, has_new_access;
     enum hold hold;
     const char *held_method;
     struct link_call late; /* in the network */
@@ -140,8 +140,10 @@ static enum kv_error order(enum migration_kind kind)
 
     source.urls = &urls;
     source.n_urls = 1;
-    if (kind == MIGRATION_FOLLOW) {
+    source.skip_verify = world.has_new_access;
+    if (kind == MIGRATION_FOLLOW)
         command.u.migration.numbers[0] = world.backend.base.cluster_id;
+    if (kind == MIGRATION_FOLLOW || (kind == MIGRATION_BACK && world.has_new_access)) {
         command.u.migration.data = (struct kv_bytes){
             bytes, decree__v1__migration_source__pack(&source, bytes)};
     }
@@ -785,11 +787,38 @@ static void renewals_that_are_owed_outlast_the_leader(void **state)
     world_release();
 }
 
+static void a_new_access_remembers_that_etcd_was_changed(void **state)
+{
+    struct actor actor;
+
+    (void)state;
+    for (unsigned cancels_at_once = 0; cancels_at_once < 2; cancels_at_once++) {
+        world_init_serving();
+        assert_int_equal(order(MIGRATION_BACK), KV_OK);
+        actor_init(&actor);
+        for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
+            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        world.has_new_access = true;
+        assert_int_equal(order(MIGRATION_BACK), KV_OK);
+        assert_int_equal(kv_migration(world.decree)->source_id, world.backend.base.cluster_id);
+        for (unsigned steps = 0; cancels_at_once == 0 && steps < 3; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(order(MIGRATION_CANCEL), KV_OK);
+        for (unsigned steps = 0; phase() != MIGRATION_SERVING; steps++)
+            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        actor_release(&actor);
+        assert_false(kv_auth_is_enabled(world.backend.kv));
+        assert_one_side_has_all();
+        world_release();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
         cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};

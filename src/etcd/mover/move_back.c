@@ -170,7 +170,7 @@ static bool touch(struct mover *mover, bool is_fenced)
     return return_users_can_travel(mover, passwords_revision) &&
            mover_propose(mover, MIGRATION_TOUCH,
                          is_enabled ? MIGRATION_HAD_USERS : MIGRATION_WAS_OPEN, passwords_revision,
-                         0, (struct kv_bytes){0});
+                         mover->remote.cluster_id, (struct kv_bytes){0});
 }
 
 static bool prepare(struct mover *mover)

@@ -123,13 +123,17 @@ static bool bytes_are_equal(struct kv_bytes one, struct kv_bytes other)
     return one.size == other.size && (one.size == 0 || memcmp(one.data, other.data, one.size) == 0);
 }
 
+/* Once etcd may be changed, a new source is only another access to the same cluster, which has to be restored or opened. */
 static enum kv_error order_back(struct kv *kv, const struct command_migration *order)
 {
     struct migration *migration = &kv->migration;
     bool is_new = order->data.size > 0 && !bytes_are_equal(order->data, migration->source);
 
-    if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING)) && !is_new)
+    if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING))) {
+        if (is_new)
+            set_bytes(kv, &migration->source, order->data);
         return KV_OK;
+    }
     if (!migration_serves(migration) || (!is_new && migration->source.size == 0))
         return KV_OUT_OF_TURN;
     migration->pause_ms = order->numbers[0];
@@ -139,11 +143,10 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
     }
     if (migration->phase == MIGRATION_RETURNING && !is_new)
         return KV_OK;
-    if (is_new) {
+    if (is_new)
         set_bytes(kv, &migration->source, order->data);
+    if (order->data.size > 0 && migration->touch == MIGRATION_UNTOUCHED)
         migration->source_id = 0;
-        migration->touch = MIGRATION_UNTOUCHED;
-    }
     if (migration->holds == 0)
         hold_history(kv, kv->forgotten);
     set_bytes(kv, &migration->note, (struct kv_bytes){0});
@@ -273,8 +276,10 @@ static enum kv_error step_touch(struct kv *kv, const struct command_migration *s
 {
     if (step->numbers[0] != MIGRATION_WAS_OPEN && step->numbers[0] != MIGRATION_HAD_USERS)
         return KV_OUT_OF_TURN;
-    if (kv->migration.touch == MIGRATION_UNTOUCHED)
+    if (kv->migration.touch == MIGRATION_UNTOUCHED) {
         kv->migration.touch = step->numbers[0];
+        kv->migration.source_id = step->numbers[2];
+    }
     kv->migration.passwords_revision = step->numbers[1];
     return KV_OK;
 }

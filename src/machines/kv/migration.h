@@ -24,7 +24,7 @@
  *     LEASES                                                         for each: 8 bytes id, varint seconds; 0: it has ended
  *     USERS      the auth revision; users_mark                       for each: BYTES an auth command
  *     HOLD       floor, plus 1; delay_ms; 1: holds no more
- *     TOUCH      enum migration_touch; passwords_revision
+ *     TOUCH      enum migration_touch; passwords_revision; etcd's cluster id
  *     OWE        1: renewals are owed; 0: they were made
  *     NOTE                                                           the note
  *
