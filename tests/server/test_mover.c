@@ -61,6 +61,8 @@ static struct world {
     const char *held_method;
     struct link_call late; /* in the network */
     uint64_t late_until_ms;
+    uint64_t round_ms; /* of each exchange that has many calls */
+    uint64_t closed_ms, longest_pause_ms;
     bool is_renewed[LEASES_MAX]; /* in etcd, since decree has last served */
 } world;
 
@@ -308,6 +310,7 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     bool is_lost = meets_fault(actor, true) && world.fault == FAULT_LOSS;
     size_t early = prng_next(&world.prng) % (2 * count);
 
+    world.now_ms += count > 8 ? world.round_ms : 0;
     if (!calls_arrive(calls, count, terms))
         return;
     if (early < count && !actor->is_dead)
@@ -481,8 +484,13 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
     if (actor->is_dead)
         return DECREE_LOST;
-    if (migration_serves(kv_migration(old)))
+    if (migration_serves(kv_migration(old))) {
         memset(world.is_renewed, 0, sizeof(world.is_renewed));
+        world.closed_ms = world.now_ms;
+    }
+    if ((phase() == MIGRATION_CLOSED || phase() == MIGRATION_OPENING) &&
+        world.now_ms > world.closed_ms + world.longest_pause_ms)
+        world.longest_pause_ms = world.now_ms - world.closed_ms;
     *ret_error = apply_to(old, command);
     if (kv_migration(old)->needs_store) {
         world.decree = kv_new(NULL);
@@ -813,11 +821,58 @@ static void a_new_access_remembers_that_etcd_was_changed(void **state)
     }
 }
 
+static void add_many_users(void)
+{
+    struct command command = {.op = COMMAND_AUTH,
+                              .u.auth = {.action = AUTH_ROLE_ADD, .role = TEXT("staff")}};
+    char name[8];
+
+    write_to_decree(command);
+    for (unsigned i = 0; i < 150; i++) {
+        (void)snprintf(name, sizeof(name), "u%u", i);
+        command.u.auth = (struct command_auth){
+            .action = AUTH_USER_ADD, .user = TEXT(name), .no_password = true};
+        write_to_decree(command);
+        command.u.auth = (struct command_auth){
+            .action = AUTH_USER_GRANT_ROLE, .user = TEXT(name), .role = TEXT("staff")};
+        write_to_decree(command);
+    }
+}
+
+static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
+{
+    struct actor actor;
+
+    (void)state;
+    for (unsigned has_users = 0; has_users < 2; has_users++) {
+        struct kv_bytes failure;
+
+        world_init_serving();
+        if (has_users)
+            add_many_users();
+        else
+            grant_many_leases(60);
+        world.round_ms = 400;
+        assert_int_equal(order(MIGRATION_BACK), KV_OK);
+        actor_init(&actor);
+        for (unsigned steps = 0; phase() != MIGRATION_SERVING && phase() != MIGRATION_PASSING;
+             steps++)
+            assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        actor_release(&actor);
+        assert_in_range(world.longest_pause_ms, 0, 1500 + world.round_ms);
+        failure = kv_migration(world.decree)->failure;
+        assert_true(failure.size > 11 &&
+                    memcmp(failure.data + failure.size - 11, "--max-pause", 11) == 0);
+        world_release();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(a_return_that_does_not_fit_into_the_pause_is_refused),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),

@@ -334,7 +334,22 @@ static bool send_the_rest(struct mover *mover)
         return mover_fail_remote(mover);
     if (revision != mover->revision || !mover->work.is_proven)
         return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd needs another comparison");
+    if (mover->auth_revision != mover->work.locked_revision)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "the users have changed at the last moment");
     return mover_is_current(mover);
+}
+
+/* Unlocking comes after the commit and cannot be taken back, so its time is set aside. The next try measures it anew. */
+static bool refuse_long_opening(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+
+    work->locked_revision = 0;
+    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    return mover_fail(mover, ++work->tries >= MOVER_TRIES_MAX ? MOVER_GIVES_UP : MOVER_TRIES_AGAIN,
+                      "giving etcd's users their roles again would take about %" PRIu64
+                      " ms; raise --max-pause",
+                      work->opening_ms);
 }
 
 static bool hand_over(struct mover *mover)
@@ -345,9 +360,11 @@ static bool hand_over(struct mover *mover)
     char trouble[MOVER_TEXT_BYTES];
     bool has_all;
 
+    if (work->opening_ms >= mover->state.pause_ms)
+        return refuse_long_opening(mover);
     if (!mover_enter(mover, MIGRATION_CLOSED, 0))
         return false;
-    mover->remote.deadline_ms = began_ms + mover->state.pause_ms;
+    mover->remote.deadline_ms = began_ms + mover->state.pause_ms - work->opening_ms;
     has_all = send_the_rest(mover);
     mover->remote.deadline_ms = 0;
     if (has_all && mover_enter(mover, MIGRATION_OPENING, work->position))
@@ -357,6 +374,7 @@ static bool hand_over(struct mover *mover)
     if (mover_enter(mover, MIGRATION_RETURNING, 0) && delay_ms > 0)
         (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, delay_ms, 0,
                             (struct kv_bytes){0});
+    work->locked_revision = 0;
     work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
@@ -371,6 +389,10 @@ static bool go_back(struct mover *mover)
         return false;
     if (!mover_note(mover, REPLAYING))
         return false;
+    if (work->is_proven &&
+        work->locked_revision != mover->auth_revision) /* new users reach etcd before the pause */
+        return return_users_can_travel(mover, mover->state.passwords_revision) &&
+               return_users_set(mover, USERS_LOCKED);
     began_ms = mover_now_ms(mover);
     if (!run_round(mover))
         return false;

@@ -81,6 +81,7 @@ static void look_at_state(void *argument, const struct member_view *view)
     mover->forgotten = kv_forgotten(view->kv);
     mover->record_bytes = stats.record_bytes;
     mover->is_auth_enabled = kv_auth_is_enabled(view->kv);
+    mover->auth_revision = kv_auth_revision(view->kv);
     take_source(mover, mover->state.source);
 }
 

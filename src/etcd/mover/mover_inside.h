@@ -74,6 +74,10 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     bool has_own_attempt, is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
+    uint64_t
+        locked_revision; /* of decree's users, when etcd was locked; 0: it has to be locked again */
+    uint64_t revocations, revocations_ms,
+        opening_ms; /* of the lock; from these, the time that unlocking will take */
     uint64_t paced_ms;
     int64_t paced_position, paced_revision;
 };
@@ -88,7 +92,7 @@ struct mover {
     struct migration state;
     struct member_view view;
     int64_t revision, compacted, forgotten;
-    uint64_t record_bytes;
+    uint64_t record_bytes, auth_revision;
     bool is_auth_enabled;
     struct byte_buffer source; /* the bytes that the remote has */
 

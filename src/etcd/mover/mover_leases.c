@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* mover_leases.c -- lists of leases of both sides, and calls to etcd for many leases; see mover_inside.h. */
+#include <inttypes.h>
+
 #include "array.h"
 #include "mover_inside.h"
 
@@ -146,6 +148,11 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
 
         if (action <= LEASES_REVOKE && !mover_may_act(mover))
             return false;
+        if (mover->remote.deadline_ms != 0 && mover_now_ms(mover) >= mover->remote.deadline_ms)
+            return mover_fail(mover, MOVER_TRIES_AGAIN,
+                              "the calls for %zu leases do not fit into a pause of %" PRIu64
+                              " ms; see --max-pause",
+                              rows->count, mover->state.pause_ms);
         if (!remote_connect(&mover->remote))
             return mover_fail_remote(mover);
         for (size_t i = 0; i < count; i++) {

@@ -81,9 +81,12 @@ static bool plan_difference(void *context, const struct command_auth *change)
 
 static bool plan_send(struct plan *plan)
 {
+    struct mover_work *work = &plan->mover->work;
     size_t count;
 
     for (size_t at = 0; at < plan->count; at += count) {
+        uint64_t began_ms = mover_now_ms(plan->mover);
+
         for (count = 1; at + count < plan->count && count < REMOTE_BATCH &&
                         plan->changes[at + count].action == plan->changes[at].action;)
             count++;
@@ -91,6 +94,10 @@ static bool plan_send(struct plan *plan)
             return false;
         if (!remote_users_change(&plan->mover->remote, plan->changes + at, count))
             return mover_fail_remote(plan->mover);
+        if (plan->changes[at].action == AUTH_USER_REVOKE_ROLE) {
+            work->revocations += count;
+            work->revocations_ms += mover_now_ms(plan->mover) - began_ms;
+        }
     }
     plan->count = 0;
     return true;
@@ -178,11 +185,36 @@ static bool read_present(struct plan *plan)
     return true;
 }
 
+static uint64_t count_grants(const struct kv *kv, uint64_t *ret_users)
+{
+    struct kv_user user;
+    uint64_t grants = 0;
+
+    for (*ret_users = 0; kv_user_at(kv, *ret_users, &user); ++*ret_users)
+        grants += user.role_count;
+    return grants;
+}
+
+/* Unlocking reads the users, grants what the lock has revoked, and makes a few more calls. A mover that has found etcd locked takes a
+ * grant to cost as much as the reading of a user. */
+static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t users,
+                             uint64_t grants)
+{
+    uint64_t as_reads_ms = read_ms * grants / (users + 1);
+    uint64_t as_revocations_ms = work->revocations > 0
+                                     ? work->revocations_ms * grants / work->revocations
+                                     : 0;
+
+    work->opening_ms = 2 * read_ms +
+                       (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
+}
+
 /* The own user goes last. So if it is gone, nothing is left to do, and the operator's user may not work any more. */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;
-    uint64_t revision = kv_auth_revision(plan->wanted);
+    uint64_t revision = kv_auth_revision(plan->wanted), began_ms = mover_now_ms(mover), read_ms;
+    uint64_t users, read_users, grants = count_grants(plan->wanted, &users);
     struct kv_user user;
 
     mover->remote.lacks_own_user = false;
@@ -190,6 +222,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         return goal != USERS_LOCKED && mover->remote.lacks_own_user;
     if (goal != USERS_LOCKED && !kv_user(plan->present, OWN_USER, &user))
         return true;
+    read_ms = mover_now_ms(mover) - began_ms;
+    (void)count_grants(plan->present, &read_users);
     shape_wanted(plan, goal);
     if (!(goal != USERS_LOCKED || add_own_user(plan)) || !delete_changed_users(plan) ||
         !users_difference(plan->present, plan->wanted, plan_difference, plan) ||
@@ -199,8 +233,13 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         return plan_add(plan,
                         (struct command_auth){.action = AUTH_USER_DELETE, .user = OWN_USER}) &&
                plan_send(plan);
-    return plan_send(plan) &&
-           mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
+    if (!plan_send(plan))
+        return false;
+    estimate_opening(&mover->work, read_ms, users, grants);
+    mover->work.locked_revision = read_users >= users
+                                      ? revision
+                                      : 0; /* else the reading was too short to tell */
+    return mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
                          mover->remote.minor >= 5 ? revision : mover->state.passwords_revision, 0,
                          (struct kv_bytes){0});
 }
