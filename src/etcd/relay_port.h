@@ -29,6 +29,8 @@ struct relay_request { /* borrowed for begin() */
     bool hides_certificate; /* etcd takes no name from decree's */
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
+    /* May be NULL. Gets large messages instead, so that none is ever whole in memory. */
+    void (*piece)(void *owner, const uint8_t *data, size_t size, bool is_last);
     /* The last callback. It may come before begin() returns, and does not come after cancel(). */
     void (*ended)(void *owner, enum grpc_status status, const char *text);
 };

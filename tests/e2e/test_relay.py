@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: MIT
 """test_relay.py -- the calls that decree passes on to a real etcd while it migrates."""
+import pathlib
+import re
+import resource
+
 import grpc
 import pytest
 
 import rpc
 from rpc import messages
-from test_migrate import Sides, call
+from test_migrate import Sides, call, run
 from wait import wait_until
 
 
@@ -37,7 +41,7 @@ def add_staff(sides, name):
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory):
     """decree follows an etcd that has users, with root's certificate."""
-    sides = Sides(tmp_path_factory.mktemp("relay")).start(tls=True)
+    sides = Sides(tmp_path_factory.mktemp("relay")).start("--memory-limit", "100MiB", tls=True)
     try:
         sides.start_etcd()
         for line in ("user add root:secret", "user grant-role root root", "role add staff",
@@ -126,3 +130,32 @@ def test_nobody_is_root_once_etcd_has_authentication(tmp_path):
     finally:
         sides.stop_etcd()
         sides.cluster.close()
+
+
+def test_large_answers_take_little_memory(guarded):
+    values = [bytes([i]) * 1_000_000 for i in range(3)]
+    first = [guarded.etcd_client.put(b"large/%d" % i, value) for i, value in enumerate(values)][0].header.revision
+    guarded.etcd_client.put(b"large/small", b"1")
+    watch = messages.WatchRequest(create_request={"key": b"large/", "range_end": b"large0", "start_revision": first})
+    guarded.client.channel = guarded.client.channel or guarded.client.connect()
+    stream = guarded.client.channel.stream_stream("/etcdserverpb.Watch/Watch", None, messages.WatchResponse.FromString)
+    answers, seen = stream(iter([watch.SerializeToString()]), 20), []
+    for count in (4, 5):
+        while len(seen) < count:
+            seen += [event.kv.value for event in next(answers).events]
+        guarded.etcd_client.put(b"large/small", b"2")
+    answers.cancel()
+    assert seen == [*values, b"1", b"2"]
+    token = call(guarded.client, "Auth", "Authenticate", name="root", password="secret").token
+    nameless = guarded.cluster.ca.issue("nameless", common_name="", hosts=[], usage=["client"])
+    page = run("curl", "-sS", "--noproxy", "*", "--cacert", guarded.cluster.ca.cert, "--cert", nameless.cert, "--key", nameless.key,
+               "-H", f"Authorization: {token}", "-d", '{"key": "bGFyZ2UvMA=="}',
+        f"https://{guarded.cluster.endpoints}/v3/kv/range").stdout
+    assert page.count("AAAA") >= 333_333 and page.rstrip().endswith("}")
+
+    pid = guarded.cluster.nodes[0].process.pid
+    used = int(re.search(r"VmData:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
+    if used < 1 << 36:  # a sanitizer's heap cannot be limited
+        resource.prlimit(pid, resource.RLIMIT_DATA, (used + (32 << 20),) * 2)
+    answer = call(guarded.client, "KV", "Txn", success=[{"request_range": {"key": b"large/", "range_end": b"large/9"}}] * 12)
+    assert [[pair.value for pair in part.response_range.kvs] for part in answer.responses] == [values] * 12

@@ -10,6 +10,7 @@
 #include "migration.h"
 #include "protobuf_wire.h"
 #include "relay_hearing.h"
+#include "relay_spools.h"
 #include "simple_token.h"
 
 #define QUEUED_BYTES_MAX ((size_t)8 << 20) /* of a stream; all together may have four times that */
@@ -36,6 +37,9 @@ struct passage {
     bool is_confirmed; /* that has come back */
     bool is_sent;
     struct byte_buffer queue; /* etcd's messages, each after its prefix */
+    struct relay_spools
+        spools; /* large ones; in the queue of a stream, each has only a prefix that begins with 1 */
+    bool takes_pieces;
     size_t taken;             /* by the client */
     size_t cleared, clearing; /* renewals that a read has confirmed, and is confirming */
     bool has_end;
@@ -64,6 +68,7 @@ static void passage_drop_queue(struct passage *passage)
 {
     passage->relay->queued_bytes -= passage->queue.size;
     byte_buffer_release(&passage->queue);
+    relay_spools_release(&passage->spools);
     passage->taken = passage->cleared = passage->clearing = 0;
 }
 
@@ -179,30 +184,76 @@ static void passage_on_end(void *owner, enum grpc_status status, const char *tex
     passage_wake(passage);
 }
 
-/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. The messages of
- * RangeStream are joined, which gives one message with the same meaning. */
-static void passage_on_message(void *owner, const uint8_t *message, size_t size)
+static void passage_overflow(struct passage *passage)
 {
-    struct passage *passage = owner;
-    struct byte_buffer *queue = &passage->queue;
-    size_t before = queue->size, waiting = passage->is_stream ? before - passage->taken : 0;
-    size_t prefix_at = passage->is_stream ? before : 0;
-    bool is_full = waiting > 0 && (waiting > QUEUED_BYTES_MAX ||
-                                   passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
+    passage_leave_etcd(passage);
+    passage_on_end(passage, GRPC_UNAVAILABLE,
+                   "decree: there is no room for more answers of etcd; try again");
+}
 
-    if (is_full || byte_buffer_reserve(queue, GRPC_ROOM_BYTES + size) == NULL) {
-        passage_leave_etcd(passage);
-        passage_on_end(passage, GRPC_UNAVAILABLE,
-                       "decree: there is no room for more answers of etcd; try again");
+/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. */
+static bool passage_is_full(const struct passage *passage)
+{
+    size_t waiting = passage->is_stream
+                         ? passage->queue.size - passage->taken + passage->spools.bytes
+                         : 0;
+
+    return waiting > 0 &&
+           (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
+}
+
+/* The messages of RangeStream are joined, which gives one message with the same meaning. */
+static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
+                            bool is_spooled)
+{
+    struct byte_buffer *queue = &passage->queue;
+    size_t before = queue->size, prefix_at = passage->is_stream ? before : 0;
+
+    if (byte_buffer_reserve(queue, GRPC_ROOM_BYTES + size) == NULL) {
+        passage_overflow(passage);
         return;
     }
     byte_buffer_grew(queue, prefix_at == before ? GRPC_ROOM_BYTES : 0);
     byte_buffer_append(queue, message, size);
     grpc_prefix_write(queue->data + prefix_at,
                       (uint32_t)(queue->size - prefix_at - GRPC_ROOM_BYTES));
+    queue->data[prefix_at] = is_spooled;
     passage->relay->queued_bytes += queue->size - before;
     if (passage->is_stream)
         passage_wake(passage);
+}
+
+static void passage_on_piece(void *owner, const uint8_t *data, size_t size, bool is_last)
+{
+    struct passage *passage = owner;
+    struct byte_buffer *queue = &passage->queue;
+    bool has_room = passage->spools.is_open || !passage_is_full(passage);
+
+    if (passage->is_unary && queue->size > 0) {
+        has_room = relay_spools_add(&passage->spools, queue->data + GRPC_ROOM_BYTES,
+                                    queue->size - GRPC_ROOM_BYTES);
+        passage->relay->queued_bytes -= queue->size;
+        byte_buffer_release(queue);
+    }
+    if (!has_room || !relay_spools_add(&passage->spools, data, size)) {
+        passage_overflow(passage);
+    } else if (passage->is_stream && is_last) {
+        passage->spools.is_open = false;
+        passage_enqueue(passage, data, 0, true);
+    }
+}
+
+static void passage_on_message(void *owner, const uint8_t *message, size_t size)
+{
+    struct passage *passage = owner;
+
+    if (passage->is_unary && passage->takes_pieces &&
+        (passage->spools.is_open || passage->queue.size + size > SPOOL_WORTH_BYTES))
+        passage_on_piece(passage, message, size, true);
+    else if (passage_is_full(passage))
+        passage_overflow(passage);
+    else
+        passage_enqueue(passage, message, size, false);
 }
 
 /* Returns false if the token cannot be one of etcd. Cut short, it would leave the certificate of decree as the only proof. */
@@ -281,6 +332,8 @@ static void passage_send(struct passage *passage)
         return;
     }
     pick_proof(passage, &request);
+    passage->takes_pieces = (passage->is_unary || passage->is_stream) && grpc_takes_pieces(call);
+    request.piece = passage->takes_pieces ? passage_on_piece : NULL;
     passage->upstream = port->begin(port->context, &request);
     if (passage->upstream == NULL) {
         passage->has_end = false;
@@ -325,7 +378,9 @@ static void passage_depart(struct passage *passage)
         passage_fail(passage, ETCD_TIMEOUT);
     } else if (migration_serves(migration) || is_pausing(migration) ||
                (migration->wants_cut_over != 0 && changes_users(passage->call)) ||
-               (!passage->is_stream && !passage->has_request)) {
+               (!passage->is_stream && !passage->has_request) ||
+               (call_method(passage->call)->metric == METHOD_READS &&
+                !grpc_may_answer(passage->call))) {
         passage->is_confirmed = false;
         tasks_poll(passage_tasks(passage), &passage->task);
     } else if (!migration_relays(migration) || passage->relay->port.context == NULL) {
@@ -413,6 +468,31 @@ static void passage_reply(struct passage *passage)
     byte_buffer_release(&answer);
 }
 
+static void relay_on_room(struct grpc_call *call)
+{
+    call->answer = relay_on_room;
+    passage_wake(*passage_place(call));
+}
+
+static void passage_reply_in_pieces(struct passage *passage)
+{
+    struct grpc_call *call = passage->call;
+    int result;
+
+    *passage_place(call) = passage;
+    call->answer = relay_on_room;
+    result = relay_spools_send(&passage->spools, call);
+    if (result > 0)
+        passage_wake(passage);
+    else if (result == DECREE_FULL)
+        tasks_poll(passage_tasks(passage), &passage->task);
+    else if (result != 0)
+        passage_fail(passage,
+                     result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE : ETCD_ANSWER_NO_ROOM);
+    else if (passage_release(passage) != NULL)
+        grpc_reply_pieces_end(call);
+}
+
 static bool etcd_says(const struct passage *passage, const char *words)
 {
     return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
@@ -445,6 +525,8 @@ static void passage_answer(struct passage *passage)
         tasks_add_in(passage_tasks(passage), &passage->task, FENCE_RETRY_MS);
     } else if (passage->status != GRPC_OK) {
         passage_end(passage, passage->status, passage->text);
+    } else if (passage->spools.first != NULL) {
+        passage_reply_in_pieces(passage);
     } else if (passage->queue.size == 0 ||
                grpc_prefix_length(passage->queue.data) != passage->queue.size - GRPC_ROOM_BYTES) {
         passage_end(passage, GRPC_INTERNAL, "decree: etcd's answer is not one message");
@@ -517,12 +599,16 @@ static void passage_stream(struct passage *passage)
     while (passage->taken < passage->cleared && error == 0) {
         uint32_t size = grpc_prefix_length(queue->data + passage->taken);
 
-        error = grpc_stream_send(passage->call, queue->data + passage->taken + GRPC_ROOM_BYTES,
-                                 size);
+        error = queue->data[passage->taken] != 0
+                    ? relay_spools_send(&passage->spools, passage->call)
+                    : grpc_stream_send(passage->call,
+                                       queue->data + passage->taken + GRPC_ROOM_BYTES, size);
         passage->taken += error == 0 ? GRPC_ROOM_BYTES + size : 0;
     }
     passage_forget_taken(passage);
-    if (error != 0 && error != DECREE_FULL)
+    if (error > 0)
+        passage_wake(passage);
+    else if (error != 0 && error != DECREE_FULL)
         passage_fail(passage, ETCD_NO_MEMORY);
     else if (queue->size == 0 && passage->has_end)
         passage_end(passage, passage->status, passage->text);
@@ -558,6 +644,7 @@ static void passage_drop(struct task *task)
 
 static struct passage *passage_new(struct grpc_call *call)
 {
+    const struct member_memory *memory = call_backend(call)->memory;
     struct passage *passage = calloc(1, sizeof(*passage));
 
     if (passage == NULL) {
@@ -566,6 +653,7 @@ static struct passage *passage_new(struct grpc_call *call)
     }
     passage->relay = call_services(call)->relay;
     passage->call = call;
+    passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
     passage->hearing = (struct relay_hearing){
         .relay = passage->relay, .call = call, .task = &passage->task};
     passage->is_unary = call_method(call)->stream == NULL;

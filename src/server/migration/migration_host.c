@@ -36,6 +36,15 @@ static void on_relayed_message(struct grpc_client_call *call, const uint8_t *mes
     relayed->request.message(relayed->request.owner, message, size);
 }
 
+static void on_relayed_piece(struct grpc_client_call *call, const uint8_t *data, size_t size,
+                             bool is_last)
+{
+    struct relay_call *relayed = call->context;
+
+    relayed->host->failing_since_ms = 0;
+    relayed->request.piece(relayed->request.owner, data, size, is_last);
+}
+
 static void note_outcome(struct migration_host *host, const struct reply *reply)
 {
     uint64_t now_ms = uv_now(host->options.loop);
@@ -81,6 +90,7 @@ static struct relay_call *relay_begin(void *context, const struct relay_request 
         .api_version = method_path_has_data(request->path) ? RELAY_API_VERSION : NULL,
         .done = on_relayed_done,
         .message = on_relayed_message,
+        .piece = request->piece != NULL ? on_relayed_piece : NULL,
         .context = relayed};
     host->call_count++;
     grpc_client_start(host->connection, &relayed->call);

@@ -66,10 +66,23 @@ static int client_call_on_header(nghttp2_session *session, const nghttp2_frame *
     return 0;
 }
 
+/* Returns false if the caller has cancelled the call. */
+static bool client_call_report_piece(nghttp2_session *session, struct grpc_client_call *call,
+                                     const uint8_t *data, size_t size)
+{
+    int32_t stream_id = call->stream_id;
+
+    call->piece_bytes_left -= size;
+    if (size > 0)
+        call->piece(call, data, size, call->piece_bytes_left == 0);
+    return nghttp2_session_get_stream_user_data(session, stream_id) == call;
+}
+
 /* Hands whole messages to the caller, which may cancel the call in between. */
 static void client_call_report_messages(nghttp2_session *session, struct grpc_client_call *call,
                                         int32_t stream_id)
 {
+    const struct byte_buffer *body = &call->reply.body;
     size_t at = 0, size;
     const uint8_t *message;
 
@@ -78,6 +91,14 @@ static void client_call_report_messages(nghttp2_session *session, struct grpc_cl
         call->message(call, message, size);
         if (nghttp2_session_get_stream_user_data(session, stream_id) != call)
             return;
+    }
+    if (call->piece != NULL && body->size - at >= REPLY_HEAD_BYTES && body->data[at] == 0 &&
+        grpc_prefix_length(body->data + at) >= GRPC_CLIENT_PIECES_BYTES) {
+        call->piece_bytes_left = grpc_prefix_length(body->data + at);
+        if (!client_call_report_piece(session, call, body->data + at + REPLY_HEAD_BYTES,
+                                      body->size - at - REPLY_HEAD_BYTES))
+            return;
+        at = body->size;
     }
     reply_drop(&call->reply, at);
 }
@@ -91,6 +112,14 @@ static int client_call_on_data(nghttp2_session *session, uint8_t flags, int32_t 
     (void)user;
     if (call == NULL)
         return 0;
+    if (call->piece_bytes_left > 0) {
+        size_t part = size < call->piece_bytes_left ? size : call->piece_bytes_left;
+
+        if (!client_call_report_piece(session, call, data, part))
+            return 0;
+        data += part;
+        size -= part;
+    }
     reply_data(&call->reply, data, size);
     if (call->message != NULL)
         client_call_report_messages(session, call, stream_id);
@@ -137,6 +166,8 @@ static int client_call_on_closed(nghttp2_session *session, int32_t stream_id, ui
         return 0;
     if (error_code == NGHTTP2_NO_ERROR || call->reply.has_status) {
         reply_finish(&call->reply, call->message != NULL);
+        if (call->reply.code == GRPC_OK && call->piece_bytes_left > 0)
+            reply_fail(&call->reply, GRPC_INTERNAL, "the answer ends within a message");
     } else {
         snprintf(text, sizeof(text), "the server has reset the stream: %s",
                  nghttp2_http2_strerror(error_code));
@@ -231,7 +262,7 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     call->surely_not_done = false;
     call->body_sent = 0;
     call->out = (struct byte_buffer){0};
-    call->out_sent = 0;
+    call->out_sent = call->piece_bytes_left = 0;
     call->half_closed = call->is_idle = call->wants_room = false;
     list_init(&call->link);
     list_append(&client->calls, &call->link);

@@ -30,6 +30,8 @@
 #include "linked_list.h"
 #include "reply.h"
 
+#define GRPC_CLIENT_PIECES_BYTES ((size_t)32 << 10)
+
 struct grpc_client;
 
 struct grpc_client_sink {
@@ -56,6 +58,8 @@ struct grpc_client_call {
      * is room again after grpc_client_send() returned FULL. */
     void (*message)(struct grpc_client_call *call, const uint8_t *message, size_t size);
     void (*writable)(struct grpc_client_call *call);
+    /* May be NULL. Gets each message of at least GRPC_CLIENT_PIECES_BYTES instead, piece by piece as it comes. */
+    void (*piece)(struct grpc_client_call *call, const uint8_t *data, size_t size, bool is_last);
 
     struct reply reply;   /* the outcome; released by the caller */
     bool surely_not_done; /* the server has not begun it: to send it again is safe */
@@ -65,6 +69,7 @@ struct grpc_client_call {
     struct list_link link;
     struct byte_buffer out; /* of a stream: messages, up to out_sent with nghttp2 */
     size_t out_sent;
+    size_t piece_bytes_left; /* of the message that comes in pieces */
     bool half_closed, is_idle, wants_room;
 };
 
