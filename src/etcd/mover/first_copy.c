@@ -213,7 +213,7 @@ bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     const struct link_port *link = &mover->remote.link;
     struct copy copy = {.mover = mover};
-    struct etcd_database database;
+    struct etcd_database database = {0};
     char reason[LINK_TEXT_BYTES] = "";
     bool is_enabled = true, is_done;
     uint64_t mark;

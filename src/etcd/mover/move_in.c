@@ -84,10 +84,12 @@ static bool take_response(struct mover *mover, struct kv_bytes message, bool *re
 {
     Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, message.size,
                                                                                  message.data);
-    bool is_taken = response != NULL ||
-                    mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's watch is malformed");
+    bool is_taken = true;
 
-    if (is_taken && response->compact_revision > 0)
+    *ret_goes_on = false;
+    if (response == NULL)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's watch is malformed");
+    if (response->compact_revision > 0)
         is_taken = mover_fail(mover, MOVER_COPIES_AGAIN,
                               "etcd has compacted changes that decree lacks");
     if (is_taken && response->canceled)
