@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import urllib.error
 import urllib.request
@@ -156,13 +155,19 @@ def test_a_live_migration_keeps_the_leader(members, tmp_path, request):
     with patroni_pair(etcd, request) as nodes:
         leader, _ = leader_and_replica(nodes)
         run(follow + " --force")  # this etcd takes larger txns
+        leader.patronictl("pause", "--wait")
         for node in nodes:
             with open(node.config, "r+", encoding="utf-8") as file:
                 configuration = json.load(file)
                 configuration["etcd3"]["hosts"] = members.endpoints.split(",")
                 file.seek(0)
                 json.dump(configuration, file)
-            node.process.send_signal(signal.SIGHUP)
+            node.process.terminate()  # SIGHUP does not make it read the hosts again
+            node.process.wait(SECONDS)
+            node.process = None
+            node.start()
+        wait_until(lambda: leader.answers("leader") and all(node.answers("health") for node in nodes), SECONDS, "both are back")
+        leader.patronictl("resume", "--wait")
         for line in (cut_over, "decree migrate --back"):
             run(line)
             holds_for(lambda: leader.answers("leader"), TTL_SECONDS + 2, "the leader stays")
