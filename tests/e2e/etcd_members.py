@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: MIT
 """etcd_members.py -- a member that runs as etcd or as decree, with the same flags on the same folder."""
+import contextlib
+import fcntl
 import hashlib
+import signal
 import subprocess
 
 import rpc
@@ -78,6 +81,20 @@ class Member:
     def etcdctl(self, *words):
         return subprocess.run([program("etcdctl"), "--endpoints", self.endpoint, *map(str, words)], timeout=60,
                               capture_output=True, text=True, check=False)
+
+
+@contextlib.contextmanager
+def held_conversion(member):
+    """Starts decree, and keeps it from opening its base, by a lease of Linux on that file."""
+    part = member.data / "member/decree/base.snapshot.part"
+    part.parent.mkdir()
+    part.touch()
+    with open(part, "rb") as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        member.as_decree()
+        wait_until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, 60, f"{member.name} opens its base")
+        yield
 
 
 def files_in(folder):

@@ -138,6 +138,21 @@ def test_a_restore_on_a_full_disk_frees_its_space_and_can_be_repeated(one, large
         assert one.as_decree().serves().client.range(b"23").count == 1
 
 
+@pytest.mark.parametrize("option, inner", [("--data", "."), ("--data-dir", "member")])
+def test_a_restore_that_has_ended_before_its_last_step_can_be_repeated(one, backup, option, inner):
+    restore, home = [DECREE, "snapshot", "restore", backup, option, one.data], one.data / inner
+    run(*restore, "--name", "x", "--initial-cluster", "x=http://127.0.0.1:1,y=http://127.0.0.1:2")
+    assert "is not empty" in run(*restore, status=74).stderr
+    (home / "base.snapshot").rename(home / "base.snapshot.part")
+    for name in "base.log", "base.registers", "identity.new", "members":
+        (home / name).write_text("cut off")
+    before = sorted(os.listdir(home))
+    assert subprocess.run(restore, check=False).returncode != 0 and sorted(os.listdir(home)) == before  # a member has started there
+    (home / "members").unlink()
+    run(*restore, "--name", "one", *one.flags)
+    assert value(one) == [b"saved"]
+
+
 def test_a_takeover_on_a_full_disk_can_be_repeated(one):
     one.as_etcd().serves()
     for i in range(3):

@@ -1,18 +1,22 @@
 # SPDX-License-Identifier: MIT
 """test_takeover.py -- decree starts with the flags and on the folders of a stopped etcd."""
+import contextlib
+import itertools
 import json
 import os
 import re
 import shutil
 import signal
+import socket
 import struct
+import threading
 
 import pytest
 
 import rpc
 from etcd_files import PAGE, database, program, put
-from etcd_members import Member, files_in
-from nodes import DECREE
+from etcd_members import Member, files_in, held_conversion
+from nodes import DECREE, free_ports
 from rpc import messages
 from test_from_etcd import call, history, lease_of, pairs, run
 from wait import wait_until
@@ -143,6 +147,73 @@ def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
     assert "dropped_writes=3" in one.text()
 
 
+def crash_without_a_trace(member):
+    member.kill()
+    for file in (member.data / "member/wal").glob("*.tmp"):
+        file.unlink()
+
+
+def test_a_crash_counts_without_the_file_that_a_clean_stop_removes(member, tmp_path):
+    a, b = both = member("a"), member("b")
+    for each in both:
+        each.flags = ["--initial-cluster", f"a={a.url},b={b.url}"]
+        each.as_etcd(*NO_COMMITS)
+    for each in both:
+        each.serves()
+    a.client.put(b"k", b"acknowledged")
+    for each in both:
+        each.process.send_signal(signal.SIGSTOP)
+    for each in both:
+        crash_without_a_trace(each)
+    assert "has 1 writes that" in run(DECREE, "snapshot", "restore", a.data / "member/snap/db", "--data", tmp_path / "new",
+                                      status=78).stderr
+    a.as_decree()
+    assert "has 1 writes that" in b.refusal()
+
+
+def test_a_crash_counts_for_a_write_whose_rights_are_unsure(member):
+    one = member().as_etcd(*NO_COMMITS).serves()
+    for line in ["put a 1", "user add root:secret", "user grant-role root root", "role add r",
+                 "role grant-permission r readwrite a", "user add u:word", "user grant-role u r", "auth enable"]:
+        assert one.etcdctl(*line.split()).returncode == 0
+    one.stop()
+    one.as_etcd(*NO_COMMITS).serves()
+    assert one.etcdctl("--user", "u:word", "del", "a").stdout == "1\n"
+    assert one.etcdctl("--user", "u:word", "get", "a").stdout == ""
+    crash_without_a_trace(one)
+    assert "has 1 writes that" in one.refusal()
+
+    one.as_etcd().serves()
+    assert one.etcdctl("--user", "u:word", "role", "delete", "r").returncode != 0  # 3.4 does not note it as applied
+    one.stop()
+    one.as_etcd().serves()
+    assert "permission denied" in one.etcdctl("--user", "u:word", "put", "b", "1").stderr
+    one.stop()
+    found = one.as_decree().serves().etcdctl("--user", "u:word", "get", "a")
+    assert (found.returncode, found.stdout) == (0, "")
+
+
+def test_no_error_of_a_later_start_removes_the_base_of_a_founder(member, tmp_path):
+    one = member().as_etcd().serves()
+    one.stop()
+    home, aside = one.data / "member/decree", tmp_path / "aside"
+    (tmp_path / "bad").write_text("no certificate")
+    bad_tls = ["--peer-cert-file", tmp_path / "bad", "--peer-key-file", tmp_path / "bad",
+               "--listen-peer-urls", one.url.replace("http:", "https:")]
+    assert one.as_decree(*bad_tls).ended() != 0 and not home.exists()
+    one.as_decree().serves().stop()
+    for file in home.iterdir():  # as before its first start
+        if file.name not in ("takeover", "base.snapshot", "lock"):
+            file.unlink()
+    before = files_in(home)
+    assert one.as_decree(*bad_tls).ended() != 0 and files_in(home) == before
+    (home / "takeover").rename(aside)
+    (home / "takeover").symlink_to("takeover")  # so reading it fails
+    assert "cannot open" in one.refusal(status=74)
+    aside.replace(home / "takeover")
+    assert files_in(home) == before
+
+
 def test_damage_is_refused_with_its_place(member):
     one = member().as_etcd().serves()
     for i in range(40):
@@ -241,7 +312,9 @@ def test_folders_that_etcd_has_restored_meet_over_tls(member, tmp_path):
     a.as_etcd().says(a.endpoint)
     assert "a answers as etcd does" in empty.refusal("--initial-cluster-state", "existing", status=74)
     a.stop()
-    a.as_decree().says("takeover_waits")
+    with held_conversion(a):
+        assert "a is taking over the folder of an etcd" in empty.refusal(status=74)
+    a.says("takeover_waits")
     assert "a is taking over the folder of an etcd" in empty.refusal(status=74)
     b.as_decree("--lost-members", "empty")
     assert a.serves().client.range(b"k").count == b.serves().client.range(b"k").count == 1
@@ -316,6 +389,52 @@ def test_three_folders_wait_for_the_latest_one(cluster):
     for each in a, b, learner:
         each.as_decree()
     assert pairs(a.serves().client) == wanted and members_of(learner.serves()) == everybody
+
+
+@contextlib.contextmanager
+def breaking_proxy(port, target):
+    """Ends each connection whose answers have exceeded one and a half pieces of a base."""
+    def pass_on(source, sink):
+        left = 3 << 19
+        with contextlib.suppress(OSError):
+            while left > 0 and (data := source.recv(1 << 16)):
+                sink.sendall(data)
+                left -= len(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+    def connect(caller):
+        with caller, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", target)) as callee:
+            threading.Thread(target=pass_on, args=(caller, callee), daemon=True).start()
+            pass_on(callee, caller)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=connect, args=(listener.accept()[0],), daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", port)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        try:
+            yield
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+
+
+def test_a_fetch_continues_after_a_break_and_tells_systemd(cluster, monkeypatch, tmp_path):
+    (a, b, c, _), wanted = cluster
+    (behind,) = free_ports(1)
+    with breaking_proxy(int(c.url.rpartition(":")[2]), behind), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        c.as_decree("--listen-peer-urls", f"http://127.0.0.1:{behind}")
+        b.as_decree()
+        manager.bind(str(tmp_path / "notify"))
+        manager.settimeout(60)
+        monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
+        a.as_decree()
+        states = list(itertools.islice(iter(lambda: manager.recv(1000), b"READY=1"), 30))
+        manager.close()
+        assert any(re.match(rb"EXTEND_TIMEOUT_USEC=.*receiving the latest store", state, re.S) for state in states)
+        assert pairs(a.serves().client) == wanted
 
 
 def test_a_lost_folder_is_given_up_by_a_flag(cluster):

@@ -4,13 +4,15 @@ import contextlib
 import itertools
 import signal
 import threading
+import time
 
 import pytest
 
 import rpc
-from etcd_members import Member
+from etcd_members import Member, held_conversion
+from nodes import free_ports
 from test_from_etcd import pairs
-from test_takeover import grant, revoke, swap
+from test_takeover import NO_COMMITS, grant, revoke, swap
 from wait import wait_until
 
 
@@ -64,16 +66,44 @@ def test_etcd_ends_under_writers(tmp_path, count, how):
             each.as_etcd()
         acknowledged = end_under_load([each.serves() for each in members], how)
         if not take_over(members):
-            assert how == "kill", [each.text() for each in members]
             for each in members:
                 assert each.ended() == 78 and "writes that the database" in each.text()
-            for each in [each.as_etcd() for each in members]:
+            for each, port in zip(members, free_ports(count)):
+                each.endpoint = f"127.0.0.1:{port}"  # which no writer knows
+                each.as_etcd()
+            for each in members:
                 each.serves().client.range(b"x")
             for each in members:
                 each.stop()
             assert take_over(members)
         for each in members:
             assert acknowledged.items() <= {kv.key: kv.mod_revision for kv in pairs(each.serves().client)}.items()
+    finally:
+        for each in members:
+            each.kill()
+            print(each.text()[-2000:])
+
+
+def test_a_crashed_member_waits_for_those_that_still_convert(tmp_path):
+    crashed, *others = members = [Member(tmp_path, f"n{i}") for i in range(3)]
+    try:
+        for each in members:
+            each.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in members)]
+            each.as_etcd(*NO_COMMITS)
+        for each in members:
+            each.serves()
+        for i in range(3):
+            crashed.client.put(b"%d" % i, b"value")
+        crashed.kill()
+        for each in others:
+            wait_until(lambda: each.etcdctl("get", "2").stdout, 60, "the others have the writes")
+        for each in others:
+            each.stop()
+        with held_conversion(others[0]), held_conversion(others[1]):
+            crashed.as_decree()
+            time.sleep(12)  # longer than a member waits alone
+            assert crashed.process.poll() is None and "it is reading the folder of its etcd" in crashed.text()
+        assert len(pairs(crashed.serves().client)) == 3
     finally:
         for each in members:
             each.kill()

@@ -108,7 +108,7 @@ static void try_requests(const struct etcd_wal *wal)
     for (unsigned variant = 0; variant < 4; variant++) {
         const struct etcd_tail_options options = {.wal = wal,
                                                   .payloads = {NULL, read_payload},
-                                                  .was_closed = (variant & 1) != 0,
+                                                  .seems_closed = (variant & 1) != 0,
                                                   .position = {1, variant > 1, false, false},
                                                   .kv = kv};
 

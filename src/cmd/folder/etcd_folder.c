@@ -162,7 +162,6 @@ static int read_log(struct etcd_folder *folder)
             error = etcd_wal_add(wal, etcd_file_port(&folder->log_file),
                                  i + 1 == folder->log_names.count);
     }
-    folder->was_closed = !folder_has_ending(folder->log, ".tmp");
     return etcd_folder_explain(folder, &folder->log_file, error, wal->reason, wal->at);
 }
 
@@ -244,14 +243,14 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder)
 int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
                               struct etcd_snapshot *snapshot, struct etcd_tail *ret_tail)
 {
-    const struct etcd_tail_options options = {.wal = &folder->wal,
-                                              .payloads = etcd_folder_payloads(folder),
-                                              .was_closed = folder->was_closed,
-                                              .position = folder->position,
-                                              .kv = kv,
-                                              .value = snapshot->leaves_values ? etcd_snapshot_value
-                                                                               : NULL,
-                                              .context = snapshot};
+    const struct etcd_tail_options options = {
+        .wal = &folder->wal,
+        .payloads = etcd_folder_payloads(folder),
+        .seems_closed = !folder_has_ending(folder->log, ".tmp"),
+        .position = folder->position,
+        .kv = kv,
+        .value = snapshot->leaves_values ? etcd_snapshot_value : NULL,
+        .context = snapshot};
     int error = etcd_tail_count(&options, ret_tail);
 
     if (error == DECREE_NOMEM)

@@ -5,7 +5,7 @@
  *     member/snap/INDEX.snap.db      a database from the leader that has not replaced db yet
  *     member/snap/TERM-INDEX.snap    the members, before 3.6 (etcd_view.h)
  *     member/wal/SEQUENCE-INDEX.wal  the log (etcd_wal.h), unless --wal-dir names another folder
- *     member/wal/N.tmp               the next file of the log. A clean stop removes it
+ *     member/wal/N.tmp               the next file of the log. Its presence proves a crash; its absence proves nothing
  *
  * Numbers in names have 16 hexadecimal digits. All errors have a sentence of SENTENCE_BYTES.
  */
@@ -31,7 +31,6 @@ struct etcd_folder {        /* the owner sets the first half, and zeroes the res
     struct etcd_file database; /* locked; db, or the file that replaces it */
     struct etcd_position position;
     struct etcd_wal wal;
-    bool was_closed;
     struct etcd_names log_names;
     struct etcd_file log_file;
     size_t log_file_number;

@@ -36,7 +36,7 @@ static struct path path_in(const char *folder, const char *name)
 
 /* ---- looking ---- */
 
-static bool folder_has(const char *folder, const char *name)
+bool folder_has(const char *folder, const char *name)
 {
     struct stat status;
 

@@ -62,6 +62,8 @@ bool folder_layout_is_split(const struct folder_layout *layout);
 
 bool folder_is_placeholder(const char *path);
 
+bool folder_has(const char *folder, const char *name);
+
 /* Returns true if the folder has a file whose name ends so. */
 bool folder_has_ending(const char *folder, const char *ending);
 

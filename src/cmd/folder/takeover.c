@@ -12,6 +12,7 @@
 #include "base_annex.h"
 #include "directory.h"
 #include "notify.h"
+#include "start_report.h"
 #include "takeover_inside.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -20,20 +21,35 @@
 
 /* ---- the base of the plan ---- */
 
+static void end_fetch(struct takeover *takeover)
+{
+    base_file_close(takeover->fetched);
+    takeover->fetched = NULL;
+    takeover->fetched_bytes = 0;
+}
+
+/* After a lost connection, the next call continues the file. */
 static int fetch_base(struct takeover *takeover)
 {
     const char *home = takeover->layout->home;
     uint8_t sum[SHA256_BYTES];
-    struct base_file *file;
-    int error;
+    struct start_report report;
+    int error = 0;
 
+    start_report_begin(&report, START_REPORT_MS);
+    start_report_detail(&report, "receiving the latest store");
     takeover_remove(takeover, SNAPSHOT_BASE_NAME);
-    error = base_file_open(&file, home, takeover->options->logger, takeover->sentence);
+    if (takeover->fetched == NULL)
+        error = base_file_open(&takeover->fetched, home, takeover->options->logger,
+                               takeover->sentence);
     if (error == 0)
-        error = takeover_peers_fetch(takeover->peers, &takeover->source, file, takeover->sentence);
+        error = takeover_peers_fetch(takeover->peers, &takeover->source, takeover->fetched,
+                                     &takeover->fetched_bytes, takeover->sentence);
     if (error == 0)
-        error = base_file_end(file, sum, NULL);
-    base_file_close(file);
+        error = base_file_end(takeover->fetched, sum, NULL);
+    if (error != DECREE_LOST)
+        end_fetch(takeover);
+    (void)start_report_end(&report);
     if (error == 0 && memcmp(sum, takeover->source.sum, SHA256_BYTES) != 0)
         return sentence_fail(
             takeover->sentence, DECREE_CORRUPT,
@@ -49,6 +65,8 @@ static int become_founder(struct takeover *takeover, const struct takeover_claim
     struct takeover_record *record = &takeover->record;
     int error = 0;
 
+    if (memcmp(source->sum, takeover->source.sum, SHA256_BYTES) != 0)
+        end_fetch(takeover);
     takeover->source = *source;
     source = &takeover->source;
     record->claim.ready = 0;
@@ -184,6 +202,7 @@ static int become_newcomer(struct takeover *takeover, const struct roster *roste
     record->self_id = 1;
     record->claim.ready = 0;
     takeover_remove(takeover, SNAPSHOT_BASE_NAME);
+    takeover_remove(takeover, BASE_PART_NAME);
     takeover_remove_annex(takeover);
     takeover->is_done = true;
     return takeover_record_write(record, takeover->layout->home, takeover->sentence);
@@ -222,6 +241,7 @@ static int follow_successor(struct takeover *takeover, const struct roster *rost
 
 /* ---- the steps ---- */
 
+/* Before the conversion, which may take minutes: the others must know that this member will come. */
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -235,6 +255,8 @@ static int open_peers(struct takeover *takeover)
                                           .logger = options->logger};
     int error;
 
+    if (own->view.count == 1 && self != NULL && !self->is_learner)
+        return 0;
     if (options->peers.count > 0) {
         port.host = options->peers.list[0].host;
         port.port = options->peers.list[0].port;
@@ -242,7 +264,6 @@ static int open_peers(struct takeover *takeover)
         port.host = self->contact.host;
         port.port = self->contact.port;
     }
-    takeover->company_ns = takeover->reported_ns = uv_hrtime();
     error = takeover_peers_open(&takeover->peers, &port, takeover->sentence);
     if (error == 0)
         takeover_peers_meet(takeover->peers, &own->view);
@@ -269,6 +290,7 @@ static int prepare(struct takeover *takeover, const struct takeover_plan *plan)
     int error = become_founder(takeover, plan->source, plan->digest);
     char reason[TEXT_BYTES];
 
+    takeover->company_ns = uv_hrtime();
     if (error != DECREE_LOST)
         return error;
     (void)snprintf(reason, sizeof(reason), "cannot fetch the latest store from %" PRIx64 ": %.400s",
@@ -286,7 +308,7 @@ static int take_step(struct takeover *takeover)
     uint32_t count = 1 + (peers != NULL ? takeover_peers_claims(peers, claims + 1) : 0);
     struct takeover_plan plan;
 
-    if (count > 1 || peers == NULL)
+    if (count > 1 || peers == NULL || takeover_peers_are_converting(peers))
         takeover->company_ns = uv_hrtime();
     if (takeover_decide(claims, count, uv_hrtime() - takeover->company_ns > ALONE_NS, &plan) != 0)
         return takeover_refuse(takeover, plan.refusal);
@@ -300,8 +322,7 @@ static int take_step(struct takeover *takeover)
         log_agreement(takeover, &plan);
         return 0;
     }
-    if (peers == NULL)
-        return open_peers(takeover);
+    assert(peers != NULL);
     if (plan.step == TAKEOVER_JOIN)
         report_wait(
             takeover,
@@ -317,6 +338,7 @@ static int agree(struct takeover *takeover)
 {
     int error = 0;
 
+    takeover->company_ns = takeover->reported_ns = uv_hrtime();
     while (error == 0 && !takeover->is_done) {
         const struct roster *successor = takeover->peers != NULL
                                              ? takeover_peers_successor(takeover->peers)
@@ -326,7 +348,7 @@ static int agree(struct takeover *takeover)
         if (error == 0 && successor != NULL && !takeover->is_done)
             takeover_peers_turn(takeover->peers);
     }
-    takeover_peers_close(takeover->peers);
+    end_fetch(takeover);
     return error;
 }
 
@@ -354,7 +376,8 @@ static int lock_home(struct takeover *takeover)
                          strerror(-result));
 }
 
-/* After a refusal the folder is as etcd has left it, unless the others may rely on this member's base. */
+/* After a refusal the folder is as etcd has left it, unless the others may rely on this member's base. Without the
+ * record, nobody knows whether they do. */
 static void leave_home(const struct takeover *takeover, int error)
 {
     static const char *const names[] = {TAKEOVER_RECORD_NAME, TAKEOVER_RECORD_NAME ".new",
@@ -362,13 +385,27 @@ static void leave_home(const struct takeover *takeover, int error)
 
     if (takeover->lock < 0)
         return;
-    if (error != 0 && takeover->record.role != TAKEOVER_FOUNDER) {
+    if (error != 0 && takeover->record.role == TAKEOVER_UNDECIDED) {
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
             takeover_remove(takeover, names[i]);
         takeover_remove_annex(takeover);
         (void)rmdir(takeover->layout->home);
     }
     fs_system()->ops->close(fs_system(), takeover->lock);
+}
+
+/* The log has hundreds of megabytes. */
+static int read_folder(struct takeover *takeover)
+{
+    struct start_report report;
+    int error;
+
+    start_report_begin(&report, START_REPORT_MS);
+    error = etcd_folder_open(&takeover->folder);
+    if (error == 0)
+        error = etcd_view_read(&takeover->folder, &takeover->members);
+    (void)start_report_end(&report);
+    return error;
 }
 
 int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
@@ -390,17 +427,22 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
     memcpy(takeover->name, options->cluster.members[0].name, CLUSTER_NAME_BYTES);
     (void)signal(SIGPIPE, SIG_IGN);
     base_file_mind_signals(true);
-    error = etcd_folder_open(&takeover->folder);
-    if (error == 0)
-        error = etcd_view_read(&takeover->folder, &takeover->members);
+    error = read_folder(takeover);
     if (error == 0)
         error = lock_home(takeover);
+    if (error == 0)
+        error = takeover_resume(takeover);
     if (error == 0) /* without a logger, because the start warns of the same settings */
         error = serve_tls_open(&takeover->tls, &options->tls, NULL, sentence);
     if (error == 0)
-        error = takeover_make_claim(takeover);
+        error = takeover_begin_claim(takeover);
+    if (error == 0)
+        error = open_peers(takeover);
+    if (error == 0)
+        error = takeover_end_claim(takeover);
     if (error == 0)
         error = agree(takeover);
+    takeover_peers_close(takeover->peers);
     leave_home(takeover, error);
     base_file_mind_signals(false);
     serve_tls_release(&takeover->tls);

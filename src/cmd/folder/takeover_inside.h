@@ -9,6 +9,7 @@
 #include "takeover_peers.h"
 
 #define TEXT_BYTES 600u
+#define START_REPORT_MS 5000u
 
 struct takeover {
     const struct serve_options *options;
@@ -19,9 +20,13 @@ struct takeover {
     struct etcd_folder folder;
     struct etcd_view members;
     struct takeover_record record; /* its claim is the one that the others hear */
+    bool is_converted;             /* the claim is complete */
     struct takeover_claim source;
+    struct base_file
+        *fetched; /* the source's base, as far as it has come; NULL: no fetch has begun */
+    uint64_t fetched_bytes;
     struct serve_tls tls;
-    struct takeover_peers *peers; /* NULL: the member has not needed them */
+    struct takeover_peers *peers; /* NULL: the member is the only one */
     bool is_done;
     uint64_t company_ns; /* when another member was last heard */
     uint64_t reported_ns;
@@ -31,10 +36,16 @@ struct takeover {
 /* Writes the sentence, and returns the error. */
 int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal);
 
-/* Fills the record from the folder of etcd, or from an earlier start. */
-int takeover_make_claim(struct takeover *takeover);
+/* Reads the record of an earlier start, or begins one. After an error its role is 0. */
+int takeover_resume(struct takeover *takeover);
 
-/* Makes this member's own database the base. */
+/* Fills the claim's ids and members. */
+int takeover_begin_claim(struct takeover *takeover);
+
+/* Fills the rest from the folder of etcd, unless an earlier start has done that. */
+int takeover_end_claim(struct takeover *takeover);
+
+/* Makes this member's own database the base. The other members get answers meanwhile. */
 int takeover_convert(struct takeover *takeover);
 
 bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum);

@@ -10,8 +10,6 @@
 #include "snapshot_annex.h"
 #include "start_report.h"
 
-#define START_REPORT_MS 5000u
-
 int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal)
 {
     refusal.name = takeover->name;
@@ -108,7 +106,6 @@ static void describe_log(struct takeover *takeover, const struct etcd_tail *tail
     own->missing.last = tail->last;
     own->missing.count = tail->count;
     own->missing.committed = tail->committed;
-    own->was_closed = takeover->folder.was_closed;
 }
 
 /* ---- bases ---- */
@@ -177,7 +174,7 @@ static int write_own_base(struct takeover *takeover, struct kv *kv, struct etcd_
     return error != 0 ? error : base_file_name(takeover->layout->home, takeover->sentence);
 }
 
-int takeover_convert(struct takeover *takeover)
+static int convert(struct takeover *takeover)
 {
     struct etcd_snapshot snapshot = {.path = takeover->folder.database.path,
                                      .skips_sum = true,
@@ -203,30 +200,41 @@ int takeover_convert(struct takeover *takeover)
     return error;
 }
 
-/* An earlier start has done the work, unless etcd has run since then. */
-static bool resumes(struct takeover *takeover)
+int takeover_convert(struct takeover *takeover)
+{
+    int error = takeover_peers_leave(takeover->peers, takeover->sentence);
+
+    if (error == 0)
+        error = convert(takeover);
+    takeover_peers_return(takeover->peers);
+    return error;
+}
+
+/* An earlier start has done the work, unless etcd has run since then. A record that cannot be read now may still be valid. */
+int takeover_resume(struct takeover *takeover)
 {
     struct takeover_record *record = &takeover->record;
     struct etcd_stamp stamp = {.log_end = takeover->folder.wal.at};
-    char ignored[SENTENCE_BYTES];
+    int error = takeover_record_read(record, takeover->layout->home, takeover->sentence);
 
+    if (error != 0 && error != DECREE_NOT_FOUND && error != DECREE_CORRUPT)
+        return error;
+    takeover->sentence[0] = '\0';
     etcd_stamp_take(takeover->folder.snap, takeover->folder.log, &stamp);
-    if (takeover_record_read(record, takeover->layout->home, ignored) == 0 &&
-        memcmp(&record->stamp, &stamp, sizeof(stamp)) == 0) {
-        if (!takeover_has_base(takeover, record->sum))
-            record->claim.ready = 0;
-        return true;
+    takeover->is_converted = error == 0 && memcmp(&record->stamp, &stamp, sizeof(stamp)) == 0;
+    if (!takeover->is_converted) {
+        memset(record, 0, sizeof(*record));
+        record->stamp = stamp;
+        record->role = TAKEOVER_UNDECIDED;
+    } else if (!takeover_has_base(takeover, record->sum)) {
+        record->claim.ready = 0;
     }
-    memset(record, 0, sizeof(*record));
-    record->stamp = stamp;
-    record->role = TAKEOVER_UNDECIDED;
-    return false;
+    return 0;
 }
 
-int takeover_make_claim(struct takeover *takeover)
+int takeover_begin_claim(struct takeover *takeover)
 {
     const struct logger *logger = takeover->options->logger;
-    bool is_converted = resumes(takeover);
     int error = describe_members(takeover);
 
     if (error != 0)
@@ -239,8 +247,14 @@ int takeover_make_claim(struct takeover *takeover)
             logger, "takeover_note",
             "node=%s reason=\"etcd has had keys of the v2 API, which decree neither takes over nor serves\"",
             takeover->name);
-    error = is_converted ? 0 : takeover_convert(takeover);
-    if (error != 0 || is_converted)
+    return 0;
+}
+
+int takeover_end_claim(struct takeover *takeover)
+{
+    int error = takeover->is_converted ? 0 : takeover_convert(takeover);
+
+    if (error != 0 || takeover->is_converted)
         return error;
     return takeover_record_write(&takeover->record, takeover->layout->home, takeover->sentence);
 }

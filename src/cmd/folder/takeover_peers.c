@@ -10,6 +10,7 @@
 #include "http1_client.h"
 #include "listen_address.h"
 #include "start_plan.h"
+#include "thread_util.h"
 
 #define TICK_MS 200u
 #define CALL_MS 5000u
@@ -41,7 +42,11 @@ struct takeover_peers {
     struct http1_server *server;
     uint64_t announced; /* own->ready at the last round of calls */
     struct roster successor, roster;
-    uint64_t successor_ms; /* 0: none */
+    uint64_t successor_ms;      /* 0: none */
+    uint64_t converting_ms;     /* when another member has last said that it converts */
+    bool is_away, has_returned; /* of the owner; the thread has the loop meanwhile */
+    pthread_t thread;
+    uv_async_t returning;
     uint32_t count;
     struct takeover_peer *all[TAKEOVER_PEERS_MAX];
     struct takeover_claim incoming;
@@ -80,6 +85,11 @@ static bool is_fresh(const struct takeover_peers *peers, uint64_t heard_ms)
 }
 
 /* ---- claims ---- */
+
+static bool has_claim(const struct takeover_peers *peers)
+{
+    return !peers->is_away && peers->options.own->base_bytes != 0;
+}
 
 static size_t encode_own(struct takeover_peers *peers)
 {
@@ -128,6 +138,10 @@ static void answer_claim(struct http_call *call)
     const char *ignored;
     struct takeover_peer *peer = take_claim(peers, request->body, request->body_size, &ignored);
 
+    if (!has_claim(peers)) {
+        answer_roster(call);
+        return;
+    }
     if (peer != NULL)
         peer->told = peers->options.own->ready;
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
@@ -242,6 +256,10 @@ static void on_claim(void *context, unsigned status, const uint8_t *body, size_t
     struct takeover_peer *peer = context;
     const char *reason;
 
+    if (status == 503) {
+        peer->peers->converting_ms = uv_now(&peer->peers->loop);
+        end_call(peer, "it is reading the folder of its etcd");
+    }
     if (status != 200)
         return;
     peer->told = peer->telling;
@@ -276,8 +294,10 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
 {
     struct takeover_peer *peer = context;
 
-    if (status == 503 && size == strlen(START_TAKEOVER_TEXT) &&
-        memcmp(body, START_TAKEOVER_TEXT, size) == 0) {
+    if (status != 0 && !has_claim(peer->peers)) {
+        end_call(peer, "");
+    } else if (status == 503 && size == strlen(START_TAKEOVER_TEXT) &&
+               memcmp(body, START_TAKEOVER_TEXT, size) == 0) {
         peer->telling = peer->peers->options.own->ready;
         ask(peer, "/takeover/claim", encode_own(peer->peers), on_claim);
     } else if (status == 200) {
@@ -322,7 +342,10 @@ static void call_all(struct takeover_peers *peers)
 
 static void on_tick(uv_timer_t *timer)
 {
-    call_all(timer->data);
+    struct takeover_peers *peers = timer->data;
+
+    if (has_claim(peers))
+        call_all(peers);
     uv_stop(timer->loop);
 }
 
@@ -371,7 +394,7 @@ static void on_piece(void *context, unsigned status, const uint8_t *body, size_t
                           ? base_file_add(fetching->file, body, size)
                           : sentence_fail(fetching->sentence, DECREE_LOST,
                                           "it answers with the status %u", status);
-    fetching->received += size;
+    fetching->received += fetching->error == 0 ? size : 0;
     if (fetching->error != 0 || fetching->received == fetching->size)
         http1_client_close(fetching->client, "answered");
     else
@@ -388,13 +411,14 @@ static void on_fetch_closed(void *context, const char *reason)
 }
 
 int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
-                         struct base_file *file, char *sentence)
+                         struct base_file *file, uint64_t *received, char *sentence)
 {
     struct takeover_peer *peer = peer_find(peers, source->member_id);
     struct fetching fetching = {
         .file = file, .size = source->base_bytes - SHA256_BYTES, .loop = &peers->loop};
 
     fetching.sentence = sentence;
+    fetching.asked = fetching.received = *received;
     memcpy(fetching.sum, source->sum, SHA256_BYTES);
     uv_update_time(&peers->loop);
     fetching.moved_ms = uv_now(&peers->loop);
@@ -403,13 +427,14 @@ int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_cla
     fetching.client = connect_to(peer, &fetching, on_fetch_closed);
     if (fetching.client == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
-    base_file_expect(file, "receiving the latest store", fetching.size);
+    base_file_expect(file, "receiving the latest store", fetching.size - *received);
     ask_for_pieces(&fetching);
     while (fetching.client != NULL) {
         if (uv_now(&peers->loop) - fetching.moved_ms > STALL_MS)
             http1_client_close(fetching.client, "nothing has come for a minute");
         (void)uv_run(&peers->loop, UV_RUN_ONCE);
     }
+    *received = fetching.received;
     return fetching.error;
 }
 
@@ -444,6 +469,11 @@ static int listen_for_peers(struct takeover_peers *peers, char *sentence)
                                       options->host, (unsigned)options->port, uv_strerror(error));
 }
 
+static void on_return(uv_async_t *returning)
+{
+    ((struct takeover_peers *)returning->data)->has_returned = true;
+}
+
 int takeover_peers_open(struct takeover_peers **ret_peers,
                         const struct takeover_peers_options *options, char *sentence)
 {
@@ -456,12 +486,54 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
         free(peers);
         return sentence_fail(sentence, DECREE_IO, "cannot set up an event loop");
     }
-    *ret_peers = peers;
+    if (uv_async_init(&peers->loop, &peers->returning, on_return) != 0) {
+        (void)uv_loop_close(&peers->loop);
+        free(peers);
+        return sentence_fail(sentence, DECREE_IO, "cannot set up an event loop");
+    }
+    *ret_peers = peers->returning.data = peers;
     peers->options = *options;
     (void)uv_timer_init(&peers->loop, &peers->timer);
     peers->timer.data = peers;
     (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
     return listen_for_peers(peers, sentence);
+}
+
+static void *answer_for_owner(void *argument)
+{
+    struct takeover_peers *peers = argument;
+
+    while (!peers->has_returned)
+        (void)uv_run(&peers->loop, UV_RUN_ONCE);
+    return NULL;
+}
+
+int takeover_peers_leave(struct takeover_peers *peers, char *sentence)
+{
+    if (peers == NULL)
+        return 0;
+    peers->is_away = true;
+    peers->has_returned = false;
+    if (thread_start(&peers->thread, "takeover", answer_for_owner, peers) == 0)
+        return 0;
+    peers->is_away = false;
+    return sentence_explain(sentence, DECREE_NOMEM);
+}
+
+/* The others hear of the new claim at once. */
+void takeover_peers_return(struct takeover_peers *peers)
+{
+    if (peers == NULL || !peers->is_away)
+        return;
+    (void)uv_async_send(&peers->returning);
+    (void)pthread_join(peers->thread, NULL);
+    peers->is_away = false;
+    (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
+}
+
+bool takeover_peers_are_converting(const struct takeover_peers *peers)
+{
+    return is_fresh(peers, peers->converting_ms);
 }
 
 void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view)
@@ -529,9 +601,11 @@ void takeover_peers_close(struct takeover_peers *peers)
         return;
     uv_update_time(&peers->loop);
     began_ms = uv_now(&peers->loop);
-    while (!all_are_told(peers) && uv_now(&peers->loop) - began_ms < FAREWELL_MS)
+    while (has_claim(peers) && !all_are_told(peers) &&
+           uv_now(&peers->loop) - began_ms < FAREWELL_MS)
         takeover_peers_turn(peers);
     uv_close((uv_handle_t *)&peers->timer, NULL);
+    uv_close((uv_handle_t *)&peers->returning, NULL);
     for (uint32_t i = 0; i < peers->count; i++)
         if (peers->all[i]->client != NULL)
             http1_client_close(peers->all[i]->client, "the takeover has ended");

@@ -4,7 +4,8 @@
  *
  *     GET  /roster           503 "takeover". A running member answers with its roster, and etcd with 404
  *     GET  /version          only etcd answers this
- *     POST /takeover/claim   the caller's claim (takeover_plan.h); the answer is the callee's
+ *     POST /takeover/claim   the caller's claim (takeover_plan.h); the answer is the callee's, or 503 while it converts its
+ *                          database
  *     POST /takeover/base    the 32 bytes sum of a base, and 8 bytes offset, little-endian; the answer is up to 1 MiB of it
  *
  * A member calls the others a few times in a second, and forgets a claim that is not repeated.
@@ -20,10 +21,11 @@
 
 struct takeover_peers;
 
-struct takeover_peers_options {       /* all borrowed */
-    const struct takeover_claim *own; /* the owner changes only its field ready */
-    const char *folder;               /* of this member's base */
-    const char *host;                 /* to listen on */
+struct takeover_peers_options { /* all borrowed */
+    const struct takeover_claim
+        *own;           /* the owner changes only its field ready, unless it is away */
+    const char *folder; /* of this member's base */
+    const char *host;   /* to listen on */
     uint16_t port;
     struct tls_policy tls;
     const struct logger *logger;
@@ -35,6 +37,14 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
 
 /* Waits a moment until the others have this member's last claim. NULL is fine. */
 void takeover_peers_close(struct takeover_peers *peers);
+
+/* Until the owner returns, a thread answers the others, and does not read the claim but for its ids. The owner calls nothing
+ * else meanwhile. NULL is fine for both. Errors of leaving, with a sentence: NOMEM; the owner is not away then. */
+int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
+void takeover_peers_return(struct takeover_peers *peers);
+
+/* Returns true if another member has lately said that its claim is still to come. */
+bool takeover_peers_are_converting(const struct takeover_peers *peers);
 
 /* The members of this view are called from now on too. */
 void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view);
@@ -52,9 +62,9 @@ const struct roster *takeover_peers_successor(const struct takeover_peers *peers
 /* Why a member has no claim, such as "etcd still runs there"; empty before the first call has ended. */
 const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t id);
 
-/* Adds the base of this claim to the file, without its sum, and answers the others meanwhile. Errors: LOST, with a reason in the
- * sentence; those of the file. */
+/* Adds the base of this claim to the file, without its sum, and answers the others meanwhile. *received counts the bytes
+ * that the file has, so a later call continues there. Errors: LOST, with a reason in the sentence; those of the file. */
 int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
-                         struct base_file *file, char *sentence);
+                         struct base_file *file, uint64_t *received, char *sentence);
 
 #endif

@@ -17,6 +17,7 @@
 #include "base_file.h"
 #include "commands.h"
 #include "data_folder.h"
+#include "directory.h"
 #include "disk_journal.h"
 #include "etcd_folder.h"
 #include "etcdctl_name.h"
@@ -25,6 +26,7 @@
 #include "kv_build.h"
 #include "output_finish.h"
 #include "restore_arguments.h"
+#include "segment.h"
 #include "serve_settings.h"
 #include "sha256.h"
 #include "snapshot_annex.h"
@@ -100,28 +102,79 @@ static int write_base(struct restoring *restoring, const struct kv *kv,
 
 /* ---- the directory ---- */
 
-static int stop_at_other_name(void *context, const char *name)
+static bool is_one_of(const char *name, const char *const *names)
 {
-    static const char *const harmless[] = {".", "..", "lost+found", BASE_PART_NAME};
-
-    for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
-        if (strcmp(name, harmless[i]) == 0)
-            return 0;
-    return context == NULL || strcmp(name, context) != 0;
+    while (*names != NULL && strcmp(name, *names) != 0)
+        names++;
+    return *names != NULL;
 }
 
-/* What an interrupted restore has left is overwritten. */
+/* context: more harmless names, up to NULL. */
+static int stop_at_other_name(void *context, const char *name)
+{
+    static const char *const harmless[] = {".", "..", "lost+found", BASE_PART_NAME, NULL};
+
+    return !is_one_of(name, harmless) && !is_one_of(name, context);
+}
+
+/* What a restore writes between the base's first byte and its name. A member that has started also has the file "members". */
+static bool is_leftover(const char *name)
+{
+    static const char *const names[] = {LOCK_NAME,     IDENTITY_NAME,        IDENTITY_NAME ".new",
+                                        END_MARK_NAME, END_MARK_NAME ".new", SEGMENT_NEW_NAME,
+                                        FOUNDERS_NAME, FOUNDERS_NAME ".new", NULL};
+
+    for (size_t i = 0; i < ANNEX_STREAMS; i++)
+        if (strcmp(name, base_annex_names[i]) == 0)
+            return true;
+    return is_one_of(name, names) || segment_number(name) == 1;
+}
+
+static const char *marks[] = {"snap", "wal", NULL}; /* of folder_layout_mark() */
+
+static int stop_at_foreign_name(void *context, const char *name)
+{
+    return !is_leftover(name) && stop_at_other_name(context, name);
+}
+
+static int remove_leftover(void *folder, const char *name)
+{
+    char path[FS_PATH_MAX];
+
+    if (is_leftover(name)) {
+        fs_path(path, folder, name);
+        (void)unlink(path); /* check_empty() finds one that stays */
+    }
+    return 0;
+}
+
+static bool was_interrupted(const struct folder_layout *layout)
+{
+    return (layout->kind == LAYOUT_FLAT || layout->kind == LAYOUT_NESTED) && !layout->has_etcd &&
+           strlen(layout->home) + FS_NAME_MAX < FS_PATH_MAX &&
+           folder_has(layout->home, BASE_PART_NAME);
+}
+
+/* The base's part stays, so the folder is still known as incomplete. */
+static bool remove_leftovers(struct fs *fs, struct folder_layout *layout)
+{
+    return was_interrupted(layout) &&
+           fs->ops->list(fs, layout->home, stop_at_foreign_name, marks) == 0 &&
+           fs->ops->list(fs, layout->home, remove_leftover, layout->home) == 0;
+}
+
 static int check_empty(struct restoring *restoring)
 {
     const struct folder_layout *layout = &restoring->settings.layout;
+    const char *member[] = {"member", NULL}, *nothing[] = {NULL};
     struct fs *fs = restoring->fs;
-    char member[] = "member";
 
     if (strlen(data_dir(restoring)) + FS_NAME_MAX >= FS_PATH_MAX)
         return sentence_fail(restoring->sentence, DECREE_INVALID,
                              "the name of the data directory is too long");
     if (fs->ops->list(fs, layout->given, stop_at_other_name, member) > 0 ||
-        fs->ops->list(fs, layout->member, stop_at_other_name, NULL) > 0)
+        fs->ops->list(fs, layout->member, stop_at_other_name,
+                      was_interrupted(layout) ? marks : nothing) > 0)
         return sentence_fail(restoring->sentence, DECREE_IO,
                              "'%.500s' is not empty; choose a new data directory with --data",
                              layout->given);
@@ -183,9 +236,8 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
     if (error == 0 && restoring->names_cluster)
         error = make_journal(restoring);
     if (error == 0)
-        error = base_file_name(data_dir(restoring), restoring->sentence);
-    return error != 0 ? error
-                      : folder_layout_mark(&restoring->settings.layout, restoring->sentence);
+        error = folder_layout_mark(&restoring->settings.layout, restoring->sentence);
+    return error != 0 ? error : base_file_name(data_dir(restoring), restoring->sentence);
 }
 
 /* ---- the whole ---- */
@@ -228,7 +280,6 @@ static int count_missing_writes(struct restoring *restoring, struct etcd_folder 
                                 const struct kv *kv)
 {
     struct etcd_tail tail;
-    uint64_t count;
     int error = etcd_folder_open(folder);
 
     if (error == 0 && strcmp(strrchr(folder->database.path, '/'), "/db") != 0)
@@ -237,17 +288,14 @@ static int count_missing_writes(struct restoring *restoring, struct etcd_folder 
                              restoring->file, folder->database.path);
     if (error == 0)
         error = etcd_folder_count_missing(folder, kv, &restoring->etcd, &tail);
-    if (error != 0)
+    if (error != 0 || tail.count == 0)
         return error;
-    count = folder->was_closed ? tail.committed : tail.count;
-    if (count == 0)
-        return 0;
     return sentence_fail(
         restoring->sentence, DECREE_IDENTITY,
         "the log in '%.400s' has %" PRIu64
-        " writes that '%.400s' lacks. Start etcd once, stop it with SIGTERM, and try again; or "
-        "accept the loss with --drop-unapplied-writes",
-        folder->log, count, restoring->file);
+        " writes that '%.400s' lacks. Stop the writers, or give etcd other client URLs. Start etcd, wait until it is "
+        "healthy, stop it with SIGTERM, and try again; or accept the loss with --drop-unapplied-writes",
+        folder->log, tail.count, restoring->file);
 }
 
 /* The file member/snap/db has its log in member/wal. */
@@ -354,6 +402,7 @@ static int restore_read_settings(struct restoring *restoring,
                                  const struct restore_arguments *arguments)
 {
     const struct serve_flags *serve = &arguments->serve;
+    int error;
 
     restoring->file = serve->snapshot;
     restoring->bump = arguments->bump;
@@ -362,6 +411,11 @@ static int restore_read_settings(struct restoring *restoring,
     restoring->fs = fs_system();
     restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
                                setting_has_own(serve, SETTING(token));
+    error = serve_settings_read(&restoring->settings, serve, restoring->sentence);
+    if (!remove_leftovers(restoring->fs, &restoring->settings.layout))
+        return error;
+    restoring->sentence[0] =
+        '\0'; /* the settings have had the members of the interrupted restore */
     return serve_settings_read(&restoring->settings, serve, restoring->sentence);
 }
 

@@ -17,7 +17,6 @@
 #include "start.h"
 
 #define ENTRIES_MAX 4096u /* of one directory */
-#define FOUNDERS_NAME "founders"
 #define FOUNDERS_BYTES \
     ((DECREE_MEMBERS_MAX + 1) * (CLUSTER_NAME_BYTES + CLUSTER_ADDRESS_BYTES) + SNAPSHOT_TOKEN_BYTES)
 

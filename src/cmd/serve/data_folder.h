@@ -17,6 +17,8 @@
 #include "serve_options.h"
 #include "snapshot_file.h"
 
+#define FOUNDERS_NAME "founders"
+
 /* Returns true for the folder of a member, or of a restore. */
 bool data_folder_has_data(const char *folder);
 

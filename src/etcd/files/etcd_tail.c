@@ -2,6 +2,8 @@
 /* etcd_tail.c -- see etcd_tail.h. The numbers of fields are those of etcd's rpc.proto and raft_internal.proto. */
 #include "etcd_tail.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <decree/error.h>
@@ -42,7 +44,8 @@ struct lease_event {
 struct trial {
     const struct etcd_tail_options *options;
     const struct kv *kv;
-    uint64_t index; /* of the request */
+    uint64_t index;   /* of the request */
+    uint64_t started; /* the last committed entry by which this member has announced a start */
     bool has_alarms;
     /* The grants and revocations that the database may have or not; by id, then by index. */
     struct lease_event *events;
@@ -370,13 +373,19 @@ static enum outcome try_body(const struct trial *trial, struct wire_item body)
     }
 }
 
+static struct command_caller caller_of(struct kv_bytes payload)
+{
+    struct kv_bytes header = etcd_field_bytes(payload, REQUEST_HEADER);
+
+    return (struct command_caller){CALLER_USER, etcd_field_bytes(header, 2),
+                                   etcd_field_number(header, 3)};
+}
+
 /* The versions of etcd demand different rights for txns and for keys with leases, so only the plain cases are sure. */
 static bool is_surely_permitted(const struct trial *trial, struct kv_bytes payload,
                                 struct wire_item body)
 {
-    struct kv_bytes header = etcd_field_bytes(payload, REQUEST_HEADER);
-    struct command_caller caller = {CALLER_USER, etcd_field_bytes(header, 2),
-                                    etcd_field_number(header, 3)};
+    struct command_caller caller = caller_of(payload);
     struct kv_bytes key = etcd_field_bytes(body.bytes, 1);
 
     if (!kv_auth_is_enabled(trial->kv))
@@ -387,6 +396,44 @@ static bool is_surely_permitted(const struct trial *trial, struct kv_bytes paylo
            (body.field == REQUEST_PUT && key.size > 0 && etcd_field_number(body.bytes, 3) == 0 &&
             kv_permits_keys(trial->kv, &caller, AUTH_READ_WRITE, key, (struct kv_bytes){0}) ==
                 KV_OK);
+}
+
+static bool op_is_refused(const struct trial *trial, const struct command_caller *caller,
+                          uint32_t field, struct kv_bytes op)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(trial->kv, &count);
+    enum kv_error verdict;
+
+    if (field != OP_PUT && field != OP_DELETE)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if (field == OP_PUT && alarms[i].type == ALARM_NOSPACE)
+            return true;
+    if (!kv_auth_is_enabled(trial->kv))
+        return false;
+    if (caller->user.size == 0)
+        return true;
+    verdict = kv_permits_keys(trial->kv, caller, AUTH_WRITE, etcd_field_bytes(op, 1),
+                              (struct kv_bytes){0});
+    return verdict == KV_PERMISSION_DENIED;
+}
+
+/* etcd refuses a txn for an op of either branch. */
+static bool is_surely_refused(const struct trial *trial, struct kv_bytes payload,
+                              struct wire_item body)
+{
+    struct command_caller caller = caller_of(payload);
+    struct wire_item op;
+    struct reader reader;
+
+    if (body.field == REQUEST_PUT || body.field == REQUEST_DELETE)
+        return op_is_refused(trial, &caller, body.field - REQUEST_PUT + OP_PUT, body.bytes);
+    reader_init(&reader, body.bytes.data, body.bytes.size);
+    while (body.field == REQUEST_TXN && next_op(&reader, 0, &op))
+        if (op_is_refused(trial, &caller, op.field, op.bytes))
+            return true;
+    return false;
 }
 
 static bool is_missing(const struct trial *trial, struct kv_bytes payload, bool follows_missing)
@@ -405,8 +452,9 @@ static bool is_missing(const struct trial *trial, struct kv_bytes payload, bool 
     if (outcome == OUTCOME_CHANGE && !trial->has_alarms &&
         is_surely_permitted(trial, payload, body))
         return true;
-    return options->position.is_exact || !options->was_closed ||
-           trial->index > options->wal->commit;
+    if (options->position.is_exact || !options->seems_closed || trial->index > options->wal->commit)
+        return true;
+    return trial->index > trial->started && !is_surely_refused(trial, payload, body);
 }
 
 static int note_event(struct trial *trial, struct kv_bytes payload)
@@ -424,6 +472,17 @@ static int note_event(struct trial *trial, struct kv_bytes payload)
     return 0;
 }
 
+static void note_start(struct trial *trial, struct kv_bytes payload)
+{
+    struct kv_bytes path = etcd_field_bytes(payload, 3);
+    char own[48];
+    int size = snprintf(own, sizeof(own), "/0/members/%" PRIx64 "/attributes",
+                        trial->options->wal->member_id);
+
+    if (path.size == (size_t)size && memcmp(path.data, own, path.size) == 0)
+        trial->started = trial->index;
+}
+
 /* Entries above commit have surely not been applied. */
 static int collect_events(struct trial *trial)
 {
@@ -435,11 +494,13 @@ static int collect_events(struct trial *trial)
         const struct etcd_wal_entry *entry = &options->wal->entries[i];
 
         trial->index = entry->index;
-        if (entry->kind != ETCD_ENTRY_REQUEST || entry->index <= options->position.index ||
-            entry->index > options->wal->commit)
+        if ((entry->kind != ETCD_ENTRY_REQUEST && entry->kind != ETCD_ENTRY_NAME_V2) ||
+            entry->index <= options->position.index || entry->index > options->wal->commit)
             continue;
         error = options->payloads.read(options->payloads.context, entry, &payload);
-        if (error == 0)
+        if (error == 0 && entry->kind == ETCD_ENTRY_NAME_V2)
+            note_start(trial, payload);
+        else if (error == 0)
             error = note_event(trial, payload);
     }
     if (trial->event_count > 0)

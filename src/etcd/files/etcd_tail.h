@@ -7,8 +7,9 @@
  *
  * A database is the state after some entry. So the first write that it lacks is one that would change just this state, and each
  * request is tried on the store, without an effect. From the first write on, the state is unknown, and all requests count that
- * can write. Some outcomes depend on more than the store shows, such as the order of alarms. These requests count, unless etcd
- * 3.4 has closed its log, which it does only when it has applied all committed entries.
+ * can write. Some outcomes depend on more than the store shows, such as the order of alarms. These requests count. Only behind
+ * the position of 3.4 would they count for ever. So there, without a sign of a crash, a committed one does not count if it surely
+ * fails on this state, or if the member has started again since, and has thereby applied it.
  */
 #ifndef DECREE_ETCD_ETCD_TAIL_H
 #define DECREE_ETCD_ETCD_TAIL_H
@@ -20,7 +21,7 @@
 struct etcd_tail_options {
     const struct etcd_wal *wal;
     struct etcd_payloads payloads;
-    bool was_closed; /* the log, by a clean stop */
+    bool seems_closed; /* nothing shows a crash, which is no proof of a clean stop */
     struct etcd_position position;
     const struct kv *kv; /* with the contents of the database */
     /* Turns a value of the store into that of the database; no data after an error. NULL: they are the same. */

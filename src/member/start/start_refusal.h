@@ -36,8 +36,9 @@
       "{mode}; change that with chown -R or chmod, or choose another folder with --data") \
     /* The folder of an etcd */ \
     X(ETCD_WRITES_MISSING, DECREE_IDENTITY, "the log of etcd has {0} writes that the database in {folder} lacks, " \
-      "and no other folder that was heard of has applied them. Start all members of etcd once, stop them with " \
-      "SIGTERM, and try again; or accept the loss with --drop-unapplied-writes") \
+      "and no other folder that was heard of has applied them. Stop the writers, or give etcd other client " \
+      "URLs. Start all members of etcd, wait until they are healthy, stop them with SIGTERM, and try again; " \
+      "or accept the loss with --drop-unapplied-writes") \
     X(ETCD_MINORITY, DECREE_INVALID, "--lost-members leaves {0} of etcd's {1} voters, which is no majority, so " \
       "acknowledged writes may be missing. Start the member with the latest data with --force-new-cluster instead") \
     X(ETCD_REMOVED, DECREE_IDENTITY, "{folder} is of a member that was removed from the cluster of etcd; empty " \

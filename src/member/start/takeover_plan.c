@@ -174,7 +174,6 @@ static uint64_t live_end(const struct takeover_claim *claim, const struct takeov
 /* No entry behind this index has been acknowledged. */
 static uint64_t acknowledged_bound(const struct voters *voters, const struct takeover_claim *source)
 {
-    bool all_closed = voters->lost == 0;
     uint64_t committed = 0, stored = 0;
 
     for (uint32_t i = 0; i < voters->heard_count; i++) {
@@ -186,9 +185,8 @@ static uint64_t acknowledged_bound(const struct voters *voters, const struct tak
         if (holders > voters->count / 2)
             stored = max_u64(stored, end);
         committed = max_u64(committed, voters->heard[i]->commit);
-        all_closed = all_closed && voters->heard[i]->was_closed;
     }
-    return all_closed ? committed : max_u64(committed, stored);
+    return max_u64(committed, stored);
 }
 
 /* The number is exact if the source's own log has them all, and otherwise the most that are possible. */
@@ -262,7 +260,7 @@ int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
     if (voters.count - voters.lost <= voters.count / 2 && own->lost_count > 0)
         return refuse_takeover(ret_plan, REFUSAL_ETCD_MINORITY, voters.count - voters.lost,
                                voters.count);
-    if (voters.unheard != 0 && is_alone_for_long && own->missing.committed > 0 &&
+    if (voters.unheard != 0 && is_alone_for_long && own->missing.committed > 0 && own->ready == 0 &&
         !own->drops_writes)
         return refuse_takeover(ret_plan, REFUSAL_ETCD_WRITES_MISSING, own->missing.count, 0);
     if (voters.unheard != 0 || voters.heard_count <= voters.count / 2) {
@@ -318,7 +316,7 @@ void takeover_claim_write(const struct takeover_claim *claim, struct writer *wri
 {
     write_varint(writer, CLAIM_VERSION);
     CLAIM_NUMBERS(WRITE_NUMBER)
-    write_varint(writer, (claim->was_closed ? 1u : 0u) | (claim->drops_writes ? 2u : 0u));
+    write_varint(writer, claim->drops_writes ? 2u : 0u);
     write_bytes(writer, claim->sum, TAKEOVER_SUM_BYTES);
     write_varint(writer, claim->base_bytes);
     write_varint(writer, claim->ready);
@@ -343,7 +341,6 @@ bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim)
     lost_count = read_varint(reader);
     if (reader->failed || lost_count > DECREE_MEMBERS_MAX || claim->base_bytes < TAKEOVER_SUM_BYTES)
         return false;
-    claim->was_closed = (flags & 1) != 0;
     claim->drops_writes = (flags & 2) != 0;
     memcpy(claim->sum, sum, TAKEOVER_SUM_BYTES);
     claim->lost_count = (uint32_t)lost_count;

@@ -10,15 +10,14 @@
  * that have heard different claims may have different plans for a while. But a member founds only one cluster, and each cluster
  * has all voters of etcd as its founders, lost ones too. So at most one of them can ever decide something.
  *
- * A write was acknowledged only after some member had applied it. If all members have stopped cleanly, each has applied what
- * it knew to be committed, and nothing else. Otherwise the write may be any that a majority of the logs have. The plan refuses
- * if the source lacks one of these. A lost member counts as having crashed with all entries in its log, so the others find each
- * write that it may have acknowledged, as long as they are a majority.
+ * No file proves that etcd has stopped cleanly, and after a crash the commit index may be too low. So any write that a majority
+ * of the logs have may have been acknowledged. The plan refuses if the source lacks one of these. A lost member counts as having
+ * all entries in its log, so the others find each write that it may have acknowledged, as long as they are a majority.
  *
  * CLAIM. Numbers are varints. The fields are those of the struct, in its order.
  *
  *     version: 1; cluster_id, member_id, revision, covered, covered_term, commit, last_index, last_term;
- *     first, last, count and committed of missing; flags (1 was_closed, 2 drops_writes); 32 bytes sum; base_bytes; ready;
+ *     first, last, count and committed of missing; flags (2 drops_writes); 32 bytes sum; base_bytes; ready;
  *     lost_count, and each id; VIEW
  *
  * VIEW: count; of each member: id, is_learner, contact (roster.h)
@@ -52,7 +51,6 @@ struct takeover_claim {
     struct {
         uint64_t first, last, count, committed;
     } missing;         /* the writes of the log that the database lacks; see etcd_tail.h */
-    bool was_closed;   /* etcd has stopped cleanly */
     bool drops_writes; /* the operator accepts the loss of missing writes */
     uint8_t sum[TAKEOVER_SUM_BYTES]; /* of the base that the database yields */
     uint64_t base_bytes;
@@ -80,7 +78,8 @@ struct takeover_plan { /* borrows from the claims */
 };
 
 /* claims[0] is this member's. The others are of other members of the same cluster, each once. is_alone_for_long: no other
- * member has been heard for some time; a folder that surely lacks writes is then refused. Returns 0, or the error of the refusal. */
+ * member has been heard for some time; a folder that surely lacks writes is then refused, unless it keeps the base of a plan.
+ * Returns 0, or the error of the refusal. */
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan);
 

@@ -92,6 +92,8 @@ static void writes_of_a_crashed_member_count_only_if_no_database_has_them(void *
     stop(0, 3, 2, 5, 6);
     assert_int_equal(decide(1, false), REFUSAL_NONE);
     assert_int_equal(decide(1, true), REFUSAL_ETCD_WRITES_MISSING);
+    claims[0].ready = 1; /* before its restart, it has heard of a database with these writes */
+    assert_int_equal(decide(1, true), REFUSAL_NONE);
     stop(1, 3, 6, 6, 6);
     stop(2, 3, 6, 6, 9);
     assert_int_equal(decide(3, false), REFUSAL_NONE);
@@ -134,8 +136,8 @@ static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
 static struct world {
     struct prng prng;
     uint32_t voters, present; /* the folders of the last ones are lost */
-    bool all_closed;
-    uint64_t acknowledged; /* the revision */
+    bool is_quiet;            /* etcd has stopped cleanly, with no write under way */
+    uint64_t acknowledged;    /* the revision */
     struct process {
         bool has_heard[VOTERS_MAX], is_refused;
         uint64_t heard_ready[VOTERS_MAX];
@@ -157,16 +159,18 @@ static void stop_etcd(void)
     writes = (uint32_t)prng_next(&world.prng);
     for (uint32_t i = 0; i < world.voters; i++) {
         bool holds = (i + first_holder) % world.voters <= world.voters / 2;
-        bool is_closed = world.all_closed || draw(0, 1) == 0;
-        uint64_t last = draw(holds ? decided : 0, draw(decided, ENTRIES));
-        uint64_t applied = draw(0, 1) == 0 ? min_u64(last, decided)
-                                           : draw(0, min_u64(last, decided));
+        bool is_closed = world.is_quiet || draw(0, 1) == 0;
+        uint64_t last = draw(holds ? decided : 0,
+                             world.is_quiet ? decided : draw(decided, ENTRIES));
+        uint64_t applied = (world.is_quiet && i == (world.voters - first_holder) % world.voters) ||
+                                   draw(0, 1) == 0
+                               ? min_u64(last, decided)
+                               : draw(0, min_u64(last, decided));
         uint64_t commit = is_closed ? applied : draw(0, applied);
 
         world.acknowledged = max_u64(world.acknowledged,
                                      stop(i, world.voters, applied, applied, last)->revision);
-        stop(i, world.voters, is_closed ? applied : draw(0, commit), commit, last)->was_closed =
-            is_closed;
+        stop(i, world.voters, is_closed ? applied : draw(0, commit), commit, last);
     }
     for (uint32_t i = world.present; i < world.voters; i++)
         claims[0].lost[claims[0].lost_count++] = i + 1;
@@ -209,7 +213,7 @@ static void step(uint32_t place)
 /* Returns true if they have founded a cluster. */
 static bool run_seed(uint64_t seed)
 {
-    world = (struct world){.voters = seed % 2 == 0 ? 3 : 5, .all_closed = seed % 3 == 0};
+    world = (struct world){.voters = seed % 2 == 0 ? 3 : 5, .is_quiet = seed % 3 == 0};
     prng_init(&world.prng, seed);
     world.present = world.voters - (uint32_t)(draw(0, 2) == 0 ? draw(1, world.voters / 2) : 0);
     stop_etcd();
@@ -230,8 +234,7 @@ static bool run_seed(uint64_t seed)
         assert_true(world.processes[i].is_refused == (world.processes[i].founded == 0));
         assert_int_equal(world.processes[i].founded, world.processes[0].founded);
     }
-    assert_false(world.processes[0].is_refused && world.all_closed &&
-                 world.present == world.voters);
+    assert_false(world.processes[0].is_refused && world.is_quiet && world.present == world.voters);
     return !world.processes[0].is_refused;
 }
 
