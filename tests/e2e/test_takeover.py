@@ -167,8 +167,10 @@ def test_a_crash_counts_without_the_file_that_a_clean_stop_removes(member, tmp_p
         crash_without_a_trace(each)
     assert "has 1 writes that" in run(DECREE, "snapshot", "restore", a.data / "member/snap/db", "--data", tmp_path / "new",
                                       status=78).stderr
-    a.as_decree()
-    assert "has 1 writes that" in b.refusal()
+    with held_conversion(a):
+        b.as_decree().says("it is reading the folder of its etcd")
+    for each in both:
+        assert each.ended() == 78 and "has 1 writes that" in each.text()
 
 
 def test_a_crash_counts_for_a_write_whose_rights_are_unsure(member):
@@ -446,7 +448,8 @@ def test_a_lost_folder_is_given_up_by_a_flag(cluster):
     assert pairs(a.serves().client) == wanted
     b.as_decree().says("run `decree member replace b`")
     run(DECREE, "member", "replace", "b", "--endpoints", a.endpoint)
-    assert pairs(b.serves().client) == wanted
+    b.serves()  # it may not have heard of its promotion yet, and a learner only reads its own store
+    assert list(b.client.range(b"\0", b"\0", serializable=True).kvs) == wanted
 
 
 def test_one_folder_of_three_becomes_a_cluster_by_force(cluster):

@@ -136,12 +136,14 @@ static void answer_claim(struct http_call *call)
     struct takeover_peers *peers = http_call_context(call);
     const struct http_request *request = http_call_request(call);
     const char *ignored;
-    struct takeover_peer *peer = take_claim(peers, request->body, request->body_size, &ignored);
+    struct takeover_peer *peer;
 
+    /* Claims are only exchanged. Otherwise this member might refuse and end, and the caller never learn why. */
     if (!has_claim(peers)) {
         answer_roster(call);
         return;
     }
+    peer = take_claim(peers, request->body, request->body_size, &ignored);
     if (peer != NULL)
         peer->told = peers->options.own->ready;
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));

@@ -181,6 +181,8 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
         change.pair.key = pair.key;
     else
         change.pair = pair;
+    if (reading->options->take != NULL)
+        return reading->options->take(reading->options->taker, &change);
     reason = kv_build_loose_change(reading->kv, &change);
     return reason == NULL ? 0 : malformed(reading, reason);
 }
@@ -398,7 +400,7 @@ static bool enters_contents(void *context, struct kv_bytes bucket)
                     : is_text(bucket, "lease")     ? take_lease
                                                    : NULL;
     crc32c_add(&reading->crc, bucket.data, bucket.size);
-    return true;
+    return reading->take != take_change || !reading->options->skips_changes;
 }
 
 static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes value)

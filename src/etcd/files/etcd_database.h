@@ -65,6 +65,10 @@ struct etcd_database_options { /* all may be zero */
     /* Acts as realloc(), or as free() if size is 0; for the table that counts the keys of a check. */
     void *(*resize)(void *heap, void *block, size_t size);
     void *heap;
+    /* The store then gets all but the changes of keys. These are skipped, or handed out in their order; an error ends that. */
+    bool skips_changes;
+    int (*take)(void *taker, const struct kv_change *change);
+    void *taker;
 };
 
 /* etcd_database_load(), or etcd_database_check() if kv is NULL. */
