@@ -147,7 +147,7 @@ def test_a_restore_that_has_ended_before_its_last_step_can_be_repeated(one, back
     for name in "base.log", "base.registers", "identity.new", "members":
         (home / name).write_text("cut off")
     before = sorted(os.listdir(home))
-    assert subprocess.run(restore, check=False).returncode != 0 and sorted(os.listdir(home)) == before  # a member has started there
+    assert subprocess.run(restore, check=False).returncode != 0 and sorted(os.listdir(home)) == before  # it has started
     (home / "members").unlink()
     run(*restore, "--name", "one", *one.flags)
     assert value(one) == [b"saved"]

@@ -3,8 +3,8 @@
 import contextlib
 import itertools
 import signal
+import subprocess
 import threading
-import time
 
 import pytest
 
@@ -101,8 +101,9 @@ def test_a_crashed_member_waits_for_those_that_still_convert(tmp_path):
             each.stop()
         with held_conversion(others[0]), held_conversion(others[1]):
             crashed.as_decree()
-            time.sleep(12)  # longer than a member waits alone
-            assert crashed.process.poll() is None and "it is reading the folder of its etcd" in crashed.text()
+            with pytest.raises(subprocess.TimeoutExpired):
+                crashed.process.wait(12)  # longer than a member waits alone
+            assert "it is reading the folder of its etcd" in crashed.text()
         assert len(pairs(crashed.serves().client)) == 3
     finally:
         for each in members:
