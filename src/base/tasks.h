@@ -49,7 +49,7 @@ struct tasks {
     struct task_clock clock;
     struct list_link round, due;
     struct list_link retries, later, polling; /* the first is the round of the other two */
-    struct list_link timed, timers; /* the earliest first; those of this turn */
+    struct list_link timed, timers;           /* the earliest first; those of this turn */
     uint64_t poll_ms;
     uint64_t until_ns; /* with steps_left: the budget of this turn */
     uint32_t steps_left, steps_max;
