@@ -138,7 +138,8 @@ static bool login_may_cure(const struct client *client, const char *error_text)
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         if (strstr(error_text, texts[i]) != NULL)
             return true;
-    return client->needs_no_token && strstr(error_text, "permission denied") != NULL;
+    return client->needs_no_token && (strstr(error_text, "permission denied") != NULL ||
+                                      strstr(error_text, "user name not found") != NULL);
 }
 
 bool client_should_log_in_again(struct client *client, const char *error_text, unsigned *repeats)

@@ -105,7 +105,7 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
 
     assert "has keys that decree has never had" in sides.migrate("--back", "--to", sides.url, status=1)
     assert len(call(sides.etcd_client, "Maintenance", "Alarm").alarms) == 1
-    sides.migrate("--finish")
+    assert sides.state()["phase"] == "none" and sides.url not in sides.migrate("--status")
     sides.client.delete(b"mine")
     sides.etcd("role", "delete", "r" * 300)
     assert "exceed decree's quota" in sides.migrate("--from", sides.url, "--force", status=1)
@@ -118,7 +118,12 @@ def test_tls_and_users(sides):
                  "role grant-permission staff readwrite staff/ --prefix", "user grant-role alice staff", "auth enable"):
         sides.etcd(*line.split())
     assert "--etcd-user" in sides.migrate("--from", sides.url, "--etcd-user", "alice:first", status=1)
-    sides.migrate("--from", sides.url, "--etcd-user", "root:secret")
+    nobody = sides.cluster.ca.issue("nobody", hosts=[], usage=["client"])
+    assert "/proc/" not in sides.migrate("--from", sides.url, "--etcd-cacert", nobody.cert, status=69)
+    # The command logs in to decree as soon as that has the users, of whom its certificate names none.
+    root = sides.cluster.ca.issue("root", hosts=[], usage=["client"])
+    sides.migrate("--from", sides.url, "--etcd-user", "root:secret", "--etcd-cert", root.cert, "--etcd-key", root.key,
+                  "--cert", nobody.cert, "--key", nobody.key)
 
     # etcd sees root's certificate in each call that decree passes on.
     alice = sides.cluster.ca.issue("alice", hosts=[], usage=["client"])
@@ -199,6 +204,15 @@ def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
         sides.etcd_client.put(b"large/%d" % i, bytes([i]) * 1_400_000, lease=-5)
     sides.migrate("--from", sides.url, "--cut-over")
     sides.stop_etcd()
+    assert "decree serves." in sides.migrate("--from", sides.url, "--cut-over")
+    other = f"http://127.0.0.1:{free_ports(1)[0]}"
+    assert "another etcd" in sides.migrate("--from", other, "--cut-over", status=1)
+    with subprocess.Popen([DECREE, "migrate", "--back", "--to", other, "--endpoints", sides.cluster.endpoints],
+                          stderr=subprocess.PIPE, text=True) as command:
+        command.stderr.readline()
+        command.terminate()
+        assert "--cancel" in command.stderr.read()
+    assert sides.url in sides.migrate("--cancel")
 
     def put_all(keys, **options):
         call(sides.client, "KV", "Txn", success=[{"request_put": {"key": key, **options}} for key in keys])

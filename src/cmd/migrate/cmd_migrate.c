@@ -3,7 +3,9 @@
  *
  * The command keeps no state, and each order may be repeated. So running it again after any interruption only goes on waiting.
  */
+#include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <uv.h>
 
@@ -132,6 +134,8 @@ static int run_checks(struct run *run, struct migration_check *check)
                     "A migration needs a user of etcd with the role root; see --etcd-user.\n");
         else if (remote_says(remote, "certificate") || remote_says(remote, "TLS"))
             fprintf(stderr, "See --etcd-cacert, --etcd-cert and --etcd-key.\n");
+        else if (remote_says(remote, "has closed the connection"))
+            fprintf(stderr, "If etcd has TLS, its URLs begin with https://.\n");
         return remote->status == GRPC_UNAVAILABLE || remote->status == GRPC_DEADLINE_EXCEEDED
                    ? EXIT_UNAVAILABLE
                    : EXIT_FAILED;
@@ -184,8 +188,11 @@ static void print_progress(struct run *run)
 
     migrate_describe_progress(run->report, line);
     activity = strcspn(line, ":");
-    if (strcmp(line, run->line) == 0 ||
-        (strncmp(line, run->line, activity + 1) == 0 && now_ms() < run->line_ms + LINE_MS))
+    /* During a trouble, the mover's tries would alternate with it. */
+    if (strncmp(line, run->line, strlen(line)) == 0 &&
+        (run->line[strlen(line)] == '\0' || run->line[strlen(line)] == ';'))
+        return;
+    if ((strncmp(line, run->line, activity + 1) == 0 && now_ms() < run->line_ms + LINE_MS))
         return;
     memcpy(run->line, line, sizeof(line));
     run->line_ms = now_ms();
@@ -217,6 +224,16 @@ static int ask_patiently(struct run *run, const ProtobufCMessage *order)
     }
 }
 
+static void on_interrupt(int number)
+{
+    static const char text[] =
+        "\ndecree migrate: the members continue without this command; `decree migrate --cancel` stops them\n";
+
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
 static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
 {
     Decree__V1__MigrationOrder order = DECREE__V1__MIGRATION_ORDER__INIT;
@@ -227,6 +244,11 @@ static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
     order.pause_ms = run->arguments.pause_ms;
     order.quiet_ms = run->arguments.quiet_ms;
     order.ignore_clients = run->arguments.ignores_clients;
+    if (kind != DECREE__V1__MIGRATION_ORDER__KIND__CANCEL &&
+        kind != DECREE__V1__MIGRATION_ORDER__KIND__FINISH) {
+        (void)signal(SIGINT, on_interrupt);
+        (void)signal(SIGTERM, on_interrupt);
+    }
     return ask_patiently(run, &order.base);
 }
 
@@ -282,12 +304,31 @@ static int cut_over(struct run *run)
                                         "decree does not follow an etcd; begin with --from");
 }
 
+/* Whether --from names the etcd of the present migration. If it does not answer, only its addresses can tell. */
+static bool names_known_etcd(struct run *run)
+{
+    const Decree__V1__MigrationSource *source = run->remote.source;
+
+    if (remote_connect(&run->remote))
+        return run->remote.cluster_id == run->report->etcd_cluster_id;
+    for (size_t i = 0; i < source->n_urls; i++)
+        for (size_t k = 0; k < run->report->n_etcd_urls; k++)
+            if (strcmp(source->urls[i], run->report->etcd_urls[k]) == 0)
+                return true;
+    return false;
+}
+
 /* A migration that is under way may have fenced etcd, so only a new one is checked. */
 static int begin_to_follow(struct run *run)
 {
-    if (!is_in(run, "none passing") && !run->arguments.only_checks &&
-        remote_connect(&run->remote) && run->remote.cluster_id != run->report->etcd_cluster_id)
-        return refuse(run, "decree has a migration from another etcd; see --cancel");
+    if (!is_in(run, "none passing") && !names_known_etcd(run))
+        return refuse(
+            run,
+            is_in(run, "copying following fenced lifting")
+                ? "decree has a migration from another etcd; see --cancel"
+                : "decree serves the data of another etcd; a migration needs an empty cluster");
+    if (is_in(run, "serving recalling") && !run->arguments.only_checks)
+        return EXIT_OK;
     if (is_in(run, "none passing") || run->arguments.only_checks) {
         int status = check_etcd(run);
 
@@ -307,8 +348,6 @@ static int follow(struct run *run)
     struct etcd_link *link;
     int status;
 
-    if (is_in(run, "serving recalling") && !run->arguments.only_checks)
-        return show(run);
     if (is_in(run, "returning closed opening") && !run->arguments.only_checks)
         return refuse(run, "decree is on the way back to etcd; wait for its end, or see --cancel");
     link = etcd_link_new(".");
@@ -321,6 +360,8 @@ static int follow(struct run *run)
         return status;
     if (is_in(run, "none"))
         return refuse(run, "decree is not empty");
+    if (is_in(run, "serving recalling"))
+        return show(run);
     if (run->arguments.cuts_over)
         return cut_over(run);
     status = await_end(run, "copying following fenced lifting", lacks_proof);
@@ -364,7 +405,7 @@ static int cancel(struct run *run)
         status = await_end(run, "lifting recalling opening", NULL);
     if (status != EXIT_OK)
         return status;
-    return conclude(run, was_outward ? "serving" : "passing none",
+    return conclude(run, was_outward ? "serving none" : "passing none",
                     was_outward ? "too late: etcd serves again"
                                 : "no move is under way, and decree serves; see --back");
 }
@@ -375,8 +416,11 @@ static int finish(struct run *run)
 
     return status != EXIT_OK
                ? status
-               : conclude(run, "none",
-                          "only a migration after which decree serves can be finished");
+               : conclude(
+                     run, "none",
+                     is_in(run, "returning closed")
+                         ? "decree is on the way back to etcd; wait for its end, or see --cancel"
+                         : "only a migration after which decree serves can be finished");
 }
 
 static int keep_showing(struct run *run)

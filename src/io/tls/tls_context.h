@@ -25,6 +25,7 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
     const char *client_cert_file,
         *client_key_file; /* shown when connecting; default: the first pair */
     const char *ca_file;  /* default: the system's roots */
+    const char *ca_label; /* names it in messages; default: its path */
     const char *crl_file;
     bool client_cert_auth;   /* accepting demands a certificate; a ca_file alone does so too */
     bool skip_verify;        /* connecting accepts any certificate */

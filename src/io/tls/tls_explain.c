@@ -45,6 +45,8 @@ static void explain_unknown_ca(struct explanation *why, X509 *certificate)
     const char *flag = why->is_member      ? "--peer-trusted-ca-file"
                        : why->is_accepting ? "--trusted-ca-file"
                                            : "--cacert";
+    const char *ca = why->settings->ca_label != NULL ? why->settings->ca_label
+                                                     : why->settings->ca_file;
 
     if (tls_certificate_is_signed_by(certificate, certificate))
         explain_add(why, "is self-signed, so it has an unknown CA: ");
@@ -54,12 +56,11 @@ static void explain_unknown_ca(struct explanation *why, X509 *certificate)
         explain_add(why, "only the system's roots are trusted; name the CA with %s or --certs",
                     flag);
     else if (explain_knows_issuer_name(why, certificate))
-        explain_add(why, "the CA of that name in %s has another key", why->settings->ca_file);
+        explain_add(why, "the CA of that name in %s has another key", ca);
     else if (tls_certificate_is_signed_by(certificate, certificate))
-        explain_add(why, "%s must hold the certificate itself", why->settings->ca_file);
+        explain_add(why, "%s must hold the certificate itself", ca);
     else
-        explain_add(why, "it must come from a CA in %s, together with its intermediate CAs",
-                    why->settings->ca_file);
+        explain_add(why, "it must come from a CA in %s, together with its intermediate CAs", ca);
 }
 
 static void explain_name(struct explanation *why, const X509 *certificate)

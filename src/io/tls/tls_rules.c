@@ -125,6 +125,7 @@ static bool rules_copy_strings(struct tls_rules *rules)
         &own->client_cert_file,
         &own->client_key_file,
         &own->ca_file,
+        &own->ca_label,
         &own->crl_file,
         &own->server_name,
         &own->allowed_common_names,

@@ -60,6 +60,7 @@ void migration_release(struct kv *kv)
     set_bytes(kv, &kv->migration.source, (struct kv_bytes){0});
     set_bytes(kv, &kv->migration.note, (struct kv_bytes){0});
     set_bytes(kv, &kv->migration.failure, (struct kv_bytes){0});
+    set_bytes(kv, &kv->migration.former_source, (struct kv_bytes){0});
 }
 
 static void hold_history(struct kv *kv, int64_t floor)
@@ -123,6 +124,25 @@ static bool bytes_are_equal(struct kv_bytes one, struct kv_bytes other)
     return one.size == other.size && (one.size == 0 || memcmp(one.data, other.data, one.size) == 0);
 }
 
+static void begin_trial(struct kv *kv)
+{
+    struct migration *migration = &kv->migration;
+
+    if (migration->is_on_trial == 0) {
+        set_bytes(kv, &migration->former_source, migration->source);
+        migration->former_id = migration->source_id;
+    }
+    migration->is_on_trial = true;
+    migration->source_id = 0;
+}
+
+static void end_trial(struct kv *kv)
+{
+    set_bytes(kv, &kv->migration.former_source, (struct kv_bytes){0});
+    kv->migration.is_on_trial = false;
+    kv->migration.former_id = 0;
+}
+
 /* Once etcd may be changed, a new source is only another access to the same cluster, which has to be restored or opened. */
 static enum kv_error order_back(struct kv *kv, const struct command_migration *order)
 {
@@ -143,10 +163,10 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
     }
     if (migration->phase == MIGRATION_RETURNING && !is_new)
         return KV_OK;
+    if (order->data.size > 0 && migration->touch == MIGRATION_UNTOUCHED)
+        begin_trial(kv);
     if (is_new)
         set_bytes(kv, &migration->source, order->data);
-    if (order->data.size > 0 && migration->touch == MIGRATION_UNTOUCHED)
-        migration->source_id = 0;
     if (migration->holds == 0)
         hold_history(kv, kv->forgotten);
     set_bytes(kv, &migration->note, (struct kv_bytes){0});
@@ -154,10 +174,24 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
     return KV_OK;
 }
 
-/* An etcd that the way back has not changed may be any etcd, and so must not be fenced. */
-static enum migration_phase phase_after_recall(const struct kv *kv)
+/* An etcd that the way back has not changed may be any etcd, and so is neither fenced nor remembered. */
+static void begin_recall(struct kv *kv)
 {
-    return kv->migration.touch != MIGRATION_UNTOUCHED ? MIGRATION_RECALLING : MIGRATION_SERVING;
+    struct migration *migration = &kv->migration;
+
+    if (migration->touch != MIGRATION_UNTOUCHED) {
+        begin_attempt(kv, MIGRATION_RECALLING);
+        return;
+    }
+    if (migration->is_on_trial != 0) {
+        set_bytes(kv, &migration->source, migration->former_source);
+        migration->source_id = migration->former_id;
+        end_trial(kv);
+    }
+    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    if (migration->source.size == 0)
+        release_history(kv);
+    begin_attempt(kv, migration->source.size > 0 ? MIGRATION_SERVING : MIGRATION_NONE);
 }
 
 static enum kv_error order_cancel(struct kv *kv)
@@ -165,7 +199,7 @@ static enum kv_error order_cancel(struct kv *kv)
     if (is_in(kv, TAKES_COPIES))
         begin_attempt(kv, MIGRATION_LIFTING);
     else if (is_in(kv, GIVES_COPIES))
-        begin_attempt(kv, phase_after_recall(kv));
+        begin_recall(kv);
     else if (!is_in(kv, PHASE(LIFTING) | PHASE(RECALLING)))
         return KV_OUT_OF_TURN;
     return KV_OK;
@@ -231,8 +265,10 @@ static enum kv_error step_enter(struct kv *kv, const struct command_migration *s
         migration->wants_cut_over = false;
         set_bytes(kv, &migration->failure, step->data);
     }
-    begin_attempt(kv, phase == MIGRATION_RECALLING ? phase_after_recall(kv)
-                                                   : (enum migration_phase)phase);
+    if (phase == MIGRATION_RECALLING)
+        begin_recall(kv);
+    else
+        begin_attempt(kv, (enum migration_phase)phase);
     return KV_OK;
 }
 
@@ -279,6 +315,7 @@ static enum kv_error step_touch(struct kv *kv, const struct command_migration *s
     if (kv->migration.touch == MIGRATION_UNTOUCHED) {
         kv->migration.touch = step->numbers[0];
         kv->migration.source_id = step->numbers[2];
+        end_trial(kv);
     }
     kv->migration.passwords_revision = step->numbers[1];
     return KV_OK;
@@ -347,9 +384,11 @@ bool migration_allows(const struct kv *kv, const struct command *command)
 
 static void pass_on_member(const struct kv_member *member, struct kv *successor)
 {
-    struct command command = {
-        .op = COMMAND_MEMBER,
-        .u.member = {member->id, member->name, member->urls, member->url_count}};
+    struct command command = {.op = COMMAND_MEMBER,
+                              .u.member = {.id = member->id,
+                                           .name = member->name,
+                                           .urls = member->urls,
+                                           .url_count = member->url_count}};
     size_t size = command_size(&command);
     uint8_t *data = allocator_new(&successor->allocator, size);
 
@@ -368,6 +407,7 @@ static void set_state(struct kv *kv, const struct migration *state)
     set_bytes(kv, &kv->migration.source, state->source);
     set_bytes(kv, &kv->migration.note, state->note);
     set_bytes(kv, &kv->migration.failure, state->failure);
+    set_bytes(kv, &kv->migration.former_source, state->former_source);
 }
 
 /* The new store frees nothing until the copy is whole, because a snapshot may show a compaction half done. */
@@ -391,8 +431,8 @@ void migration_pass_on(const struct kv *kv, struct kv *successor)
 
 size_t migration_image_bytes(const struct migration *migration)
 {
-    return sizeof(*migration) + 3 * VARINT_BYTES_MAX + migration->source.size +
-           migration->note.size + migration->failure.size;
+    return sizeof(*migration) + 4 * VARINT_BYTES_MAX + migration->source.size +
+           migration->note.size + migration->failure.size + migration->former_source.size;
 }
 
 void migration_write_image(struct writer *writer, const struct migration *migration)
@@ -403,6 +443,7 @@ void migration_write_image(struct writer *writer, const struct migration *migrat
     write_sized_bytes(writer, migration->source);
     write_sized_bytes(writer, migration->note);
     write_sized_bytes(writer, migration->failure);
+    write_sized_bytes(writer, migration->former_source);
 }
 
 bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size)
@@ -417,6 +458,7 @@ bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size)
     state.source = read_sized_bytes(&reader);
     state.note = read_sized_bytes(&reader);
     state.failure = read_sized_bytes(&reader);
+    state.former_source = read_sized_bytes(&reader);
     if (!reader_done(&reader) || state.phase > MIGRATION_RECALLING || state.attempt == 0 ||
         state.is_partial > 1 || state.floor > (uint64_t)kv->revision + 1 ||
         kv->migration.attempt != 0)

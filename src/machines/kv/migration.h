@@ -31,8 +31,8 @@
  *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
  *                create_revision, varint version, 8 bytes lease, BYTES value
  *
- * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note and
- * BYTES failure. Snapshots for users do not have it.
+ * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note,
+ * BYTES failure and BYTES former_source. Snapshots for users do not have it.
  */
 #ifndef DECREE_KV_MIGRATION_H
 #define DECREE_KV_MIGRATION_H
@@ -97,6 +97,8 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(delay_ms)           /* of each write, so that etcd catches up */                        \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
+    X(is_on_trial)        /* BACK has named the source, and nothing is changed there yet */   \
+    X(former_id)          /* with former_source: what applies again if that trial ends */     \
     X(secret_high)        /* with the next: the password of the user that locks etcd */       \
     X(secret_low)
 
@@ -106,7 +108,8 @@ struct migration {
 #undef MIGRATION_FIELD
     struct kv_bytes source, note; /* messages of migration.proto; the store does not read them */
     struct kv_bytes failure;      /* why the last wish was given up, for people */
-    bool needs_store;             /* between RENEW and migration_pass_on() */
+    struct kv_bytes former_source;
+    bool needs_store; /* between RENEW and migration_pass_on() */
 };
 
 /* Valid as long as the store; its bytes until the next kv_apply(). */

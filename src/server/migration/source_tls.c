@@ -39,6 +39,7 @@ static bool open_context(struct source_tls *tls, const Decree__V1__MigrationSour
     char paths[FILES][32] = {""}, error_text[SENTENCE_BYTES] = "";
     const struct tls_settings settings = {.label = "client",
                                           .ca_file = paths[0],
+                                          .ca_label = "the file of --etcd-cacert",
                                           .cert_file = paths[1],
                                           .key_file = paths[2],
                                           .skip_verify = source->skip_verify};
