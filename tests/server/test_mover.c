@@ -85,7 +85,7 @@ static bool decree_has_data(void)
 static void write_somewhere(void)
 {
     uint64_t draw = prng_next(&world.prng);
-    int64_t lease = (int64_t)(world.writes / 12 + 1);
+    int64_t lease = (int64_t)world.writes / 12 + 1;
     struct kv_lease found;
     char key[8];
     struct command command = {.op = COMMAND_PUT};
