@@ -86,8 +86,8 @@ def is_refused(action):
 def first_answers(client, path, requests, response):
     """Of a stream, one for each request."""
     client.channel = client.channel or client.connect()
-    stream = client.channel.stream_stream("/etcdserverpb." + path, lambda request: request.SerializeToString(), response.FromString)
-    answers = stream(iter(requests), 20)
+    stream = client.channel.stream_stream("/etcdserverpb." + path, None, response.FromString)
+    answers = stream((request.SerializeToString() for request in requests), 20)
     return [next(answers) for _ in requests]
 
 
@@ -102,7 +102,8 @@ def test_a_certificate_has_the_rights_that_etcd_gives_it_now(guarded, phase):
     assert is_refused(lambda: call(bob, "Lease", "LeaseRevoke", ID=other))
     assert is_refused(lambda: call(bob, "Lease", "LeaseTimeToLive", ID=other, keys=True))
     renewals = [messages.LeaseKeepAliveRequest(ID=own)] * 3
-    assert [answer.TTL for answer in first_answers(bob, "Lease/LeaseKeepAlive", renewals, messages.LeaseKeepAliveResponse)] == [600] * 3
+    answers = first_answers(bob, "Lease/LeaseKeepAlive", renewals, messages.LeaseKeepAliveResponse)
+    assert [answer.TTL for answer in answers] == [600] * 3
     watches = [messages.WatchRequest(create_request={"key": key}) for key in (b"staff/a", b"staff/b", b"vault")]
     assert all(answer.created for answer in first_answers(bob, "Watch/Watch", watches[:2], messages.WatchResponse))
     with pytest.raises(grpc.RpcError, match="permission denied"):
@@ -148,9 +149,9 @@ def test_large_answers_take_little_memory(guarded):
     assert seen == [*values, b"1", b"2"]
     token = call(guarded.client, "Auth", "Authenticate", name="root", password="secret").token
     nameless = guarded.cluster.ca.issue("nameless", common_name="", hosts=[], usage=["client"])
-    page = run("curl", "-sS", "--noproxy", "*", "--cacert", guarded.cluster.ca.cert, "--cert", nameless.cert, "--key", nameless.key,
-               "-H", f"Authorization: {token}", "-d", '{"key": "bGFyZ2UvMA=="}',
-        f"https://{guarded.cluster.endpoints}/v3/kv/range").stdout
+    page = run("curl", "-sS", "--noproxy", "*", "--cacert", guarded.cluster.ca.cert, "--cert", nameless.cert,
+               "--key", nameless.key, "-H", f"Authorization: {token}", "-d", '{"key": "bGFyZ2UvMA=="}',
+               f"https://{guarded.cluster.endpoints}/v3/kv/range").stdout
     assert page.count("AAAA") >= 333_333 and page.rstrip().endswith("}")
 
     pid = guarded.cluster.nodes[0].process.pid
