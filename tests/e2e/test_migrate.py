@@ -204,6 +204,7 @@ def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
     for i in range(6):
         sides.etcd_client.put(b"large/%d" % i, bytes([i]) * 1_400_000, lease=-5)
     sides.migrate("--from", sides.url, "--cut-over")
+    assert "different clusters" in sides.migrate("--back", "--to", f"{sides.url},{sides.cluster.endpoints}", status=1)
     sides.stop_etcd()
     assert "decree serves." in sides.migrate("--from", sides.url, "--cut-over")
     other = f"http://127.0.0.1:{free_ports(1)[0]}"

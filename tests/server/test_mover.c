@@ -56,7 +56,7 @@ static struct world {
     enum fault fault;
     unsigned calls, fault_at, writes;
     bool has_served, is_quiet;
-    bool has_other_client, has_new_access;
+    bool has_other_client, has_new_access, is_stranger;
     enum hold hold;
     const char *held_method;
     struct link_call late; /* in the network */
@@ -258,6 +258,13 @@ static void call_model(struct link_call *call, const char *token)
     struct wire_item id;
     struct reader reader;
 
+    if (world.is_stranger) {
+        call->status = GRPC_INVALID_ARGUMENT;
+        (void)snprintf(call->text, LINK_TEXT_BYTES, "etcdserver: %s",
+                       strstr(call->path, "Authenticate") != NULL ? "authentication failed"
+                                                                  : "user name is empty");
+        return;
+    }
     reader_init(&reader, call->request.data, call->request.size);
     if (strstr(call->path, "KeepAlive") != NULL && wire_next(&reader, &id) &&
         id.number < LEASES_MAX)
@@ -821,6 +828,26 @@ static void a_new_access_remembers_that_etcd_was_changed(void **state)
     }
 }
 
+/* The right etcd is still locked, and has no fence. */
+static void a_refusal_of_another_etcd_ends_no_recall(void **state)
+{
+    struct actor actor;
+
+    (void)state;
+    world_init_serving();
+    assert_int_equal(order(MIGRATION_BACK), KV_OK);
+    actor_init(&actor);
+    for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
+        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+    world.has_new_access = world.is_stranger = true;
+    assert_true(order(MIGRATION_BACK) == KV_OK && order(MIGRATION_CANCEL) == KV_OK);
+    for (unsigned steps = 0; steps < 20; steps++)
+        assert_true(mover_step(actor.mover));
+    assert_int_equal(phase(), MIGRATION_RECALLING);
+    actor_release(&actor);
+    world_release();
+}
+
 static void add_many_users(void)
 {
     struct command command = {.op = COMMAND_AUTH,
@@ -874,6 +901,7 @@ int main(void)
         cmocka_unit_test(a_late_call_changes_nothing),
         cmocka_unit_test(a_return_that_does_not_fit_into_the_pause_is_refused),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
+        cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),
         cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
         cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};

@@ -304,6 +304,25 @@ static int cut_over(struct run *run)
                                         "decree does not follow an etcd; begin with --from");
 }
 
+/* The members pass calls on to all addresses, so one of another cluster would swallow writes. */
+static bool urls_name_one_cluster(struct remote *remote)
+{
+    uint64_t cluster_id = 0;
+    bool are_alike = true;
+
+    for (size_t i = 0; i < remote->url_count; i++) {
+        remote->token[0] = '\0';
+        remote->cluster_id = 0;
+        (void)remote_connect_to(remote, i);
+        are_alike &= cluster_id == 0 || remote->cluster_id == 0 || remote->cluster_id == cluster_id;
+        cluster_id = cluster_id != 0 ? cluster_id : remote->cluster_id;
+    }
+    remote->token[0] = '\0';
+    remote->is_connected = false;
+    remote->at = 0;
+    return are_alike;
+}
+
 /* Whether --from names the etcd of the present migration. If it does not answer, only its addresses can tell. */
 static bool names_known_etcd(struct run *run)
 {
@@ -345,17 +364,11 @@ static int begin_to_follow(struct run *run)
 
 static int follow(struct run *run)
 {
-    struct etcd_link *link;
     int status;
 
     if (is_in(run, "returning closed opening") && !run->arguments.only_checks)
         return refuse(run, "decree is on the way back to etcd; wait for its end, or see --cancel");
-    link = etcd_link_new(".");
-    if (link == NULL)
-        return command_fail(EXIT_FAILED, "decree migrate: out of memory\n");
-    run->remote.link = etcd_link_port(link);
     status = begin_to_follow(run);
-    etcd_link_free(link);
     if (status != EXIT_OK || run->arguments.only_checks)
         return status;
     if (is_in(run, "none"))
@@ -450,6 +463,10 @@ static int carry_out(struct run *run)
         code = GRPC_UNIMPLEMENTED;
     if (code != GRPC_OK)
         return fail_call(run, code);
+    /* The checks of a new migration name such addresses themselves. */
+    if (run->remote.url_count > 1 && (arguments->to != NULL || !is_in(run, "none passing")) &&
+        !urls_name_one_cluster(&run->remote))
+        return refuse(run, "the addresses of etcd belong to different clusters");
     if (arguments->from != NULL)
         return follow(run);
     return arguments->cuts_over   ? cut_over(run)
@@ -463,9 +480,14 @@ int cmd_migrate(int argc, char **argv)
 {
     static struct run run;
     Decree__V1__MigrationSource *source = NULL;
+    struct etcd_link *link;
     int status = EXIT_OK;
 
     migrate_arguments_parse(argc, argv, &run.arguments);
+    link = etcd_link_new(".");
+    if (link == NULL)
+        return command_fail(EXIT_FAILED, "decree migrate: out of memory\n");
+    run.remote.link = etcd_link_port(link);
     if (run.arguments.from != NULL || run.arguments.to != NULL)
         status = migrate_arguments_source(&run.arguments, &source);
     remote_set_source(&run.remote, source);
@@ -475,6 +497,7 @@ int cmd_migrate(int argc, char **argv)
         status = carry_out(&run);
     if (status == EXIT_OK && run.arguments.follows)
         status = keep_showing(&run);
+    etcd_link_free(link);
     remote_set_source(&run.remote, NULL);
     remote_free(run.report);
     client_free(run.client);

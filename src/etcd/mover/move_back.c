@@ -286,13 +286,14 @@ static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_
 }
 
 /* Clients count from their last renewal in decree, so etcd has to count from a later time. Tending has left each lease three
- * quarters of its time, so many long ones can wait until after the pause. */
+ * quarters of its time, so many long ones can wait until after the pause. With users they cannot: the own
+ * user is gone by then, and the operator's may have lost its rights in decree. */
 static bool renew_in_pause(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
     bool is_done = list_leases_by_length(mover, &short_ones, &long_ones) &&
                    mover_call_for_leases(mover, LEASES_RENEW, &short_ones) &&
-                   (long_ones.count <= LONG_LEASES_IN_PAUSE_MAX
+                   (long_ones.count <= LONG_LEASES_IN_PAUSE_MAX || mover->is_auth_enabled
                         ? mover_call_for_leases(mover, LEASES_RENEW, &long_ones)
                         : mover_propose(mover, MIGRATION_OWE, true, 0, 0, (struct kv_bytes){0}));
 
@@ -437,7 +438,7 @@ bool move_back_step(struct mover *mover)
     if (mover->state.phase == MIGRATION_RECALLING) {
         mover->remote.lacks_own_user = false;
         return mover_note(mover, "fencing etcd again") &&
-               (mover_fence(mover) || mover->remote.lacks_own_user) &&
+               (mover_fence(mover) || mover_own_user_is_gone(mover)) &&
                return_users_set(mover, USERS_AS_BEFORE) &&
                mover_enter(mover, MIGRATION_SERVING, 0) && mover_note(mover, "");
     }

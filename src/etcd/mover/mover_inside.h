@@ -217,4 +217,10 @@ enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
 bool return_users_set(struct mover *mover, enum users_goal goal);
 
+/* A refused login does not name its cluster, so it proves nothing at addresses that no mover has used. */
+static inline bool mover_own_user_is_gone(const struct mover *mover)
+{
+    return mover->remote.lacks_own_user && mover->state.is_on_trial == 0;
+}
+
 #endif

@@ -219,7 +219,7 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
 
     mover->remote.lacks_own_user = false;
     if (!read_present(plan))
-        return goal != USERS_LOCKED && mover->remote.lacks_own_user;
+        return goal != USERS_LOCKED && mover_own_user_is_gone(mover);
     if (goal != USERS_LOCKED && !kv_user(plan->present, OWN_USER, &user))
         return true;
     read_ms = mover_now_ms(mover) - began_ms;

@@ -133,7 +133,8 @@ static void begin_trial(struct kv *kv)
         migration->former_id = migration->source_id;
     }
     migration->is_on_trial = true;
-    migration->source_id = 0;
+    if (migration->touch == MIGRATION_UNTOUCHED)
+        migration->source_id = 0;
 }
 
 static void end_trial(struct kv *kv)
@@ -150,8 +151,10 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
     bool is_new = order->data.size > 0 && !bytes_are_equal(order->data, migration->source);
 
     if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING))) {
-        if (is_new)
+        if (is_new) {
+            begin_trial(kv);
             set_bytes(kv, &migration->source, order->data);
+        }
         return KV_OK;
     }
     if (!migration_serves(migration) || (!is_new && migration->source.size == 0))
@@ -163,7 +166,7 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
     }
     if (migration->phase == MIGRATION_RETURNING && !is_new)
         return KV_OK;
-    if (order->data.size > 0 && migration->touch == MIGRATION_UNTOUCHED)
+    if (is_new || (order->data.size > 0 && migration->touch == MIGRATION_UNTOUCHED))
         begin_trial(kv);
     if (is_new)
         set_bytes(kv, &migration->source, order->data);
@@ -259,8 +262,10 @@ static enum kv_error step_enter(struct kv *kv, const struct command_migration *s
     }
     if (phase == MIGRATION_RETURNING || phase == MIGRATION_SERVING)
         migration->owes_renewals = false;
-    if (phase == MIGRATION_SERVING || phase == MIGRATION_PASSING)
+    if (phase == MIGRATION_SERVING || phase == MIGRATION_PASSING) {
         migration->touch = MIGRATION_UNTOUCHED;
+        end_trial(kv);
+    }
     if (step->numbers[2] != 0) {
         migration->wants_cut_over = false;
         set_bytes(kv, &migration->failure, step->data);
@@ -315,8 +320,8 @@ static enum kv_error step_touch(struct kv *kv, const struct command_migration *s
     if (kv->migration.touch == MIGRATION_UNTOUCHED) {
         kv->migration.touch = step->numbers[0];
         kv->migration.source_id = step->numbers[2];
-        end_trial(kv);
     }
+    end_trial(kv);
     kv->migration.passwords_revision = step->numbers[1];
     return KV_OK;
 }

@@ -97,7 +97,7 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(delay_ms)           /* of each write, so that etcd catches up */                        \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
-    X(is_on_trial)        /* BACK has named the source, and nothing is changed there yet */   \
+    X(is_on_trial)        /* BACK has named the source, and no mover has used it yet */       \
     X(former_id)          /* with former_source: what applies again if that trial ends */     \
     X(secret_high)        /* with the next: the password of the user that locks etcd */       \
     X(secret_low)
