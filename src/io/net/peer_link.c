@@ -17,10 +17,11 @@
 
 #define BACKOFF_FIRST_MS 10u
 #define BACKOFF_LAST_MS 500u
-#define STABLE_MS 500u      /* a connection that was UP for so long is made again at once */
-#define SILENCES_MAX 3u     /* in a row, before they are logged */
-#define CHECKS 4u           /* within each timeout */
-#define BACKLOG_BYTES 4096u /* see has_answers in struct peer_wire */
+#define STABLE_MS 500u          /* a connection that was UP for so long is made again at once */
+#define SILENCES_MAX 3u         /* in a row, before they are logged */
+#define CHECKS 4u               /* within each timeout */
+#define READ_BYTES_PER_MS 1024u /* a slow peer parses so much */
+#define BACKLOG_BYTES 4096u     /* see has_answers in struct peer_wire */
 
 static void on_link_timer(uv_timer_t *timer);
 
@@ -275,6 +276,16 @@ static bool is_arriving(struct peer_link *link)
     return !wire->has_answers || socket_waiting(socket) >= BACKLOG_BYTES;
 }
 
+/* A peer answers only when it has parsed a message, which takes seconds for 60 MB of JSON. */
+static uint64_t reading_ms(struct peer_link *link)
+{
+    const struct peer_wire *wire = link->links->wire;
+
+    return wire->has_answers && socket_waiting(wire->socket(link)) < BACKLOG_BYTES
+               ? wire->pending_bytes(link) / READ_BYTES_PER_MS
+               : 0;
+}
+
 /* A lookup may take longer than connecting: the resolver has a timeout of its own. */
 static bool is_looking_up(const struct peer_link *link)
 {
@@ -294,7 +305,7 @@ static void check_connection(struct peer_link *link)
         return; /* until peer_link_note_sent() */
     if (is_up ? is_arriving(link) : is_looking_up(link))
         peer_link_note_progress(link);
-    if (uv_now(links->loop) - link->progress_ms < timeout_ms)
+    if (uv_now(links->loop) - link->progress_ms < timeout_ms + (is_up ? reading_ms(link) : 0))
         set_link_timer(link, next_check_ms(timeout_ms));
     else
         peer_link_fail(link, is_up ? "no answer in time" : "no connection in time");

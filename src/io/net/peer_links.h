@@ -26,7 +26,7 @@
  *
  * A connection is closed when nothing that is sent over it arrives for some seconds. So a network that works again
  * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
- * connection stays.
+ * connection stays. A peer that has all bytes of its calls gets another second for each MiB to answer them.
  *
  * With a TLS context, all connections have TLS, and the peer's certificate must be for its host. With allows_plain,
  * a failed handshake is followed at once by one connection without TLS, unless the peer's address is https.

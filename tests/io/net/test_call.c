@@ -128,6 +128,44 @@ static void a_peer_that_never_answers_is_connected_anew(void **state)
     assert_int_equal(close(listener), 0);
 }
 
+/* A slow peer parses a large message for long. Sent again, the message would only cost it that time again. */
+static void a_peer_gets_time_for_a_large_message(void **state)
+{
+    struct decree_message large = message_run(1, 1, 1u << 20);
+    uint16_t port;
+    int listener = listen_without_blocking(&port), taken[2];
+    unsigned count = 0;
+    static char bytes[1 << 16];
+    struct loop_node node;
+    uint64_t began_ms;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    began_ms = uv_now(&loop);
+    loop_node_open(&node, open_of(state), &loop,
+                   &(struct peer_links_config){.self = 1,
+                                               .message_bytes_max = 4u << 20,
+                                               .connect_timeout_ms = LONG_MS,
+                                               .delivery_timeout_ms = SILENCE_MS});
+    loop_node_connect(&node, 2, "127.0.0.1", port);
+    loop_node_send(&node, &large);
+    while (loop_node_counters(&node).messages_dropped == 0) {
+        if (count < 2 && (taken[count] = accept4(listener, NULL, NULL, SOCK_NONBLOCK)) >= 0)
+            count++;
+        for (unsigned i = 0; i < count; i++)
+            while (read(taken[i], bytes, sizeof(bytes)) > 0) {}
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        uv_sleep(1);
+    }
+    assert_true(uv_now(&loop) - began_ms >= SILENCE_MS + 1024);
+    message_release(&large);
+    loop_node_close(&node);
+    loop_end(&loop);
+    while (count > 0)
+        assert_int_equal(close(taken[--count]), 0);
+    assert_int_equal(close(listener), 0);
+}
+
 /* The peer accepts a connection and is killed. That is no other program, and the log does not say so. */
 static void a_peer_that_dies_is_no_stranger(void **state)
 {
@@ -240,6 +278,7 @@ int main(void)
         OF_BOTH(a_peer_with_another_name_takes_no_messages),
         OF_BOTH(another_cluster_takes_no_messages),
         OF_BOTH(a_peer_that_never_answers_is_connected_anew),
+        OF_KIND("http", 0, a_peer_gets_time_for_a_large_message),
         OF_BOTH(a_peer_that_dies_is_no_stranger),
         OF_KIND("http", 0, a_peer_that_ends_idle_connections_is_no_stranger),
         OF_BOTH(a_peer_that_talks_over_tcp_is_logged_once),
