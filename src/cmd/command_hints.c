@@ -3,7 +3,6 @@
 #include "command_hints.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,13 +10,6 @@
 #include "commands.h"
 
 #define WORD_BYTES_MAX 32u
-
-/* Commands of etcdctl that decree does not have. */
-static const struct {
-    const char *word, *reason;
-} missing[] = {
-    {"migrate", "decree does not support the v2 API"},
-};
 
 /* Words of other programs, with the command that does the same. */
 static const struct {
@@ -115,17 +107,6 @@ const char *command_hint_find(const char *word)
     return command != NULL ? command : find_by_spelling(word);
 }
 
-static bool print_missing(const char *word)
-{
-    for (size_t i = 0; i < sizeof(missing) / sizeof(missing[0]); i++) {
-        if (strcmp(word, missing[i].word) == 0) {
-            fprintf(stderr, ": %s\n", missing[i].reason);
-            return true;
-        }
-    }
-    return false;
-}
-
 void command_hint_print(const char *word)
 {
     const char *command = command_hint_find(word);
@@ -135,8 +116,6 @@ void command_hint_print(const char *word)
             (int)strcspn(word, "="), word); /* a value may be a password */
     if (word[0] == '-')
         fprintf(stderr, " before the command; `decree help` lists the commands\n");
-    else if (print_missing(word))
-        return;
     else if (command != NULL)
         fprintf(stderr, "; did you mean %c%s%c?\n", quote, command, quote);
     else

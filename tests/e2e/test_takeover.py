@@ -279,7 +279,8 @@ def test_files_from_the_middle_of_a_compaction(member, tmp_path):
     restored = member("restored")
     run(DECREE, "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data)
     for file in tmp_path / "snapshot", one.data / "member/snap/db":
-        assert json.loads(run(DECREE, "snapshot", "status", file, "-w", "json").stdout)["totalKey"] > 200
+        status = json.loads(run(DECREE, "snapshot", "status", file, "-w", "json").stdout)
+        assert status["totalKey"] == 127 if "version" in status else status["totalKey"] > 200  # 3.6 counts only live keys
     for each in one.as_decree(), restored.as_decree():
         assert (pairs(each.serves().client), pairs(each.client, last - 1)) == wanted
         with pytest.raises(rpc.Failure, match="has been compacted"):

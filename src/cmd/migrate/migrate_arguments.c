@@ -15,7 +15,7 @@
 #define QUIET_MS_DEFAULT 10000u
 #define FILE_BYTES_MAX ((size_t)320 << 10)
 
-enum { KEY_QUIET = 0x200, KEY_PAUSE, KEY_USER };
+enum { KEY_QUIET = 0x200, KEY_PAUSE, KEY_USER, KEY_OF_V2 };
 
 #define FIELD(name) FIELD_KEY(migrate_arguments, name)
 
@@ -47,6 +47,10 @@ static const struct argp_option options[] = {
     {"ignore-clients", FIELD(ignores_clients), 0, 0,
      "Cut over although etcd has clients. They read old data until you stop etcd", 3},
     {"force", FIELD(is_forced), 0, 0, "Begin although the checks find obstacles", 3},
+    {"data-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},
+    {"wal-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},
+    {"transformer", KEY_OF_V2, "FILE", OPTION_HIDDEN, 0, 0},
+    {"no-ttl", KEY_OF_V2, 0, OPTION_HIDDEN, 0, 0},
     {0},
 };
 
@@ -113,6 +117,11 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
     case KEY_USER:
         if (password_input_argument(argument, arguments->user) != NULL)
             argp_error(state, "the value of --etcd-user is too long");
+        return 0;
+    case KEY_OF_V2:
+        argp_error(
+            state,
+            "this option is for the command of etcdctl 3.4, and decree does not support the v2 API; `decree serve` starts on the folder of a stopped etcd");
         return 0;
     case ARGP_KEY_END:
         check_wishes(arguments, state);
