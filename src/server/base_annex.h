@@ -6,6 +6,8 @@
  *
  * A file is missing if the snapshot has nothing for it. Each ends with a checksum of 8 bytes, and shrinks to that after
  * base.snapshot has shrunk. The checksums are a part of the cluster's token, so members that began differently refuse each other.
+ *
+ * Commit 86f3e2fc is the first that writes these files.
  */
 #ifndef DECREE_SERVER_BASE_ANNEX_H
 #define DECREE_SERVER_BASE_ANNEX_H

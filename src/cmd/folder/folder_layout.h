@@ -11,6 +11,8 @@
  *
  * With --wal-dir, a folder that is not flat has its journal in WAL_DIR/decree. The file "journal-dir" then has that path, and a
  * newline. Only its existence counts: a member without the flag would miss its journal.
+ *
+ * Commit b77d9452 is the first that writes these files.
  */
 #ifndef DECREE_CMD_FOLDER_LAYOUT_H
 #define DECREE_CMD_FOLDER_LAYOUT_H

@@ -4,6 +4,8 @@
  *
  *     "decreeT\n"; version: 1; log_end, log and database of the stamp; role; self_id; 32 bytes sum; CLAIM; VIEW;
  *     8 bytes checksum of all before it: XXH3, seed 0, little-endian
+ *
+ * Commit 73115223 is the first that writes version 1 in this form.
  */
 #ifndef DECREE_CMD_TAKEOVER_RECORD_H
 #define DECREE_CMD_TAKEOVER_RECORD_H

@@ -13,6 +13,8 @@
  *
  * etcd renews leases and raises alarms without a change to these buckets. So the first two count only while `meta` has no
  * "consistent_index", which etcd's restore adds. The other two stay as they were when decree wrote them.
+ *
+ * Commit 86f3e2fc is the first that writes these buckets.
  */
 #ifndef DECREE_ETCD_ANNEX_H
 #define DECREE_ETCD_ANNEX_H

@@ -18,7 +18,8 @@
  *
  * HEADER
  *      0  8  "decreeI\n"
- *      8  4  version of the format: 2 if it has a chunk of kind 6, else 1
+ *      8  4  version of the format: 2 if it has a chunk of kind 6, else 1. Commit feb1b02f is the first with
+ *            version 2 in this form
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *

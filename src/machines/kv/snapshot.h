@@ -33,7 +33,7 @@
  *    112  8  zero
  *    120  8  checksum of bytes 0 to 119; seed 0
  *     Bytes 0 to 11 are the same in all versions. Commit 258a547 is the first that reads version 2, and
- *     release 0.3.0 the first that reads version 3.
+ *     commit 34131389 the first that reads version 3.
  *
  * CHUNK, one after the other until the end. A chunk is closed when it has SNAPSHOT_CHUNK_BYTES or
  * more, or when its kind is over; a kind without entries has none.

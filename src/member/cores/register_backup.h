@@ -28,6 +28,8 @@
  *    8       the sum
  *
  * A member without registers gives no bytes at all.
+ *
+ * Commit 86f3e2fc is the first that writes this form.
  */
 #ifndef DECREE_MEMBER_REGISTER_BACKUP_H
 #define DECREE_MEMBER_REGISTER_BACKUP_H

@@ -24,6 +24,8 @@
  * the answer from there, which needs the certificate of that host if the peers have TLS.
  *
  * Earlier releases ignore the query, and take the line above for no answer: a roster begins with the byte 1.
+ *
+ * Commit 518d0e0f is the first that sends the query and the line.
  */
 #ifndef DECREE_MEMBER_REPLICA_PLAN_H
 #define DECREE_MEMBER_REPLICA_PLAN_H

@@ -21,6 +21,8 @@
  *     lost_count, and each id; VIEW
  *
  * VIEW: count; of each member: id, is_learner, contact (roster.h)
+ *
+ * Commit 73115223 is the first that sends version 1 in this form.
  */
 #ifndef DECREE_MEMBER_TAKEOVER_PLAN_H
 #define DECREE_MEMBER_TAKEOVER_PLAN_H
