@@ -10,6 +10,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -23,6 +24,7 @@ LIBRARIES = ["src/sim/etcd/libsim_etcd.a", "src/etcd/libetcd.a", "src/machines/k
              "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
              "src/proto/libproto.a", "src/base/libbase.a"]
 SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]
+FAST_LINKER = ["-fuse-ld=lld"] if shutil.which("ld.lld") else []
 TIMEOUT_S = 960
 
 
@@ -41,7 +43,7 @@ def compile_one(build, command, source, target):
     for flag in ("-MF", "-MQ"):
         if flag in words:
             words[words.index(flag) + 1] = target + (".d" if flag == "-MF" else "")
-    words += ["-Wno-error"]  # a sabotage need not look well
+    words += ["-Wno-error", "-g0"]  # a sabotage need not look well
     return subprocess.run(words, cwd=build, capture_output=True, text=True)
 
 
@@ -84,7 +86,7 @@ def build_mutant(build, root, mutant, commands, folder):
     objects, flags = compile_mutant(build, root, mutant, commands, folder)
     program = os.path.join(folder, "simulate")
     result = subprocess.run(
-        ["cc", *flags, "-o", program, *objects, "-Wl,--whole-archive", "tests/sim/libsimulate_main.a",
+        ["cc", *FAST_LINKER, *flags, "-o", program, *objects, "-Wl,--whole-archive", "tests/sim/libsimulate_main.a",
          "-Wl,--no-whole-archive", "-Wl,--start-group", *LIBRARIES, "-Wl,--end-group", *SYSTEM_LIBRARIES],
         cwd=build, capture_output=True, text=True)
     if result.returncode != 0:

@@ -112,7 +112,7 @@ static bool is_one_of(const char *name, const char *const *names)
 /* context: more harmless names, up to NULL. */
 static int stop_at_other_name(void *context, const char *name)
 {
-    static const char *const harmless[] = {".", "..", "lost+found", BASE_PART_NAME, NULL};
+    static const char *const harmless[] = {".", "..", "lost+found", (BASE_PART_NAME), NULL};
 
     return !is_one_of(name, harmless) && !is_one_of(name, context);
 }
