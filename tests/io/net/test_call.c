@@ -154,8 +154,7 @@ static void a_peer_gets_time_for_a_large_message(void **state)
             count++;
         for (unsigned i = 0; i < count; i++)
             while (read(taken[i], bytes, sizeof(bytes)) > 0) {}
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
-        uv_sleep(1);
+        (void)uv_run(&loop, UV_RUN_ONCE);
     }
     assert_true(uv_now(&loop) - began_ms >= SILENCE_MS + 1024);
     message_release(&large);
