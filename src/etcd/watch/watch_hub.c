@@ -390,7 +390,9 @@ void watch_hub_turn(struct watch_hub *hub)
     hub_follow_rights(hub);
     if (hub->store_changes != hub->backend->store_changes)
         hub_change_store(hub);
-    if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision)
+    /* A group stays at a large revision until its search ends, which sets it to the next one. */
+    if (hub->synced.set.watch_count == 0 && hub->synced.next <= revision &&
+        hub->large.group != &hub->synced)
         hub->synced.next = revision + 1;
     while (hub->synced.next <= revision && !hub_meets_large(hub, &hub->synced))
         serve_batch(hub, &hub->synced, revision);
