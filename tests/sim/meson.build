@@ -68,6 +68,8 @@ test('sim-soak', import('python').find_installation(), suite: unsanitized, timeo
 test('sim-etcd-seeds-1..40', simulate, args: ['--etcd', '--seeds', '1..40'], suite: 'sim', timeout: 180)
 # In this run, the last synced watch leaves its group during the search through a large revision, and later revisions wait.
 test('sim-etcd-seed-8091114', simulate, args: ['--etcd', '--seed', '8091114'], suite: 'sim', timeout: 180)
+# In this run, a compaction takes values that a slow observer has got already.
+test('sim-etcd-seed-8104064', simulate, args: ['--etcd', '--seed', '8104064'], suite: 'sim', timeout: 180)
 test('sim-etcd-seeds-41..500', simulate, args: ['--etcd', '--seeds', '41..500'], suite: unsanitized, timeout: 180)
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)

@@ -201,7 +201,18 @@ static int64_t read_revision(struct kv_bytes header)
     return revision;
 }
 
-/* The hub cancels a watch whose history was compacted; then the observer begins again. */
+/* The hub cancels a watch whose history was compacted. The client may have those values already, because a response
+ * that was sent in part comes again as a whole. Otherwise the observer begins again. */
+static void observer_on_compacted(struct observer *observer)
+{
+    bool has_all = observer->state == FOLLOWING &&
+                   kv_compacted(observer_kv(observer)) <= observer->sent_revision + 1;
+
+    if (has_all)
+        observer->from = observer->sent_revision + 1;
+    observer_schedule(observer, has_all ? FOLLOWING : READING);
+}
+
 static int observer_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
     struct observer *observer = list_owner(stream, struct observer, stream);
@@ -215,7 +226,7 @@ static int observer_on_response(struct watch_stream *stream, const uint8_t *resp
         if (item.field == 1) {
             revision = read_revision(item.bytes);
         } else if (item.field == WATCH_RESPONSE_CANCELLED) {
-            observer_schedule(observer, READING);
+            observer_on_compacted(observer);
         } else if (item.field == WATCH_RESPONSE_EVENTS) {
             struct event event = read_event(item.bytes);
 
