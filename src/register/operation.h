@@ -44,7 +44,7 @@ enum operation_step {
     STEP_LAST     /* forget: acceptors drop the old versions; resolution: the latest one */
 };
 
-/* What makes a kind of operation. */
+/* The functions of one kind of operation. */
 struct operation_rules {
     /* Asks the first question. */
     void (*begin)(struct decree_registers *registers, struct operation *operation);

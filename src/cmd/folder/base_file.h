@@ -36,7 +36,7 @@ void base_file_close(struct base_file *file); /* NULL is fine */
 
 int base_file_name(const char *folder, char *sentence);
 
-/* From now on, or no longer, SIGINT and SIGTERM empty an open file before they end the process. */
+/* While this is on, SIGINT and SIGTERM empty an open file before they end the process. */
 void base_file_mind_signals(bool minds);
 
 /* A store is loaded as a member would load it, within the same budget of memory. */

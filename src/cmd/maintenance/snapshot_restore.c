@@ -117,7 +117,7 @@ static int stop_at_other_name(void *context, const char *name)
     return !is_one_of(name, harmless) && !is_one_of(name, context);
 }
 
-/* What a restore writes between the base's first byte and its name. A member that has started also has the file "members". */
+/* A restore writes these before it names the base. A member that has started also has the file "members". */
 static bool is_leftover(const char *name)
 {
     static const char *const names[] = {LOCK_NAME,     IDENTITY_NAME,        IDENTITY_NAME ".new",

@@ -12,7 +12,7 @@
 /* Prints the text after the prefix, with a question mark for each byte that a terminal might obey. */
 void migrate_print_line(FILE *stream, const char *prefix, const char *text);
 
-/* What the leader does, with its lag or its trouble. line holds MIGRATE_LINE_BYTES. */
+/* Describes the leader's work, with its lag or its trouble. line holds MIGRATE_LINE_BYTES. */
 void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line);
 
 /* Which side serves, and what the operator does next. */

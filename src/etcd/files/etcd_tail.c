@@ -32,7 +32,7 @@ enum request_field {
 enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE, OP_TXN };
 enum txn_field { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
 
-/* What a request would do to the store. Of the parts of a txn, the highest counts. */
+/* The effect of a request on the store. Of the parts of a txn, the highest counts. */
 enum outcome { OUTCOME_NOTHING = 1, OUTCOME_CHANGE, OUTCOME_UNKNOWN, OUTCOME_FAILURE };
 
 struct lease_event {

@@ -220,7 +220,7 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
     return error;
 }
 
-/* RFC 7518 demands a secret as long as the hash. Whoever has one token can try secrets at his own speed. */
+/* RFC 7518 demands a secret as long as the hash. One token is enough to try secrets offline. */
 static void jwt_keys_judge_secret(struct jwt_keys *keys, const struct jwt_options *options)
 {
     size_t size = 0, wanted = strtoul(keys->method->name + strlen("HS"), NULL, 10) / 8;
