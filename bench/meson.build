@@ -1,5 +1,5 @@
 # Built by `make bench` only.
-raw_http2 = files('raw_http2.c', 'raw_tls.c')
+raw_http2 = files('raw_fields.c', 'raw_http2.c', 'raw_tls.c')
 benchmarks = [
   executable('micro_core', 'micro_core.c', dependencies: paxos_dep, build_by_default: false),
   executable('load', 'load.c', dependencies: [uv_dep, nghttp2_dep], build_by_default: false),
@@ -11,6 +11,8 @@ benchmarks = [
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('log_lines', 'log_lines.c', build_by_default: false),
   executable('watch_load', 'watch_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
+  executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep],
+    build_by_default: false),
   executable('lease_load', 'lease_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
   executable('delay_line', 'delay_line.c', build_by_default: false),
   executable('node_bench', 'node_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),

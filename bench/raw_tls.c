@@ -54,8 +54,8 @@ ssize_t raw_tls_send(struct raw_tls *tls, const void *data, size_t size)
     ssize_t count = raw_tls_result(tls, SSL_write(tls->ssl, data, (int)size));
 
     if (count == 0)
-        raw_die("the server has closed the connection");
-    return count;
+        errno = EPIPE;
+    return count > 0 ? count : -1;
 }
 
 ssize_t raw_tls_receive(struct raw_tls *tls, void *data, size_t size)
