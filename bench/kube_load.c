@@ -38,6 +38,7 @@ static const char USAGE[] =
     "  wait=SECONDS\n"
     "  probe=SECONDS  waits and stops; gives up if 1 % of the writes take over 50 ms\n"
     "  compact        to the revision at the compaction before; the first only notes it\n"
+    "  compact=SECONDS  the same, in a step that lasts at least so long\n"
     "  every=SECONDS  compacts so often from now on; 0: never\n"
     "  list, backup   reads all objects in pages, or a snapshot\n"
     "  clients=N      for the next three: each client calls again at once (default 1)\n"
@@ -249,12 +250,12 @@ static void step_history(double bytes)
     await_calls();
 }
 
-static void step_compact(double unused)
+static void step_compact(double least_seconds)
 {
-    (void)unused;
     while (traffic.is_compacting)
         turn(UINT64_MAX);
     kube_begin_compaction();
+    step_wait(least_seconds);
     while (traffic.is_compacting)
         turn(UINT64_MAX);
 }
@@ -323,11 +324,12 @@ static void run_step(const char *text)
     static const struct {
         const char *name;
         void (*run)(double number);
-    } STEPS[] = {{"fill", step_fill},       {"history=", step_history}, {"rate=", step_rate},
-                 {"stop", step_stop},       {"wait=", step_wait},       {"probe=", step_probe},
-                 {"compact", step_compact}, {"every=", step_every},     {"list", step_list},
-                 {"backup", step_backup},   {"clients=", step_clients}, {"puts=", step_puts},
-                 {"gets=", step_gets},      {"txns=", step_txns},       {"total", step_wait}};
+    } STEPS[] = {{"fill", step_fill},        {"history=", step_history}, {"rate=", step_rate},
+                 {"stop", step_stop},        {"wait=", step_wait},       {"probe=", step_probe},
+                 {"compact=", step_compact}, {"compact", step_compact},  {"every=", step_every},
+                 {"list", step_list},        {"backup", step_backup},    {"clients=", step_clients},
+                 {"puts=", step_puts},       {"gets=", step_gets},       {"txns=", step_txns},
+                 {"total", step_wait}};
 
     for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
         size_t size = strlen(STEPS[i].name);

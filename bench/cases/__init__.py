@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import calls, distance, failover, files, floods, growth, keys, library, memory, registers, watches
+from cases import calls, distance, failover, files, floods, growth, keys, kubernetes, library, memory, registers, size, watches
 from harness.bench import Bench, Options
 
 
@@ -17,20 +17,29 @@ class Case(NamedTuple):
     single_turns: float = 0  # of rows that have one round
     per_million_keys_s: float = 0  # of --keys
     per_million_max_keys_s: float = 0
+    lastings: float = 0  # of --lasting-seconds
+    per_gb_s: float = 0  # of --store-gb
 
     def estimate_s(self, options: Options) -> float:
         turns = self.turns * options.rounds + self.single_turns
         return (self.fixed_s + turns * (options.seconds + 0.15) + self.per_million_keys_s * options.keys / 1e6
-                + self.per_million_max_keys_s * options.max_keys / 1e6)
+                + self.per_million_max_keys_s * options.max_keys / 1e6 + self.lastings * options.lasting_seconds
+                + self.per_gb_s * sum(size * (3 if options.has_etcd and size <= options.etcd_gb else 1)
+                                      for size in options.store_gb))
 
 
 CASES = {
-    "puts": Case(calls.puts, True, "puts of 1, 100 and 1000 clients", 4, 7),
-    "gets": Case(calls.gets, True, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
+    "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 9, lastings=4),
+    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 40, lastings=7),
+    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 200, lastings=7),
+    "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=9),
+    "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
+    "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
+    "gets": Case(calls.gets, False, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
     "txns": Case(calls.txns, True, "compare and put, by 1, 100 and 1000 clients", 4, 7),
     "keepalive": Case(calls.keepalive, True, "keep-alives of 1, 100 and 1000 leases", 2, 7),
-    "values": Case(calls.values, True, "puts of 4 KiB and 64 KiB, by 100 clients", 8, 6),
-    "tls": Case(calls.tls, True, "the same calls with TLS for clients and between members", 24, 24),
+    "values": Case(calls.values, True, "lasting puts of 4 KiB and 64 KiB, by 100 clients", 10, 2, lastings=4),
+    "tls": Case(calls.tls, True, "the same calls with TLS for clients and between members", 24, 20),
     "library": Case(library.library, True, "the library beside libraft", 1, 13),
     "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
@@ -40,6 +49,7 @@ CASES = {
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
     "failover": Case(failover.failover, True, "the gap in writes when the leader is killed", 2, 2),
     "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 7.5),
+    "slow_writes": Case(size.slow_writes, False, "bytes written at 250 updates of 10 KB a second", 20, lastings=4),
     "memory": Case(memory.memory, False, "memory for --keys keys with values of 256 bytes", 14, per_million_keys_s=25),
     "memory_past": Case(memory.memory_past, False, "the same with ten revisions of each key", 14, per_million_keys_s=250),
     "restart": Case(memory.restart, False, "restart of one and of all members with --keys keys", 26, per_million_keys_s=55),

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The calls of etcd's API on three members, with and without TLS. All load goes to the leader."""
 from harness.bench import Bench, Figure, Turn, counted
-from harness.cluster import Cluster, Decree, running
-from harness.loads import (CPU, GET_CALL, LATENCY, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, floor_turn, h2load,
-                           headline, program_turn, values_of)
-from harness.messages import COMPACT, PUT, field, put_request
+from harness.cluster import Cluster, Decree, running, systems
+from harness.generator import values_of
+from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, floor_turn, headline,
+                           lasting, program_turn)
 
-TLS_COST_PUTS = 500
+TLS_COST_TURN_S = 0.2
 
 
 def prefix(tls: bool) -> str:
@@ -35,25 +35,25 @@ def txns(bench: Bench, tls: bool = False) -> None:
     compare_calls(bench, TXN_CALL, "put", tls)
 
 
-def then_compact(cluster: Cluster, turn: Turn) -> Turn:
-    """Without a compaction, each turn of large values would begin with a larger store, and the faster system with the largest."""
-    def both() -> list[Figure]:
-        figures = turn()
-        leader = cluster.leader()
-        cluster.call(leader, COMPACT, field(1, cluster.read(leader).header(3)) + field(2, 1))
-        cluster.settle()
-        return figures
-    return both
+def headline_rows(bench: Bench) -> None:
+    """One fill serves all rows. One client goes first, because the long loads leave much history."""
+    with running(bench) as clusters:
+        for call, floor in ((PUT_CALL, "put"), (TXN_CALL, "put"), (GET_CALL, "get")):
+            turns = {cluster.name: call_turn(cluster, call, 1, with_cpu=False) for cluster in clusters}
+            bench.compare(f"{call.name}, 1 client", {**turns, "floor": floor_turn(bench, floor)})
+        for call in (GET_CALL, PUT_CALL):
+            for cluster in clusters:
+                lasting(cluster, f"{call.name}, 1000 clients", call, 1000)
+                cluster.settle()
 
 
-def values(bench: Bench, tls: bool = False) -> None:
+def values(bench: Bench) -> None:
     for kib in (4, 64):
-        call = Call("put", PUT, put_request(kib * 1024))
-        with running(bench, tls=tls) as clusters:
-            turns = {cluster.name: then_compact(cluster, call_turn(cluster, call, 100, with_cpu=not tls)) for cluster in clusters}
-            if not tls:
-                turns["floor"] = program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False)
-            bench.compare(f"{prefix(tls)}put of {kib} KiB, 100 clients", turns)
+        title = f"put of {kib} KiB, 100 clients"
+        for kind in systems(bench):
+            with running(bench, [kind]) as (cluster,):
+                lasting(cluster, title, Call("put", "puts", kib * 1024), 100, compacts=True)
+        bench.compare(title, {"floor": program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False)})
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:
@@ -78,14 +78,14 @@ def keepalive(bench: Bench, tls: bool = False) -> None:
 
 
 def tls(bench: Bench) -> None:
-    for case in (puts, gets, txns, keepalive, values):
+    for case in (puts, gets, txns, keepalive):
         case(bench, True)
 
 
 def tls_cost(bench: Bench) -> None:
     """The cost of TLS is smaller than the drift of a machine, so two clusters take many short turns."""
     def turn(cluster: Cluster) -> Turn:
-        return lambda: [Figure(LATENCY, h2load(cluster, PUT_CALL, 1, TLS_COST_PUTS).mean_us, "us")]
+        return call_turn(cluster, PUT_CALL, 1, with_cpu=False, seconds=TLS_COST_TURN_S)
 
     with running(bench, [Decree], tls=True) as (secure,), running(bench, [Decree]) as (plain,):
         bench.compare("TLS, put, 1 client", {"decree": turn(secure), "without TLS": turn(plain)},

@@ -3,16 +3,16 @@
 
 At decree's largest size, a client also puts at a steady pace while a tenth of the keys is deleted, and then compacted.
 """
-import os
 import shutil
 import time
-from pathlib import Path
 
 from cases.memory import start_us
 from harness.bench import Bench, Figure, counted
-from harness.cluster import BOTH, Cluster, Decree, running
-from harness.loads import at_leader, count_keys, fill, keyed_turn, values_of
+from harness.cluster import Cluster, Decree, running, systems
+from harness.generator import values_of
+from harness.loads import at_leader, count_keys, fill, keyed_turn
 from harness.messages import COMPACT, DELETE, PUT, RANGE, Message, field, numbered_key
+from harness.usage import evict, files_of, read_speed
 from harness.workspace import Failure, finish, wait_ready
 
 KEY_BYTES, VALUE_BYTES = 16, 100
@@ -20,34 +20,17 @@ DISK_BYTES_PER_KEY = 1800  # three members, each with two checkpoints, slab file
 PACED_PER_SECOND, PACED_S_MAX = 2000, 300
 
 
-def evict(files: list[Path]) -> None:
-    """Removes the files from the page cache."""
-    os.sync()
-    for path in files:
-        with open(path, "rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
-def read_us(files: list[Path]) -> float:
-    buffer, began = bytearray(1 << 20), time.monotonic()
-    for path in files:
-        with open(path, "rb", buffering=0) as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_SEQUENTIAL)
-            while file.readinto(buffer):
-                pass
-    return (time.monotonic() - began) * 1e6
-
-
 def cold_restart(cluster: Cluster, title: str, size: int) -> None:
     """Kills a follower. Its files are read once in sequence, and once by its start, both times from the disk."""
     follower, measure = (cluster.leader() + 1) % 3, "cold restart of a member"
     cluster.kill(follower)
-    files = [path for path in Path(cluster.data_folder(follower)).rglob("*") if path.is_file()]
+    files = files_of(cluster, follower)
+    file_bytes = sum(path.stat().st_size for path in files)
     evict(files)
     if cluster.name == "decree":
-        cluster.bench.record(title, "cold read", [Figure(measure, read_us(files), "us")], "keys", size)
+        cluster.bench.record(title, "cold read", [Figure(measure, file_bytes / read_speed(files) * 1e6, "us")], "keys", size)
         evict(files)
-    disk = Figure("files of a member", sum(path.stat().st_size for path in files), "bytes")
+    disk = Figure("files of a member", file_bytes, "bytes")
     cluster.bench.record(title, cluster.name, [Figure(measure, start_us(cluster, [follower]), "us"), disk], "keys", size)
     cluster.settle(20)
 
@@ -114,7 +97,7 @@ def keys(bench: Bench) -> None:
         if shutil.disk_usage(bench.options.dir).free < size * DISK_BYTES_PER_KEY:
             raise Failure(f"{size:,} keys need {size * DISK_BYTES_PER_KEY / 1e9:.0f} GB in {bench.options.dir}; "
                           "choose another disk with --dir, or fewer keys with --max-keys")
-        with running(bench, BOTH if size <= bench.options.keys else [Decree]) as clusters:
+        with running(bench, systems(bench) if size <= bench.options.keys else [Decree]) as clusters:
             for cluster in clusters:
                 measure_size(cluster, size)
                 if size == most and cluster.name == "decree" and size >= 10:

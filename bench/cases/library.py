@@ -5,7 +5,8 @@ import socket
 
 from harness.bench import Bench, Figure, Turn
 from harness.cluster import ELECTION_MS, HEARTBEAT_MS, Cluster, running
-from harness.loads import CPU, Speed, at_leader, floor_turn, headline, program_turn, values_of
+from harness.generator import values_of
+from harness.loads import CPU, Speed, at_leader, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
 

@@ -8,7 +8,7 @@ import time
 from collections.abc import Sequence
 
 from harness.bench import Bench, Figure, counted
-from harness.cluster import BOTH, Cluster, running
+from harness.cluster import Cluster, running, systems
 from harness.loads import fill
 from harness.messages import VALUE_BYTES
 
@@ -17,7 +17,7 @@ SETTLE_S = 5  # Go returns memory slowly
 
 def memory(bench: Bench, revisions: int = 1) -> None:
     keys = bench.options.keys
-    for kind in BOTH:
+    for kind in systems(bench):
         with running(bench, [kind]) as (cluster,):
             before = cluster.memory()
             for _ in range(revisions):
@@ -51,7 +51,7 @@ def start_us(cluster: Cluster, members: Sequence[int]) -> float:
 
 def restart(bench: Bench) -> None:
     title = counted(bench.options.keys, "key")
-    for kind in BOTH:
+    for kind in systems(bench):
         with running(bench, [kind]) as (cluster,):
             fill(cluster, bench.options.keys, VALUE_BYTES)
             time.sleep(SETTLE_S)

@@ -6,7 +6,8 @@ from functools import partial
 
 from harness.bench import Bench, Figure, Turn, counted
 from harness.cluster import Cluster, running
-from harness.loads import PUT_CALL, at_leader, call_turn, values_of
+from harness.generator import values_of
+from harness.loads import PUT_CALL, at_leader, call_turn
 from harness.workspace import finish, wait_ready
 
 PUTS_MIN, PUTS_MAX = 10, 100000

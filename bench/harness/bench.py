@@ -2,7 +2,7 @@
 """The object that a case works with: the options, a workspace, and the recording of turns."""
 import os
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
@@ -19,6 +19,11 @@ class Options:
     keys: int
     max_keys: int
     file_bytes: int = 10 ** 9
+    lasting_seconds: float = 20
+    distinct_keys: int = 100000
+    store_gb: Sequence[float] = (1,)
+    etcd_gb: float = 4
+    has_etcd: bool = True
 
 
 class Figure(NamedTuple):

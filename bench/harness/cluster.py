@@ -14,11 +14,12 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from harness.bench import Bench
+from harness.machine import newest_etcd
 from harness.messages import PUT, RANGE, Message, field, get_request, put_request
 from harness.workspace import Failure
 
 HEARTBEAT_MS, ELECTION_MS = 100, 1000
-QUOTA_BYTES = 8 << 30
+QUOTA_BYTES = 100 << 30
 CHECKPOINT_DUE_BYTES = 64 << 20
 TXN_OPS_MAX = 1000  # large txns load keys faster
 LOOPBACK = "127.0.0.1"
@@ -65,6 +66,8 @@ class Cluster:
         self.ca = f"{self.folder}/certs/n0/ca.pem" if tls else None
         self.ports, self.peer_ports = [free_port() for _ in places], [free_port() for _ in places]
         self.channels: dict[int, Any] = {}
+        self.clients: list[Any] = []  # processes that end with the cluster
+        self.founders = len(places)
         if tls:
             bench.workspace.output(bench.built("decree"), "cert", "init", "--dir", f"{self.folder}/certs",
                                    *(f"n{i}={places[i].host}" for i in self.members))
@@ -74,7 +77,7 @@ class Cluster:
         raise NotImplementedError
 
     def tls_flags(self, i: int) -> list[str]:
-        """Members show each other certificates. Clients show none, because h2load cannot."""
+        """Members show each other certificates. Clients show none."""
         files = {"cert": "server", "key": "server-key", "peer-cert": "peer", "peer-key": "peer-key", "peer-trusted-ca": "peer-ca"}
         return [f"--{flag}-file={self.folder}/certs/n{i}/{name}.pem" for flag, name in files.items() if self.ca]
 
@@ -91,7 +94,19 @@ class Cluster:
         process.kill()
         process.wait()
 
+    def add_member(self) -> int:
+        """Adds a voter, which the caller starts. etcd refuses until all members have been connected for five seconds."""
+        leader, new = self.leader(), len(self.places)
+        self.places, self.members = [*self.places, Place()], range(new + 1)
+        self.ports.append(free_port())
+        self.peer_ports.append(free_port())
+        request = field(1, f"{self.scheme}://{self.peer_endpoint(new)}".encode())
+        self.retry(lambda: self.call(leader, "/etcdserverpb.Cluster/MemberAdd", request))
+        return new
+
     def close(self) -> None:
+        for client in self.clients:
+            client.kill()
         for channel in self.channels.values():
             channel.close()
         for i in list(self.processes):
@@ -217,7 +232,8 @@ class Decree(Cluster):
         cluster = ",".join(f"n{j}={self.peer_endpoint(j)}" for j in self.members)
         return [self.bench.built("decree"), "serve", "--name", f"n{i}", "--cluster", cluster, "--listen", self.endpoint(i),
                 "--data", self.data_folder(i), "--heartbeat-ms", HEARTBEAT_MS, "--election-ms", ELECTION_MS,
-                "--quota-backend-bytes", QUOTA_BYTES, "--max-txn-ops", TXN_OPS_MAX, "--log-level", "warn"]
+                "--quota-backend-bytes", QUOTA_BYTES, "--max-txn-ops", TXN_OPS_MAX, "--log-level", "warn",
+                *["--join"] * (i >= self.founders)]
 
 
 class Etcd(Cluster):
@@ -225,22 +241,27 @@ class Etcd(Cluster):
 
     def command(self, i: int) -> list[object]:
         peers = [f"{self.scheme}://{self.peer_endpoint(j)}" for j in self.members]
-        return [self.bench.installed("etcd"), "--name", f"n{i}", "--data-dir", self.data_folder(i),
+        if (program := newest_etcd()) is None:
+            raise Failure("etcd is missing in PATH, or in the folder that DECREE_TEST_ETCD names: scripts/install-deps bench "
+                          "installs it, and --no-etcd leaves it out")
+        return [program, "--name", f"n{i}", "--data-dir", self.data_folder(i),
                 "--listen-client-urls", self.url(i), "--advertise-client-urls", self.url(i),
                 "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
                 "--initial-cluster", ",".join(f"n{j}={peers[j]}" for j in self.members),
+                "--initial-cluster-state", "new" if i < self.founders else "existing",
                 "--heartbeat-interval", HEARTBEAT_MS, "--election-timeout", ELECTION_MS,
                 "--quota-backend-bytes", QUOTA_BYTES, "--max-txn-ops", TXN_OPS_MAX, "--logger", "zap", "--log-level", "error"]
 
 
-BOTH = (Decree, Etcd)
+def systems(bench: Bench) -> list[type[Cluster]]:
+    return [Decree, Etcd] if bench.options.has_etcd else [Decree]
 
 
 @contextlib.contextmanager
-def running(bench: Bench, kinds: Sequence[type[Cluster]] = BOTH, places: Sequence[Place] = THREE,
+def running(bench: Bench, kinds: Sequence[type[Cluster]] = (), places: Sequence[Place] = THREE,
             tls: bool = False) -> Iterator[list[Cluster]]:
     """New clusters, which start at the same time. After an exception the workspace removes them."""
-    clusters = [kind(bench, places, tls) for kind in kinds]
+    clusters = [kind(bench, places, tls) for kind in kinds or systems(bench)]
     for cluster in clusters:
         cluster.wait_ready()
     for cluster in clusters:

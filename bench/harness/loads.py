@@ -1,44 +1,37 @@
 # SPDX-License-Identifier: MIT
 """Turns of load on a cluster. Each one checks that its work was done.
 
-A turn makes a fixed number of calls, chosen so that it lasts about --seconds. So no call is open at its end, and the check
-can be exact. The short runs that find the number are also the warm-up.
+Calls of etcd's API come from bench/kube_load, and go to random ones of --distinct-keys keys. A turn of bench/load makes a
+fixed number of calls, chosen so that it lasts about --seconds. The short runs that find the number are also the warm-up.
 """
-import re
 from collections.abc import Callable
 from typing import NamedTuple
 
 from harness.bench import Bench, Figure, Turn
 from harness.cluster import TXN_OPS_MAX, Cluster
-from harness.messages import PUT, RANGE, TXN, VALUE_BYTES, field, frame, get_request, numbered_key, put_request, txn_request
+from harness.generator import Generator, Kind, Values, values_of
+from harness.messages import RANGE, TXN, VALUE_BYTES, field, numbered_key
 from harness.workspace import Failure
 
 LATENCY, RATE, CPU = "mean latency", "rate", "CPU time per call"
 OVERLOAD_CLIENTS = 5000  # from here on etcd refuses calls by design; only the successful ones count
 FILL_STEP_KEYS = 1000000
+CONNECTIONS = 10
 
 
 class Call(NamedTuple):
     name: str
-    method: str
-    request: bytes
+    step: str
+    value_bytes: int = VALUE_BYTES
 
 
-PUT_CALL = Call("put", PUT, put_request())
-GET_CALL = Call("linearizable get", RANGE, get_request())
-TXN_CALL = Call("txn", TXN, txn_request())
+PUT_CALL, GET_CALL, TXN_CALL = Call("put", "puts"), Call("linearizable get", "gets"), Call("txn", "txns")
+generators: dict[Cluster, Generator] = {}
 
 
 class Speed(NamedTuple):
     per_second: float
     mean_us: float
-    failed: int = 0
-
-
-def values_of(text: str) -> dict[str, float]:
-    """The programs of bench/ print names and values in turn."""
-    words = text.split()
-    return dict(zip(words[::2], map(float, words[1::2])))
 
 
 def headline(clients: int, speed: Speed) -> Figure:
@@ -52,8 +45,8 @@ def spread(clients: int) -> tuple[int, int]:
     return connections, clients // connections
 
 
-def sized_turn(cluster: Cluster, clients: int, load: Callable[[int], Speed], with_cpu: bool = True) -> Turn:
-    """load(count) makes so many calls. The CPU time includes the background work that they cause."""
+def sized_turn(cluster: Cluster, clients: int, load: Callable[[int], Speed]) -> Turn:
+    """load(count) makes so many calls."""
     seconds = cluster.bench.options.seconds
     least = max(2 * clients, 5)
     per_second = 0.0
@@ -67,47 +60,60 @@ def sized_turn(cluster: Cluster, clients: int, load: Callable[[int], Speed], wit
                 per_second = rate
                 cluster.settle()
             count = max(2 * count, int(rate * seconds / 7))
-        count = max(least, int(per_second * seconds))
-        before = cluster.cpu_seconds()
-        speed = load(count)
+        speed = load(max(least, int(per_second * seconds)))
         cluster.settle()
         per_second = speed.per_second
-        figures = [headline(clients, speed)]
-        if with_cpu:
-            figures.append(Figure(CPU, (cluster.cpu_seconds() - before) * 1e6 / count, "us"))
-        if speed.failed > 0:
-            figures.append(Figure("failed calls", 100 * speed.failed / count, "%"))
-        return figures
+        return [headline(clients, speed)]
     return turn
 
 
-def h2load(cluster: Cluster, call: Call, clients: int, count: int, member: int | None = None) -> Speed:
-    """Sends one request again and again, to the leader unless a member is named, from that member's network."""
-    bench, at = cluster.bench, cluster.leader() if member is None else member
-    with open(f"{cluster.folder}/body", "wb") as file:
-        file.write(frame(call.request))
-    connections, streams = spread(clients)
-    prefix = () if member is None else cluster.places[at].prefix
-    before = cluster.read(at)
-    out = bench.workspace.output(*prefix, bench.installed("h2load"), "-n", count, "-c", connections, "-m", streams, "-d",
-                                 file.name, "-H", "content-type: application/grpc", "-H", "te: trailers",
-                                 cluster.url(at) + call.method)
-    match = re.search(r"([\d.]+) req/s.* (\d+) succeeded.*\((\d+)\) data.*time for request: +\S+ +\S+ +([\d.]+)(us|ms|s)", out,
-                      re.S)
-    if match is None or int(match[2]) != count:
-        raise Failure(f"h2load has not finished {count} calls: {out.strip()[-600:]}")
-    # h2load counts a gRPC error as a success. Such an answer has no message, and makes no revision.
-    if call.method == RANGE:
-        done = int(match[3]) // (before.size + 5)
-    else:
-        done = cluster.read(at).header(3) - before.header(3)
-    if not (0 < done <= count if clients >= OVERLOAD_CLIENTS else done == count):
-        raise Failure(f"{done} of {count} calls of {call.method} succeeded")
-    return Speed(float(match[1]) * done / count, float(match[4]) * {"us": 1, "ms": 1e3, "s": 1e6}[match[5]], count - done)
+def generator_for(cluster: Cluster, call: Call, member: int | None = None) -> Generator:
+    """At the leader, unless a member is named, and in that member's network. Small values exist before the first call."""
+    at = cluster.leader() if member is None else member
+    kinds = [Kind("bench", cluster.bench.options.distinct_keys, call.value_bytes, call.value_bytes)]
+    old = generators.get(cluster)
+    if old is None or old.members != [at] or old.kinds != kinds:
+        if old is not None:
+            old.close()
+        generators[cluster] = Generator(cluster, kinds, [at], CONNECTIONS, () if member is None else cluster.places[at].prefix)
+        generators[cluster].step("fill" if call.value_bytes <= VALUE_BYTES else "wait=0")
+        cluster.settle()
+    return generators[cluster]
 
 
-def call_turn(cluster: Cluster, call: Call, clients: int, with_cpu: bool = True, member: int | None = None) -> Turn:
-    return sized_turn(cluster, clients, lambda count: h2load(cluster, call, clients, count, member), with_cpu)
+def call_figures(cluster: Cluster, clients: int, got: Values, cpu_s: float | None) -> list[Figure]:
+    """A call that fails is repeated. Only etcd's refusals under overload are expected."""
+    figures = [headline(clients, Speed(got["per_second"], got["mean_us"]))]
+    if got["repeated"] > 0:
+        if clients < OVERLOAD_CLIENTS:
+            raise Failure(f"{got['repeated']:.0f} calls of {cluster.name} have failed")
+        figures.append(Figure("failed calls", 100 * got["repeated"] / (got["calls"] + got["repeated"]), "%"))
+    return figures if cpu_s is None else [*figures, Figure(CPU, cpu_s * 1e6 / got["calls"], "us")]
+
+
+def call_turn(cluster: Cluster, call: Call, clients: int, with_cpu: bool = True, member: int | None = None,
+              seconds: float = 0) -> Turn:
+    """The CPU time includes the background work that the calls cause."""
+    def turn() -> list[Figure]:
+        generator = generator_for(cluster, call, member)
+        generator.step(f"clients={clients}")
+        before = cluster.cpu_seconds()
+        got = generator.step(f"{call.step}={seconds or cluster.bench.options.seconds}")
+        cluster.settle()
+        return call_figures(cluster, clients, got, cluster.cpu_seconds() - before if with_cpu else None)
+    return turn
+
+
+def lasting(cluster: Cluster, title: str, call: Call, clients: int, compacts: bool = False) -> None:
+    """One load of --lasting-seconds without a pause. Its parts count as turns."""
+    options, generator = cluster.bench.options, generator_for(cluster, call)
+    generator.step(f"clients={clients}", f"every={options.lasting_seconds / 4 * compacts}")
+    for _ in range(options.rounds):
+        before = cluster.cpu_seconds()
+        got = generator.step(f"{call.step}={options.lasting_seconds / options.rounds}")
+        share = Figure("the generator's share of a core", 100 * got["own_cpu_seconds"] / got["seconds"], "%")
+        cluster.bench.record(title, cluster.name, [*call_figures(cluster, clients, got, cluster.cpu_seconds() - before), share])
+    generator.step("every=0")
 
 
 def at_leader(cluster: Cluster, program: str, *flags: object) -> list[object]:
@@ -127,7 +133,7 @@ def keyed_turn(cluster: Cluster, method: str, clients: int, keys: int, value_byt
                                                           *spread(clients), count, request_bytes, keys, method))
         position += count
         return Speed(values["puts/s"], values["mean_us"])
-    return sized_turn(cluster, clients, load, with_cpu=False)
+    return sized_turn(cluster, clients, load)
 
 
 def count_keys(cluster: Cluster, member: int) -> int:

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Facts about the machine and the programs, which a reader needs to judge the figures."""
+import functools
 import json
 import os
 import platform
 import re
+import shutil
 import subprocess
 import time
 
@@ -18,6 +20,18 @@ def first_line(*command: str) -> str:
         return subprocess.run(command, capture_output=True, text=True, timeout=30).stdout.partition("\n")[0].strip() or UNKNOWN
     except (OSError, subprocess.TimeoutExpired):
         return UNKNOWN
+
+
+def etcd_version(program: str) -> str:
+    return first_line(program, "--version").removeprefix("etcd Version: ")
+
+
+@functools.cache
+def newest_etcd() -> str | None:
+    """From the folder that DECREE_TEST_ETCD names, or else from all folders of PATH."""
+    folders = (os.environ.get("DECREE_TEST_ETCD") or os.environ.get("PATH", "")).split(os.pathsep)
+    programs = [os.path.abspath(path) for folder in folders if (path := shutil.which("etcd", path=folder))]
+    return max(programs, key=lambda program: [int(part) for part in re.findall(r"\d+", etcd_version(program))[:3]], default=None)
 
 
 def search_file(path: str, pattern: str) -> str:
@@ -55,8 +69,8 @@ def describe(options: Options) -> dict[str, str]:
         "load average before the run": f"{os.getloadavg()[0]:.2f}",
         "decree": f"{first_line(os.path.join(options.build, 'decree'), '--version')} ({build_kind(options.build)})",
         "commit": first_line("git", "-C", os.path.dirname(__file__), "describe", "--always", "--dirty", "--exclude=*"),
-        "etcd": first_line("etcd", "--version").removeprefix("etcd Version: "),
+        "etcd": etcd_version(newest_etcd() or "etcd") if options.has_etcd else "left out",
         "libraft": first_line("pkg-config", "--modversion", "raft"),
-        "h2load": first_line("h2load", "--version").removeprefix("h2load "),
-        "turns": f"{options.rounds} of {options.seconds:g} s",
+        "turns": f"{options.rounds} of {options.seconds:g} s; lasting rows {options.lasting_seconds:g} s",
+        "distinct keys": f"{options.distinct_keys:,}",
     }

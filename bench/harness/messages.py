@@ -45,22 +45,12 @@ class Message:
         return Message(self.strings[1]).numbers.get(number, 0)
 
 
-def frame(message: bytes) -> bytes:
-    return b"\0" + len(message).to_bytes(4, "big") + message
-
-
 def put_request(value_bytes: int = VALUE_BYTES) -> bytes:
     return field(1, KEY) + field(2, bytes(i * 131 % 256 for i in range(value_bytes)))
 
 
 def get_request() -> bytes:
     return field(1, KEY)
-
-
-def txn_request() -> bytes:
-    """Puts the key if it was created after revision 1, which is true once it exists."""
-    compare = field(1, 1) + field(2, 1) + field(3, KEY) + field(5, 1)
-    return field(1, compare) + field(2, field(2, put_request()))
 
 
 def numbered_key(number: int) -> bytes:

@@ -2,7 +2,7 @@
 """The CSV file of a run: one line for each figure of each turn, written as soon as it is measured.
 
     case, system, value   the row of the table, the system that was measured, and the figure
-    unit                  us, /s, bytes, round trips, %, or nothing for a count; only for /s more is better
+    unit                  us, /s, bytes, bytes/s, round trips, %, or nothing for a number; more is better only per second
     group                 the case of bench/run that measured it
     curve, x              for a point of a plot: the title of the panel, and the position
     note                  in place of a value: a fact about the run (group "machine"), or a problem (group "problem")
@@ -13,7 +13,7 @@ from typing import TextIO
 
 OURS = "decree"
 # A row compares decree with a peer, or with one of these bounds, or with both.
-BOUNDS = ("floor", "data", "cold read", "without TLS")
+BOUNDS = ("floor", "data", "cold read", "without TLS", "quiet")
 MACHINE, PROBLEM = "machine", "problem"
 
 
@@ -62,7 +62,8 @@ def three_digits(value: float) -> str:
 
 
 SCALES = {"us": ((1e6, " s"), (1e3, " ms"), (1, " µs")), "/s": ((1e6, " million/s"), (1, "/s")),
-          "bytes": ((1e9, " GB"), (1e6, " MB"), (1e3, " kB"), (1, " bytes"))}
+          "bytes": ((1e9, " GB"), (1e6, " MB"), (1e3, " kB"), (1, " bytes")),
+          "bytes/s": ((1e9, " GB/s"), (1e6, " MB/s"), (1e3, " kB/s"))}
 
 
 def scale_of(value: float, unit: str) -> tuple[float, str]:

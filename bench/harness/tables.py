@@ -7,37 +7,46 @@ from collections.abc import Iterable
 from harness.results import BOUNDS, MACHINE, OURS, PROBLEM, Result, show
 
 LEGEND = ("Figures are medians of the turns. A ratio says how many times better decree is than its peer. In a column such as\n"
-          "\"decree / floor\", 1 means that decree has reached the bound.")
+          "\"decree / floor\", 1x means that decree has reached the bound. Brackets have the lowest and highest of the turns.")
 Table = list[list[str]]
 
 
-def medians(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, float]]:
+def turns_of(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, list[float]]]:
     """By row and unit, then by system, in the order of the run."""
     values: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     for result in results:
         if result.value is not None:
             values[result.case, result.unit][result.system].append(result.value)
-    return {row: {system: statistics.median(turns) for system, turns in systems.items()} for row, systems in values.items()}
+    return values
 
 
-def ratio(ours: float | None, theirs: float | None, system: str, unit: str) -> str:
-    if not ours or not theirs:
+def rounded(value: float) -> str:
+    """Runs differ by a tenth or more, so further digits would mislead."""
+    return f"{value:.2g}" if value < 3 else f"{value:.0f}" if value < 20 else f"{round(value / 5) * 5:,}"
+
+
+def ratio(ours: list[float], theirs: list[float], system: str, unit: str) -> str:
+    """Turns are compared in their order. If their numbers differ, each is compared with each."""
+    if not ours or not theirs or min(ours + theirs) <= 0:
         return ""
-    value = ours / theirs if unit == "/s" or system in BOUNDS else theirs / ours
-    return f"{value:.2f}" if value < 3 else f"{value:.1f}" if value < 100 else f"{value:.0f}"
+    above, below = (ours, theirs) if unit.endswith("/s") or system in BOUNDS else (theirs, ours)
+    middle = statistics.median(above) / statistics.median(below)
+    each = [a / b for a, b in zip(above, below)] if len(above) == len(below) else [a / b for a in above for b in below]
+    low, high = rounded(min(each)), rounded(max(each))
+    return f"{rounded(middle)}x" + (f" ({low} to {high})" if low != high else "")
 
 
 def table_of(group: str, results: list[Result]) -> Table:
-    rows = medians(result for result in results if result.group == group)
+    rows = turns_of(result for result in results if result.group == group)
     others = sorted(dict.fromkeys(system for row in rows.values() for system in row if system != OURS), key=BOUNDS.__contains__)
     table = [[group, OURS]]
     for system in others:
         table[0] += [system, f"{OURS} / {system}" if system in BOUNDS else "ratio"]
     for (case, unit), row in rows.items():
-        cells = {system: show(value, unit) for system, value in row.items()}
+        cells = {system: show(statistics.median(turns), unit) for system, turns in row.items()}
         table.append([case, cells.get(OURS, "")])
         for system in others:
-            table[-1] += [cells.get(system, ""), ratio(row.get(OURS), row.get(system), system, unit)]
+            table[-1] += [cells.get(system, ""), ratio(row.get(OURS, []), row.get(system, []), system, unit)]
     return table
 
 

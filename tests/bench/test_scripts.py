@@ -70,8 +70,8 @@ class Scripts(unittest.TestCase):
         self.csv.write_text(SAMPLE)
         out = self.finish(self.start("report", self.csv), 0)
         for line in ("| etcd | 3.4.23 |", "| puts | decree | etcd | ratio | floor | decree / floor |",
-                     "| put, 1 client: mean latency | 400 µs | 1 ms | 2.50 | 320 µs | 1.25 |",
-                     "| put, 1000 clients: rate | 1.5 million/s | 20,000/s | 75.0 |  |  |",
+                     "| put, 1 client: mean latency | 400 µs | 1 ms | 2.5x (0.11 to 3) | 320 µs | 1.2x (0.94 to 30) |",
+                     "| put, 1000 clients: rate | 1.5 million/s | 20,000/s | 75x |  |  |",
                      "| 1,000,000 keys: memory | 170 MB |  |  |", "| tls failed | no leader \\| after 60 s |"):
             self.assertIn(line, self.tables())
         plot = self.folder / "run-report" / "performance_keys.svg"
@@ -92,7 +92,7 @@ class Scripts(unittest.TestCase):
         for name, mean_us in (("node_bench", 250), ("node_bench_polling", 220), ("raft_bench", 500), ("floor", 200)):
             self.program(name, figures(mean_us))
         self.finish(self.start_run("library"), 0)
-        self.assertIn("| library, 1 outstanding: mean latency | 250 µs | 500 µs | 2.00 | 200 µs | 1.25 |", self.tables())
+        self.assertIn("| library, 1 outstanding: mean latency | 250 µs | 500 µs | 2x | 200 µs | 1.2x |", self.tables())
         self.assertEqual(os.listdir(self.data), [])
 
     def test_failures_are_reported_and_the_run_continues(self):

@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: MIT
+"""Kubernetes' load on three members: five API servers write with guarded txns, and each watches every kind with prev_kv.
+
+A system first shows its highest rate. Then it carries a steady rate through compactions, a list of everything, a backup and the
+loss of its leader. etcd goes first, because the rate of that comparison is half of its highest. decree also gets the profile's
+own rate, or as much of it as leaves it a third of its highest rate free.
+"""
+import math
+import statistics
+import time
+from collections.abc import Sequence
+
+from harness.bench import Bench, Figure
+from harness.cluster import Cluster, running, systems
+from harness.generator import Generator, Kind, Values, values_of
+from harness.usage import loopback_bytes, written_bytes
+from harness.workspace import Failure
+
+P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not carry its rate
+SEARCH_STEP = 1.12
+FACTOR_LEAST, FACTOR_MOST = 1 / 256, 256
+MISSED_BYTES_PER_KEY = 6000  # with 100,000 keys: a minute of 1000 updates of 10 KB a second
+
+
+def rate_of(generator: Generator, factor: float) -> float:
+    return factor * sum(kind.per_second for kind in generator.kinds)
+
+
+def carries(generator: Generator, factor: float, seconds: float) -> bool:
+    got = generator.step(f"rate={factor}", f"probe={seconds}")
+    generator.cluster.bench.listener.step(f"{generator.cluster.name} at {rate_of(generator, factor):,.0f}/s for "
+                                          f"{got['seconds']:.1f} s: p99 {got['p99_us'] / 1e3:.0f} ms, "
+                                          f"of the lag {got['lag_p99_us'] / 1e3:.0f} ms")
+    return not got["gave_up"] and not got["watches_lost"] and got["p99_us"] <= P99_US and got["lag_p99_us"] <= LAG_P99_US
+
+
+def highest_factor(generator: Generator, title: str) -> float:
+    """Short probes enclose the rate. It then falls in steps until it lasts, with compactions. A probe that fails ends early."""
+    cluster, seconds = generator.cluster, generator.cluster.bench.options.lasting_seconds
+    low, high, factor = 0.0, math.inf, 1.0
+    while high > low * SEARCH_STEP ** 2 and FACTOR_LEAST <= factor <= FACTOR_MOST:
+        low, high = (factor, high) if carries(generator, factor, seconds / 20) else (low, factor)
+        factor = high / 3 if low == 0 else low * 2 if high == math.inf else math.sqrt(low * high)
+    generator.step("compact", "compact", f"every={seconds / 4}")
+    for attempt in range(1, 100):
+        if factor < FACTOR_LEAST:
+            break
+        before = cluster.cpu_seconds()
+        if carries(generator, factor, seconds):
+            total = generator.step("total")
+            cluster.bench.record(title, cluster.name, [
+                Figure("highest rate at a p99 of 50 ms", rate_of(generator, factor), "/s"),
+                Figure("CPU time per write", (cluster.cpu_seconds() - before) * 1e6 / total["calls"], "us"),
+                Figure("the generator's share of a core", 100 * total["own_cpu_seconds"] / total["seconds"], "%")])
+            generator.step("every=0")
+            return factor
+        factor /= SEARCH_STEP ** max(attempt - 2, 1)
+    raise Failure(f"{cluster.name} has a p99 above 50 ms at every rate")
+
+
+def latencies(got: Values) -> list[Figure]:
+    return [Figure("p99 of writes", got["p99_us"], "us"), Figure("p99 of the watches' lag", got["lag_p99_us"], "us")]
+
+
+def lose_leader(generator: Generator, title: str, seconds: float) -> None:
+    cluster, leader = generator.cluster, generator.cluster.leader()
+    cluster.kill(leader)
+    cluster.leader()
+    got = generator.step(f"wait={seconds}", "stop", "total")
+    cluster.bench.record(f"{title}, the leader is killed", cluster.name, [Figure("longest write", got["max_us"], "us")])
+    cluster.start(leader)
+    cluster.read(leader)
+
+
+def steady(generator: Generator, name: str, factor: float) -> None:
+    """Each disturbance counts for at least a twentieth of the time, because its work may continue after its answer."""
+    cluster, bench, options = generator.cluster, generator.cluster.bench, generator.cluster.bench.options
+    title, least_s = f"{name} at {float(f'{rate_of(generator, factor):.2g}'):,.0f}/s", options.lasting_seconds / 20
+    quiet: list[list[Figure]] = []
+
+    def disturb(word: str, step: str) -> None:
+        generator.step("wait=0")
+        took_s = generator.beside(step)["seconds"]
+        got = generator.step(f"wait={max(least_s - took_s, 0)}")
+        bench.record(f"{title}, {word}", cluster.name, [*latencies(got), Figure("time", took_s * 1e6, "us")])
+
+    generator.step("compact", "compact")
+    cluster.settle()
+    before, began = [written_bytes(cluster, i) for i in cluster.members], time.monotonic()
+    generator.step(f"rate={factor}", f"wait={least_s}", "compact")
+    for _ in range(options.rounds):
+        quiet.append(latencies(generator.step(f"wait={options.lasting_seconds / 2 / options.rounds}")))
+        bench.record(f"{title}, quiet", cluster.name, quiet[-1])
+        bench.record(f"{title}, compaction", cluster.name, latencies(generator.step(f"compact={least_s}")))
+    disturb("list of everything", "list")
+    disturb("backup", "backup")
+    total = generator.step(f"wait={max(began + options.lasting_seconds - time.monotonic(), 0)}", "total")
+    written = statistics.mean(written_bytes(cluster, i) - before[i] for i in cluster.members)
+    bench.record(f"{title}, all of it", cluster.name,
+                 [*latencies(total), Figure("bytes written for each byte put", written / total["put_bytes"], "")])
+    for word in ("compaction", "list of everything", "backup", "all of it") if cluster.name == "decree" else ():
+        for figures in quiet:
+            bench.record(f"{title}, {word}", "quiet", figures)
+    generator.step(f"rate={factor}", f"wait={least_s / 4}")
+    lose_leader(generator, title, least_s)
+
+
+def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, disk_speed: float) -> None:
+    """The bytes are all that pass the loopback device meanwhile."""
+    cluster.settle(60)
+    before, began = loopback_bytes(), time.monotonic()
+    cluster.start(member)
+    cluster.read(member)
+    cluster.bench.record(title, cluster.name, [Figure("time", (time.monotonic() - began) * 1e6, "us"),
+                                               Figure("bytes sent", loopback_bytes() - before, "bytes")])
+    if cluster.name == "decree":
+        cluster.bench.record(title, "floor", [Figure("time", needed_bytes / disk_speed * 1e6, "us")])
+        cluster.bench.record(title, "data", [Figure("bytes sent", needed_bytes, "bytes")])
+
+
+def returning_members(generator: Generator, live_bytes: float) -> None:
+    """The floor is the time in which the disk writes the bytes that the member lacks."""
+    cluster, bench = generator.cluster, generator.cluster.bench
+    floor = values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), 65536, bench.options.seconds,
+                                             bench.workspace.new_folder()))
+    disk_speed, away = 3 * 65536 * floor["per_second"], (cluster.leader() + 1) % 3
+    generator.step("compact", "compact")
+    cluster.read(away)
+    cluster.settle(60)
+    cluster.kill(away)
+    missed = generator.step(f"history={MISSED_BYTES_PER_KEY * bench.options.distinct_keys}")["put_bytes"]
+    generator.close()
+    catch_up(cluster, "a member was away", away, missed, disk_speed)
+    catch_up(cluster, "a new member", cluster.add_member(), live_bytes + missed, disk_speed)
+
+
+def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = False) -> None:
+    factors: list[float] = []
+    for system in reversed(systems(bench)):
+        with running(bench, [system]) as (cluster,):
+            generator = Generator(cluster, kinds, cluster.members)
+            bench.listener.step(f"filling {cluster.name} with {sum(kind.keys for kind in kinds):,} objects")
+            live_bytes = generator.step("fill")["put_bytes"]
+            cluster.settle(60)
+            highest = highest_factor(generator, name)
+            factor = min(1, highest * (2 / 3 if cluster.name == "decree" else 1 / 2))
+            factors += [factor] if not factors or factor > 1.5 * factors[0] else []
+            for factor in factors:
+                steady(generator, name, factor)
+            if has_returns:
+                returning_members(generator, live_bytes)
+
+
+def nodes(bench: Bench) -> None:
+    keys = bench.options.distinct_keys
+    profile(bench, "node leases", [Kind("leases", keys, 400, 400, 10000), Kind("pods", keys, 4000, 4000, 1000)])
+
+
+def pods(bench: Bench) -> None:
+    profile(bench, "large pods", [Kind("pods", bench.options.distinct_keys, 10000, 100000, 500)], has_returns=True)
