@@ -17,9 +17,9 @@
 _Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
                "a begun write fits into each buffer");
 
-static size_t appender_whole_blocks(size_t bytes)
+static size_t appender_round_up(size_t bytes, size_t unit)
 {
-    return (bytes + FS_BLOCK_BYTES - 1) / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
+    return (bytes + unit - 1) / unit * unit;
 }
 
 void appender_detach(struct fs_appender *appender)
@@ -30,7 +30,7 @@ void appender_detach(struct fs_appender *appender)
     appender->file = -1;
 }
 
-int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset)
+int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end)
 {
     size_t kept = offset % FS_BLOCK_BYTES;
     ssize_t got = FS_BLOCK_BYTES;
@@ -39,6 +39,7 @@ int appender_attach(struct fs_appender *appender, const char *path, uint64_t off
     assert(appender->buffer_bytes >= FS_AHEAD_BYTES);
     appender_detach(appender);
     appender->buffer_offset = offset - kept;
+    appender->end = end;
     if ((result = appender->device->open(appender, path)) != 0)
         return result;
     if (kept > 0)
@@ -61,19 +62,25 @@ static size_t appender_place(const struct fs_appender *appender, uint64_t offset
     return (size_t)(offset - appender->buffer_offset);
 }
 
-/* Fills the last block with zeros, and perhaps further ones. Returns the number of bytes to write. */
-static size_t appender_pad(struct fs_appender *appender, size_t used)
+/* The bytes of the buffer from first to used are new. Adds zeros, and returns the number of bytes to write. */
+static size_t appender_pad(struct fs_appender *appender, size_t first, size_t used)
 {
-    size_t bytes = appender_whole_blocks(used);
+    size_t bytes = appender_round_up(used, FS_BLOCK_BYTES);
     uint64_t offset = appender->buffer_offset;
+    bool is_filled = offset + bytes <= appender->filled_end;
 
-    if (offset + bytes > appender->filled_end && bytes <= FS_AHEAD_BYTES / AHEAD_PART &&
-        offset + FS_AHEAD_BYTES <= appender->file_bytes)
+    appender->skipped = 0;
+    if (is_filled && used - first >= FS_SECTORS_BYTES_MIN) {
+        appender->skipped = first / appender->unit * appender->unit;
+        bytes = appender_round_up(used, appender->unit);
+    } else if (!is_filled && bytes <= FS_AHEAD_BYTES / AHEAD_PART &&
+               offset + FS_AHEAD_BYTES <= appender->end) {
         bytes = FS_AHEAD_BYTES;
+    }
     assert(bytes <= appender->buffer_bytes);
     appender->write_end = offset + bytes;
     memset(appender->buffer + used, 0, bytes - used);
-    return bytes;
+    return bytes - appender->skipped;
 }
 
 /* So many bytes of the buffer are written: keeps only the block in which they end. */
@@ -90,10 +97,11 @@ static void appender_advance(struct fs_appender *appender, size_t used)
     appender->buffer_offset += done;
 }
 
-static int appender_flush(struct fs_appender *appender, size_t used)
+static int appender_flush(struct fs_appender *appender, size_t first, size_t used)
 {
-    int result = fs_write_all(appender->fs, appender->file, appender->buffer,
-                              appender_pad(appender, used), appender->buffer_offset);
+    size_t bytes = appender_pad(appender, first, used);
+    int result = fs_write_all(appender->fs, appender->file, appender->buffer + appender->skipped,
+                              bytes, appender->buffer_offset + appender->skipped);
 
     if (result == 0)
         appender_advance(appender, used);
@@ -103,14 +111,15 @@ static int appender_flush(struct fs_appender *appender, size_t used)
 int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                    uint64_t offset)
 {
-    size_t used = appender_place(appender, offset), room = appender->buffer_bytes;
+    size_t first = appender_place(appender, offset), used = first, room = appender->buffer_bytes;
     int result;
 
     for (size_t i = 0; i < count; i++) {
         for (size_t done = 0, part; done < pieces[i].iov_len; done += part) {
-            if (used == room && (result = appender_flush(appender, used)) != 0)
+            if (used == room && (result = appender_flush(appender, first, used)) != 0)
                 return result;
-            used = used == room ? 0 : used;
+            if (used == room)
+                first = used = 0;
             part = pieces[i].iov_len - done;
             if (part > room - used)
                 part = room - used;
@@ -118,7 +127,7 @@ int appender_write(struct fs_appender *appender, const struct iovec *pieces, siz
             used += part;
         }
     }
-    return appender_flush(appender, used);
+    return appender_flush(appender, first, used);
 }
 
 int appender_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,
@@ -133,7 +142,7 @@ int appender_begin(struct fs_appender *appender, const struct iovec *pieces, siz
         used += pieces[i].iov_len;
     }
     assert(used > first);
-    result = appender->device->submit(appender, appender_pad(appender, used), event);
+    result = appender->device->submit(appender, appender_pad(appender, first, used), event);
     if (result == 0)
         appender->begun_bytes = used;
     return result;
@@ -150,7 +159,7 @@ int appender_end(struct fs_appender *appender, bool wait)
     appender->begun_bytes = 0;
     if (written < 0)
         return (int)written;
-    if ((size_t)written < appender_whole_blocks(used))
+    if (appender->skipped + (size_t)written < appender_round_up(used, appender->unit))
         return -EAGAIN;
     appender_advance(appender, used);
     return 0;

@@ -6,9 +6,9 @@
 #include "fs_direct.h"
 
 struct appender_device {
-    /* Opens the file so that each write is durable when it ends. Sets file, file_bytes and filled_end. */
+    /* Opens the file so that each write is durable when it ends. Sets file, unit and filled_end. */
     int (*open)(struct fs_appender *appender, const char *path);
-    /* Begins to write so many bytes of the buffer, at buffer_offset. */
+    /* Begins to write so many bytes of the buffer, behind the skipped ones. */
     int (*submit)(struct fs_appender *appender, size_t bytes, int event);
     /* Returns how many of them were written, an error, or -EINPROGRESS. */
     ssize_t (*collect)(struct fs_appender *appender, bool wait);
@@ -21,14 +21,16 @@ struct fs_appender { /* the device's create() sets the fields up to buffer_bytes
     uint8_t *buffer;
     size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
     uint64_t buffer_offset; /* of its first byte in the file */
-    uint64_t file_bytes;
-    uint64_t filled_end; /* behind it the file is only reserved */
-    uint64_t write_end;  /* of the last write, with its zeros */
-    size_t begun_bytes;  /* used bytes of the buffer while a write is under way; else 0 */
+    size_t unit;            /* the smallest aligned write: a block, or a part of one */
+    size_t skipped;         /* bytes of the buffer that the last write has left out */
+    uint64_t end;           /* no write goes beyond it */
+    uint64_t filled_end;    /* behind it the file is only reserved */
+    uint64_t write_end;     /* of the last write, with its zeros */
+    size_t begun_bytes;     /* used bytes of the buffer while a write is under way; else 0 */
 };
 
 /* The functions of struct fs_direct_ops. */
-int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset);
+int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                    uint64_t offset);
 int appender_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,

@@ -2,7 +2,8 @@
 /* disk_journal.c -- appending to the journal: frames, segments, syncs and what happens when they
  * fail.
  *
- * The place where the next frame goes is always followed by zeros. A write that failed half-way
+ * The place where the next frame goes is always followed by zeros, or by old sectors of a reused
+ * segment (format.h). A write that failed half-way
  * breaks that, so the next write first puts the zeros back and syncs them; only then may anything,
  * even the same frame, be written again. recovery.c relies on it.
  *
@@ -213,7 +214,7 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     journal->file = file;
     journal->segment++;
     segment_table_add(&journal->segments, journal->segment, journal->written_lsn + 1, size);
-    journal->segment_size = size;
+    journal->segment_size = segment_bytes_of(size);
     journal->offset = SEGMENT_FRAMES_AT;
     return 0;
 }
@@ -266,6 +267,7 @@ static int journal_build_frame(struct disk_journal *journal, const struct decree
                                   .synced = journal->synced,
                                   .previous = journal->chain};
 
+    journal->frame.salt = disk_journal_salt(journal, journal->segment);
     return frame_build(&journal->frame, records, header, journal->identity.incarnation,
                        disk_journal_position(journal), &journal->frame_chain);
 }
@@ -287,7 +289,8 @@ static bool journal_attach(struct disk_journal *journal)
     if (journal->appender == NULL || journal->appender_segment == journal->segment)
         return journal->appender != NULL;
     disk_journal_path(journal, journal->segment, path);
-    result = journal->fs->ops->direct->attach(journal->appender, path, journal->offset);
+    result = journal->fs->ops->direct->attach(journal->appender, path, journal->offset,
+                                              journal->segment_size);
     journal->appender_segment = result == 0 ? journal->segment : 0;
     if (result == -EINVAL)
         journal_drop_appender(journal);
@@ -323,6 +326,8 @@ static int journal_write_frame(struct disk_journal *journal, const struct decree
     }
     if (!is_direct) {
         journal->has_cached_frames = true;
+        if (frame->salt != 0) /* a whole page also saves the kernel from reading the old one */
+            frame_pad(frame, journal->offset);
         result = fs_write_pieces(journal->fs, journal->file, frame->pieces, frame->piece_count,
                                  journal->offset);
     }

@@ -146,6 +146,11 @@ bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
+/* Gives that order the file of the oldest segment, if a cut with this tail and without spares would
+ * delete it, and if it has the right size. */
+void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
+                                struct segment_order *order);
+
 /* True if write() of these records would have to make a segment first. */
 bool disk_journal_needs_segment(const struct disk_journal *journal,
                                 const struct decree_record *records, uint32_t count);
@@ -165,6 +170,9 @@ void disk_journal_checkpoint_place(const struct disk_journal *journal,
  * are a little behind. needed_lsn 0: as before, to delete more. Returns the number of bytes that were
  * deleted. A call takes a bounded time, so call it again, with needed_lsn 0, until it returns 0. */
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes);
+
+/* From now on a cut leaves so many bytes more than its tail, if they are of segments that can be reused. */
+void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes);
 
 /* Returns whether there is a checkpoint, so that old slots may be missing. */
 bool disk_journal_has_checkpoint(const struct disk_journal *journal);

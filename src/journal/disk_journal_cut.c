@@ -5,6 +5,9 @@
  * again and are durable. Segments go oldest first. But after a crash the directory may still have an
  * old one and lack a newer one, because a directory is not synced name by name. So recovery.c begins
  * at the segment that it needs, and deletes what is left before it.
+ *
+ * A segment that may go can also stay as a spare. It is an ordinary segment, from which peers fetch,
+ * until its file is reused. For recovery that is the same as a deletion.
  */
 #include <assert.h>
 
@@ -82,13 +85,61 @@ int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_e
 
 /* ---- cutting ---- */
 
+static bool first_may_go(const struct disk_journal *journal, uint64_t tail_bytes)
+{
+    const struct segment_table *segments = &journal->segments;
+    uint32_t old = segment_table_before(segments, journal->needed_lsn);
+
+    return old > 0 && (segment_table_bytes(segments, old) > tail_bytes ||
+                       segments->first <= journal->damaged_segment);
+}
+
+/* With its edges, the file must stay within the largest size. */
+static bool first_is_reusable(const struct disk_journal *journal)
+{
+    return journal->segments.entries[0].bytes == journal->segment_bytes &&
+           journal->segment_bytes <= SEGMENT_BYTES_MAX / 2 &&
+           journal->segments.first > journal->damaged_segment;
+}
+
+static void forget_dropped(struct disk_journal *journal)
+{
+    if (journal->window.segment != 0 && journal->window.segment < journal->segments.first)
+        fetch_window_release(&journal->window, journal->fs); /* or the file keeps its space */
+    slot_index_cut(&journal->index, position_make(journal->segments.first, 0));
+}
+
+void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes)
+{
+    journal->spare_bytes = bytes;
+}
+
+/* A file that cannot be renamed is deleted, or it would keep the later ones from their turn. */
+void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
+                                struct segment_order *order)
+{
+    char path[FS_PATH_MAX], new_path[FS_PATH_MAX];
+    struct fs *fs = journal->fs;
+
+    assert(journal->ordered);
+    if (!first_may_go(journal, tail_bytes) || !first_is_reusable(journal) ||
+        order->bytes != journal->segment_bytes)
+        return;
+    disk_journal_path(journal, journal->segments.first, path);
+    fs_path(new_path, journal->directory, SEGMENT_NEW_NAME);
+    order->reuses = fs->ops->rename(fs, path, new_path) == 0;
+    if (!order->reuses && fs->ops->unlink(fs, path) != 0)
+        return;
+    segment_table_drop_first(&journal->segments);
+    forget_dropped(journal);
+}
+
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes)
 {
     struct segment_table *segments = &journal->segments;
     uint64_t before = segment_table_bytes(segments, segments->count);
     bool anew = needed_lsn > journal->needed_lsn;
     char path[FS_PATH_MAX];
-    uint32_t old;
 
     assert(journal->recovered);
     assert(needed_lsn == 0 || needed_lsn >= journal->needed_lsn);
@@ -100,18 +151,16 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
         (void)checkpoint_find(journal->fs, journal->directory, &journal->checkpoint, &ignored);
     }
     for (uint32_t i = 0; i < CUT_SEGMENTS_MAX; i++) {
-        old = segment_table_before(segments, journal->needed_lsn);
-        if (old == 0 || (segment_table_bytes(segments, old) <= tail_bytes &&
-                         segments->first > journal->damaged_segment))
+        uint64_t spare_bytes = first_is_reusable(journal) ? journal->spare_bytes : 0;
+
+        if (!first_may_go(journal, tail_bytes) || !first_may_go(journal, tail_bytes + spare_bytes))
             break;
         disk_journal_path(journal, segments->first, path);
         if (journal->fs->ops->unlink(journal->fs, path) != 0)
             break;
         segment_table_drop_first(segments);
     }
-    if (journal->window.segment != 0 && journal->window.segment < segments->first)
-        fetch_window_release(&journal->window, journal->fs); /* or the file keeps its space */
-    slot_index_cut(&journal->index, position_make(segments->first, 0));
+    forget_dropped(journal);
     if (anew)
         journal->outlived_bytes = journal->again_bytes + journal->segment_bytes;
     return before - segment_table_bytes(segments, segments->count);

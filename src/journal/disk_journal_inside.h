@@ -3,6 +3,8 @@
 #ifndef DECREE_STORE_DISK_JOURNAL_INSIDE_H
 #define DECREE_STORE_DISK_JOURNAL_INSIDE_H
 
+#include <assert.h>
+
 #include "directory.h"
 #include "disk_journal.h"
 #include "end_mark.h"
@@ -41,7 +43,7 @@ struct disk_journal {
 
     int file;              /* the segment that is written to */
     uint64_t segment;      /* its number */
-    uint64_t segment_size; /* its length in bytes */
+    uint64_t segment_size; /* its length in bytes, without edges */
     uint64_t offset;       /* where its next frame begins */
     uint64_t dirty_end; /* a write failed: bytes from offset to here may not be zero; 0: all are */
     uint64_t chain;     /* the checksum that ends the last frame */
@@ -56,6 +58,7 @@ struct disk_journal {
     decree_lsn needed_lsn;   /* records before it are replaced by the checkpoint; 1 without one */
     uint64_t again_bytes;    /* see disk_journal_appended_again() */
     uint64_t outlived_bytes; /* of the last cut: these, and the rest of the first segment */
+    uint64_t spare_bytes;    /* see disk_journal_keep_spares() */
     bool ordered;            /* somebody makes segment_last + 1 just now */
 
     decree_slot last_slot;    /* the highest one of an accept record that was written */
@@ -92,6 +95,15 @@ static inline struct directory disk_journal_directory(const struct disk_journal 
                                                       struct store_error *error)
 {
     return (struct directory){journal->fs, journal->directory, error};
+}
+
+/* Of a segment in the table. */
+static inline uint64_t disk_journal_salt(const struct disk_journal *journal, uint64_t segment)
+{
+    const struct segment_table *segments = &journal->segments;
+
+    assert(segment - segments->first < segments->count);
+    return segment_salt(segment, segments->entries[segment - segments->first].is_reused);
 }
 
 /* Valid while all that was written is synced. */

@@ -132,7 +132,7 @@ static int fetch_record(struct disk_journal *journal, uint64_t position,
     if ((result = window_ensure(journal, start, size, error)) != 0)
         return result;
     reader = window_reader(&journal->window, start);
-    chain = read_u64(&reader);
+    chain = read_u64(&reader) ^ disk_journal_salt(journal, position_segment(position));
     if (!record_read(&reader, &chain, ret_image))
         return fetch_corrupt(journal, position, error);
     return 0;

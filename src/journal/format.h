@@ -25,11 +25,11 @@
  *
  *     byte 0      header, never written again
  *                   0  8  "decreeJ\n"
- *                   8  4  version of the format: 1
+ *                   8  4  version of the format: 1, or 2 if the segment is reused
  *                  12  4  zero
  *                  16  8  incarnation of the directory, as in its identity
  *                  24  8  number of the segment, as in its name
- *                  32  8  length of the file
+ *                  32  8  length of the file; of a reused one, without its edges
  *                  40  8  checksum of bytes 0 to 39; seed 0
  *                 These 48 bytes are the same in all versions.
  *     byte 4096   seal, written in place, in a sector of its own
@@ -97,6 +97,27 @@
  * CUT. A checkpoint replaces all records before a certain lsn. Segments with only such records are
  * deleted. The first frame of any segment has the number of its first record and the checksum before
  * it, so the chain can begin there.
+ *
+ * REUSED SEGMENT. Zeros would double the journal's writes. So the file of a segment that a checkpoint
+ * has replaced becomes the next segment: it is renamed to "segment.new", gets a header of version 2,
+ * is synced, and is renamed again. Commit FIRSTCOMMIT is the first that writes this. The old bytes stay
+ * where a new segment has zeros, with these differences:
+ *
+ *  - Old seals and frame headers do not check, because their seeds have the old segment's number. The
+ *    seed of each record is also XORed with the position of the segment's byte 0. So an old record does
+ *    not check either, even if it is read with the old bytes before it.
+ *  - Each write ends with zeros, at least up to the end of its sector.
+ *  - Behind the L bytes that the header names follow the edges. So the file's length is 4 more than a
+ *    multiple of 8, which that of no other segment is.
+ *        L          L / 512  for each sector, its last byte as it was before the segment got its name
+ *        + L / 512  4        how many of these, from the first on, are known; the others are zero
+ *    A sector counts as old if it ends in its edge, or if that is not known. A sector that a write has
+ *    not completed is old, or had zeros before. So rule 2 holds with one more condition: no sector of
+ *    the frame is old. A wrong edge can make a torn frame look rotten, which is damage all the same,
+ *    or hide rot as a zero does. So the edges need no checksum. They stay unknown only under a load
+ *    whose frames are too large for rule 2: some sector of those nearly always begins with a zero.
+ *  - Dropping a torn tail writes zeros up to the last sector that is not old, and over each frame
+ *    behind P whose header checks.
  */
 #ifndef DECREE_STORE_FORMAT_H
 #define DECREE_STORE_FORMAT_H
@@ -106,12 +127,15 @@
 #include <stdint.h>
 
 #define FORMAT_VERSION 1u
+#define FORMAT_VERSION_REUSED 2u
 
 #define SEGMENT_UNIT 4096u /* lengths are a multiple of this */
 #define SEGMENT_HEADER_BYTES 48u
 #define SEGMENT_SEAL_AT 4096u
 #define SEGMENT_SEAL_BYTES 24u
 #define SEGMENT_FRAMES_AT 8192u
+#define SEGMENT_EDGE_UNIT 512u /* a sector */
+#define SEGMENT_EDGE_COUNT_BYTES 4u
 #define SEGMENT_NUMBER_MAX UINT32_MAX
 #define SEGMENT_BYTES_MAX (UINT64_C(1) << 30)
 
@@ -156,6 +180,31 @@ static inline uint64_t position_segment(uint64_t position)
 static inline uint64_t position_offset(uint64_t position)
 {
     return position & UINT32_MAX;
+}
+
+/* What follows the bytes of a reused segment. */
+static inline uint64_t segment_edges_bytes(uint64_t bytes)
+{
+    return bytes / SEGMENT_EDGE_UNIT + SEGMENT_EDGE_COUNT_BYTES;
+}
+
+static inline bool segment_is_reused(uint64_t file_bytes)
+{
+    return file_bytes % FRAME_ALIGNMENT == SEGMENT_EDGE_COUNT_BYTES;
+}
+
+/* The length that the header of such a file names. */
+static inline uint64_t segment_bytes_of(uint64_t file_bytes)
+{
+    return segment_is_reused(file_bytes) ? (file_bytes - SEGMENT_EDGE_COUNT_BYTES) /
+                                               (SEGMENT_EDGE_UNIT + 1) * SEGMENT_EDGE_UNIT
+                                         : file_bytes;
+}
+
+/* The seeds of a segment's records are XORed with this. */
+static inline uint64_t segment_salt(uint64_t number, bool is_reused)
+{
+    return is_reused ? position_make(number, 0) : 0;
 }
 
 /* The next place where a frame may begin. */

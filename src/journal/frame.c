@@ -65,7 +65,7 @@ static bool is_copied(const struct decree_value *value)
 static bool frame_reserve(struct frame *frame, const struct decree_record *records)
 {
     size_t buffer_bytes = FRAME_HEADER_BYTES + (size_t)frame->record_count * RECORD_BYTES_MAX;
-    size_t piece_count = 1;
+    size_t piece_count = 2; /* the last one, and that of frame_pad() */
     void *memory;
 
     for (uint32_t i = 0; i < frame->record_count; i++) {
@@ -108,7 +108,7 @@ static uint64_t frame_add_record(struct frame *frame, struct writer *writer, con
     const uint8_t *header = writer->at;
 
     record_write_header(writer, record);
-    chain = record_checksum(header, (size_t)(writer->at - header), value, chain);
+    chain = record_checksum(header, (size_t)(writer->at - header), value, chain ^ frame->salt);
     if (!is_copied(value)) {
         frame_add_piece(frame, *piece, (size_t)(writer->at - *piece));
         frame_add_piece(frame, value->data, value->size);
@@ -152,4 +152,13 @@ int frame_build(struct frame *frame, const struct decree_record *records,
     assert(offset == frame->bytes);
     *ret_chain = chain;
     return 0;
+}
+
+void frame_pad(struct frame *frame, uint64_t offset)
+{
+    static const uint8_t zeros[SEGMENT_UNIT];
+    size_t used = (size_t)((offset + frame->bytes) % SEGMENT_UNIT);
+
+    if (used > 0)
+        frame_add_piece(frame, zeros, SEGMENT_UNIT - used);
 }

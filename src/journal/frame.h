@@ -18,6 +18,7 @@
 struct frame { /* zeroed: empty */
     uint32_t record_count;
     uint64_t bytes; /* with header */
+    uint64_t salt;  /* of the segment; the caller sets it */
 
     uint8_t *buffer;
     struct iovec *pieces;
@@ -38,5 +39,8 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
 int frame_build(struct frame *frame, const struct decree_record *records,
                 struct frame_header header, uint64_t incarnation, uint64_t position,
                 uint64_t *ret_chain);
+
+/* Adds a piece of zeros to a frame that is built for this offset, up to the end of its last page. */
+void frame_pad(struct frame *frame, uint64_t offset);
 
 #endif

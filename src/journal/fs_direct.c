@@ -10,8 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -65,20 +67,41 @@ static bool direct_is_durable(struct fs *fs, const char *directory, char *ret_ki
     return false;
 }
 
+/* Before Linux 6.6, ext4 may make the caller wait for a write that is not whole blocks, even if it was only begun. */
+static size_t device_unit(int file)
+{
+#ifdef STATX_DIOALIGN
+    struct utsname system;
+    struct statx status;
+    unsigned long major;
+    char *rest;
+
+    if (uname(&system) != 0)
+        return FS_BLOCK_BYTES;
+    major = strtoul(system.release, &rest, 10);
+    if ((major > 6 || (major == 6 && *rest == '.' && strtoul(rest + 1, NULL, 10) >= 6)) &&
+        statx(file, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) == 0 &&
+        (status.stx_mask & STATX_DIOALIGN) != 0 && status.stx_dio_offset_align == FS_SECTOR_BYTES &&
+        status.stx_dio_mem_align <= FS_SECTOR_BYTES)
+        return FS_SECTOR_BYTES;
+#endif
+    (void)file;
+    return FS_BLOCK_BYTES;
+}
+
 /* Reserved space counts as a hole while the cache has none of its pages. */
 static int device_open(struct fs_appender *appender, const char *path)
 {
-    off_t end, hole;
+    off_t hole;
 
     appender->file = open(path, O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC);
     if (appender->file < 0)
         return -errno;
     /* The kernel begins no write without waiting while the cache has pages of its range. */
     (void)posix_fadvise(appender->file, 0, 0, POSIX_FADV_DONTNEED);
-    end = lseek(appender->file, 0, SEEK_END);
     hole = lseek(appender->file, (off_t)appender->buffer_offset, SEEK_HOLE);
-    appender->file_bytes = end < 0 ? 0 : (uint64_t)end;
-    appender->filled_end = hole < 0 ? appender->file_bytes : (uint64_t)hole;
+    appender->unit = device_unit(appender->file);
+    appender->filled_end = hole < 0 ? appender->end : (uint64_t)hole;
     return 0;
 }
 
@@ -88,9 +111,9 @@ static int device_submit(struct fs_appender *appender, size_t bytes, int event)
     struct iocb request = {.aio_lio_opcode = IOCB_CMD_PWRITE,
                            .aio_rw_flags = RWF_NOWAIT,
                            .aio_fildes = (uint32_t)appender->file,
-                           .aio_buf = (uintptr_t)appender->buffer,
+                           .aio_buf = (uintptr_t)(appender->buffer + appender->skipped),
                            .aio_nbytes = bytes,
-                           .aio_offset = (int64_t)appender->buffer_offset,
+                           .aio_offset = (int64_t)(appender->buffer_offset + appender->skipped),
                            .aio_flags = IOCB_FLAG_RESFD,
                            .aio_resfd = (uint32_t)event};
     struct iocb *requests[] = {&request};

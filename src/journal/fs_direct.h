@@ -11,7 +11,12 @@
  * The first write to a block that is only reserved changes metadata, and can take three times as long. So
  * a small write to such a block adds zeros, up to FS_AHEAD_BYTES in all, and the next ones are quick.
  *
- * The file must already have zeros behind the offset, and a whole number of blocks. A write can
+ * Whole blocks would add a block to each write, on average: 40 % to one of 10 KB. So a write of at least
+ * FS_SECTORS_BYTES_MIN that changes no metadata covers only whole sectors, if the device has a unit
+ * below the block. A smaller write waits for latency and not for bandwidth, so it keeps to whole blocks,
+ * which no disk has to read first.
+ *
+ * The file's bytes behind the offset must not matter, up to the given end. A write can
  * also run in the kernel, without a thread that waits for it. Errors are negative errnos, as in fs.h.
  * One thread at a time uses an appender.
  */
@@ -25,6 +30,7 @@
 #define FS_BLOCK_BYTES 4096u
 #define FS_BEGIN_BYTES_MAX (64u << 10)
 #define FS_AHEAD_BYTES (128u << 10)
+#define FS_SECTORS_BYTES_MIN 2048u
 #define FS_KIND_BYTES 16u
 
 struct fs_appender;
@@ -39,9 +45,9 @@ struct fs_direct_ops {
     /* No write may be under way. */
     void (*destroy)(struct fs_appender *appender);
 
-    /* Leaves the present file, and appends to this one from offset on. An error means that the file
-     * has to be written through the page cache. */
-    int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset);
+    /* Leaves the present file, and appends to this one from offset on, up to end, which is whole
+     * blocks. An error means that the file has to be written through the page cache. */
+    int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 
     /* offset is at the end of the last write, or a few zeros later. After a failure, the appender
      * has to be attached again. -EINVAL: the file system takes no such writes. */

@@ -68,6 +68,8 @@ static int split_rename(struct fs *fs, const char *from, const char *to)
     const char *source = located(split, from, from_room);
     int result;
 
+    if (source == from && strcmp(strrchr(to, '/') + 1, SEGMENT_NEW_NAME) == 0)
+        return -EXDEV; /* new segments belong to the other directory */
     if (source == from)
         return split->inner->ops->rename(split->inner, from, to);
     result = split->inner->ops->rename(split->inner, source, moved(split, to, to_room));
@@ -153,7 +155,8 @@ static void split_destroy(struct fs_appender *appender)
 }
 
 /* The disk of the data directory may be of another kind. */
-static int split_attach(struct fs_appender *appender, const char *path, uint64_t offset)
+static int split_attach(struct fs_appender *appender, const char *path, uint64_t offset,
+                        uint64_t end)
 {
     const struct split_appender *outer = appender_of(appender);
     char room[FS_PATH_MAX], kind[FS_KIND_BYTES];
@@ -162,7 +165,7 @@ static int split_attach(struct fs_appender *appender, const char *path, uint64_t
     if (found == path &&
         !outer->ops->is_durable(outer->split->inner, outer->split->directory, kind))
         return -EINVAL;
-    return outer->ops->attach(outer->inner, found, offset);
+    return outer->ops->attach(outer->inner, found, offset, end);
 }
 
 static int split_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,

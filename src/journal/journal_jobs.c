@@ -155,6 +155,7 @@ static void run_cut(struct journal_jobs *jobs, struct job *job)
 
     if (order->first_lsn != 0)
         disk_journal_appended_again(jobs->disk, order->again_bytes);
+    disk_journal_keep_spares(jobs->disk, order->spare_bytes);
     outcome->bytes = bytes = disk_journal_cut(jobs->disk, order->first_lsn, order->tail_bytes);
     while (job->type == JOB_MAKE_ROOM && bytes > 0)
         outcome->bytes += bytes = disk_journal_cut(jobs->disk, 0, order->tail_bytes);
@@ -348,6 +349,8 @@ static int job_run(struct journal_jobs *jobs, struct job *job)
     case JOB_ORDER_SEGMENT:
         jobs->segment = (struct segment_maker){.is_open = false};
         job->outcome.is_complete = disk_journal_order_segment(jobs->disk, &jobs->segment.order);
+        if (job->outcome.is_complete && job->u.cut.spare_bytes > 0)
+            disk_journal_reuse_segment(jobs->disk, job->u.cut.tail_bytes, &jobs->segment.order);
         break;
     case JOB_DROP_SEGMENT:
         segment_abandon(&jobs->segment);

@@ -27,6 +27,7 @@
 #define REST_MAX_NS (20 * MS_NS)
 #define QUIET_NS (100 * MS_NS) /* without a sync; then the maker of checkpoints does not rest */
 #define COMPARED_STEPS_MIN 2u  /* of zeros; a single large batch proves nothing */
+#define SPARE_SECONDS 10u
 #define BUSY_PART 4u /* a busy journal writes more than this part of what the maker does */
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -385,7 +386,8 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
  *
  * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is only reserved
  * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
- * bandwidth, and not for single syncs. */
+ * bandwidth, and not for single syncs. A reused segment needs no zeros. It is read for its edges instead (format.h),
+ * which ends early for the same reasons. */
 
 static bool segment_hurries(const struct journal_schedule *schedule)
 {
@@ -610,12 +612,27 @@ static void take_report(struct journal_schedule *schedule, struct schedule_news 
 
 /* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
  * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
-static void give_cut(struct journal_schedule *schedule, struct job *job)
+static void give_tail(const struct journal_schedule *schedule, struct job *job)
 {
-    job->u.cut = schedule->cut;
+    job->u.cut.spare_bytes = schedule->limits.spare_bytes;
     job->u.cut.tail_bytes = schedule->limits.tail_bytes;
     if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
         job->u.cut.tail_bytes = schedule->sending.bytes;
+}
+
+/* A journal that nobody writes to needs no spares. */
+static uint64_t spares_end_ns(const struct journal_schedule *schedule)
+{
+    return schedule->synced_ns + SPARE_SECONDS * schedule->limits.second_ns;
+}
+
+static void give_cut(struct journal_schedule *schedule, struct job *job)
+{
+    job->u.cut = schedule->cut;
+    give_tail(schedule, job);
+    if (job->type == JOB_MAKE_ROOM || job->began_ns >= spares_end_ns(schedule))
+        job->u.cut.spare_bytes = 0;
+    schedule->may_have_spares = job->u.cut.spare_bytes > 0;
     if (job->type == JOB_MAKE_ROOM) {
         job->u.cut.tail_bytes = 0;
         schedule->trouble.needs_room = false;
@@ -672,7 +689,9 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_PERMIT:
         return due_if(schedule->wants_permit, schedule->permit_ns);
     case JOB_CUT:
-        return schedule->cut.first_lsn != 0 ? 0 : schedule->cut_ns;
+        if (schedule->cut.first_lsn != 0)
+            return 0;
+        return least(schedule->cut_ns, due_if(schedule->may_have_spares, spares_end_ns(schedule)));
     case JOB_SEAL:
         return due_if(schedule->is_unsealed && schedule->synced == schedule->appended,
                       schedule->synced_ns + schedule->limits.idle_ns);
@@ -750,8 +769,10 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     case JOB_FINISH:
         give_checkpoint(schedule, job);
         break;
-    case JOB_PERMIT:
     case JOB_ORDER_SEGMENT:
+        give_tail(schedule, job);
+        break;
+    case JOB_PERMIT:
     case JOB_DROP_SEGMENT:
     case JOB_DIRECT:
     case JOB_NONE:

@@ -28,6 +28,7 @@
  *     that has failed may have its name all the same. That is harmless, because nothing was deleted for it.
  *  7. A full disk changes only how much is kept: the segments that a cut has left for peers give way, and so does a
  *     checkpoint without a name. A write that waits for space delays no cut, because the cut may free that space.
+ *     The file of a segment is reused only if a cut without spares would delete it at that moment.
  *  8. The checkpoint before loses its bytes only after its name, and only if no peer's reader has it or may open it.
  */
 #ifndef DECREE_STORE_JOURNAL_SCHEDULE_H
@@ -48,6 +49,7 @@ struct schedule_limits {       /* a simulation is short and small, so it has sma
     uint64_t checkpoint_bytes; /* see journal_thread.h */
     uint64_t weight;           /* see checkpoint_policy.h */
     uint64_t tail_bytes;       /* of replaced segments stay, for members that are a little behind */
+    uint64_t spare_bytes;      /* more of them stay until they are reused; 0: none is reused */
     uint64_t fill_bytes;       /* of zeros in one step */
     uint32_t fetch_slots;      /* in one answer, at most */
 };
@@ -98,7 +100,7 @@ struct members_order {
 
 struct cut_order {
     decree_lsn first_lsn; /* 0: as for the cut before */
-    uint64_t again_bytes, tail_bytes;
+    uint64_t again_bytes, tail_bytes, spare_bytes;
 };
 
 struct checkpoint_order {
@@ -141,7 +143,7 @@ struct job {
         struct members_order members;
         struct fetch_order fetch;
         struct send_order send;
-        struct cut_order cut;
+        struct cut_order cut; /* for the order of a segment too */
         struct checkpoint_order checkpoint;
         const struct store_error *failure;
         bool is_made; /* the segment to take */
@@ -212,6 +214,7 @@ struct journal_schedule {
     struct cut_order cut;
     decree_lsn needed_lsn; /* with the last checkpoint */
     bool wants_permit;
+    bool may_have_spares;
     uint64_t members_ns, permit_ns, cut_ns; /* the earliest times of these jobs */
 
     /* Only the owner changes these fields and its job, so it reads them without a lock. */

@@ -8,6 +8,7 @@
 #include "journal_driver.h"
 #include "thread_util.h"
 
+#define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES) /* a lasting load writes less between two cuts */
 #define SECOND_NS UINT64_C(1000000000)
 
 struct worker_thread {
@@ -107,6 +108,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .checkpoint_bytes = chosen,
         .weight = 1,
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
+        .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
         .fetch_slots = 4096};
     struct journal_thread *thread = calloc(1, sizeof(*thread));

@@ -29,7 +29,7 @@ struct recovery {
     struct store_error *error;
     struct segment_scan scan; /* the segment at hand; number 0: none */
     uint8_t *data;            /* its bytes */
-    uint64_t capacity;
+    uint64_t file_bytes, capacity;
     uint64_t first; /* number of the segment where it begins */
     uint64_t end;   /* position where the chain ends */
     uint64_t chain; /* the checksum that ends it */
@@ -54,6 +54,7 @@ static int check_header(struct recovery *recovery, uint64_t number, uint64_t fil
 {
     struct segment_header header;
     char path[FS_PATH_MAX];
+    uint64_t length;
 
     if (file_bytes < SEGMENT_FRAMES_AT)
         return recovery_corrupt(recovery, position_make(number, file_bytes),
@@ -62,21 +63,25 @@ static int check_header(struct recovery *recovery, uint64_t number, uint64_t fil
         return recovery_corrupt(recovery, position_make(number, 0),
                                 "the checksum of its header is wrong");
     disk_journal_path(recovery->journal, number, path);
-    if (header.version != FORMAT_VERSION)
+    if (header.version != FORMAT_VERSION && header.version != FORMAT_VERSION_REUSED)
         return store_error_set(recovery->error, DECREE_VERSION, 0,
-                               "%s has version %" PRIu32 "; this program supports version %u", path,
-                               header.version, FORMAT_VERSION);
+                               "%s has version %" PRIu32
+                               "; this program supports versions up to %u",
+                               path, header.version, FORMAT_VERSION_REUSED);
     if (header.incarnation != recovery->journal->identity.incarnation)
         return store_error_set(recovery->error, DECREE_IDENTITY, 0,
                                "%s belongs to another data directory", path);
     if (header.number != number)
         return recovery_corrupt(recovery, position_make(number, 24),
                                 "its header names another segment");
-    if (header.bytes != file_bytes)
-        return recovery_corrupt(
-            recovery, position_make(number, file_bytes < header.bytes ? file_bytes : header.bytes),
-            "the file does not have its original length");
-    if (file_bytes % SEGMENT_UNIT != 0)
+    length = header.bytes +
+             (header.version == FORMAT_VERSION_REUSED ? segment_edges_bytes(header.bytes) : 0);
+    if (length != file_bytes)
+        return recovery_corrupt(recovery,
+                                position_make(number, file_bytes < length ? file_bytes : length),
+                                "the file does not have its original length");
+    if (header.bytes % SEGMENT_UNIT != 0 || header.bytes != segment_bytes_of(file_bytes) ||
+        header.bytes < SEGMENT_FRAMES_AT)
         return recovery_corrupt(recovery, position_make(number, 32),
                                 "its length is not a valid length of a segment");
     return 0;
@@ -144,9 +149,13 @@ static int load_segment(struct recovery *recovery, uint64_t number)
     if (result != 0)
         return result;
     recovery->scan = (struct segment_scan){.data = recovery->data,
-                                           .bytes = bytes,
+                                           .bytes = segment_bytes_of(bytes),
                                            .incarnation = journal->identity.incarnation,
-                                           .number = number};
+                                           .number = number,
+                                           .salt = segment_salt(number, segment_is_reused(bytes))};
+    if (segment_is_reused(bytes))
+        recovery->scan.edges = recovery->data + recovery->scan.bytes;
+    recovery->file_bytes = bytes;
     return 0;
 }
 
@@ -249,7 +258,7 @@ static int look_at_segment(struct recovery *recovery, uint64_t number)
             return result;
         if (position_segment(recovery->end) == number) {
             segment_table_add(&recovery->journal->segments, number, first_lsn,
-                              recovery->scan.bytes);
+                              recovery->file_bytes);
             rest = position_offset(recovery->end);
             recovery->junk_end = 0;
         }
@@ -344,7 +353,7 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     return fs_fail(recovery->error, result, "write zeros to", path);
 }
 
-/* A segment after the last used one: it must be all zeros when its turn comes. */
+/* A segment after the last used one: it must be all zeros, or old, when its turn comes. */
 static int mend_unused(struct recovery *recovery, uint64_t number)
 {
     struct fs *fs = recovery->journal->fs;
@@ -406,6 +415,7 @@ static int open_last(struct recovery *recovery)
         return fs_fail(recovery->error, result, "open", path);
     }
     result = journal->fs->ops->size(journal->fs, journal->file, &journal->segment_size);
+    journal->segment_size = segment_bytes_of(journal->segment_size);
     return result == 0 ? 0 : fs_fail(recovery->error, result, "stat", path);
 }
 

@@ -81,6 +81,7 @@ static int write_placeholder(struct disk_journal *journal, uint64_t segment,
     uint64_t chain;
     int file, result;
 
+    frame->salt = 0;
     frame_plan(frame, &boot, 1, SEGMENT_UNIT);
     if (frame_build(frame, &boot, header, journal->identity.incarnation,
                     position_make(segment, SEGMENT_FRAMES_AT), &chain) != 0)

@@ -9,6 +9,8 @@
  *  3. it lies between two such chains, and the lengths of the records there add up to the bytes and to
  *     the number of records that the frame's header names.
  *
+ * The old records in a reused segment have no right checksum, because the seeds depend on its number.
+ *
  * A checksum is the seed of the next record. If only the checksum has rotted, it is computed again, and
  * a lost frame header is rebuilt from the frame before. Two kinds of untouched records cannot be proven,
  * and are left out: the one after damage that took both a checksum and the bytes that it covers; and
@@ -86,7 +88,8 @@ static uint64_t candidate_sum(const struct salvage_scan *scan, const struct cand
     const uint8_t *header = scan->segment.data + candidate->start;
 
     return record_checksum_bytes(header, (size_t)(image->value - header),
-                                 image->has_value ? image->value : NULL, image->value_size, seed);
+                                 image->has_value ? image->value : NULL, image->value_size,
+                                 seed ^ scan->segment.salt);
 }
 
 static void run_hand_out(struct salvage_scan *scan, struct run run)
@@ -288,6 +291,30 @@ static bool is_another_segment(const struct segment_scan *segment)
            (header.incarnation != segment->incarnation || header.number != segment->number);
 }
 
+/* The header says it. If that is damaged, any frame whose first record is whole does, or the length. */
+static bool is_reused(struct salvage_scan *scan)
+{
+    struct segment_header segment;
+    struct frame_header frame;
+    struct candidate first;
+
+    if (segment_header_decode(scan->segment.data, &segment))
+        return segment.version == FORMAT_VERSION_REUSED;
+    for (uint64_t at = SEGMENT_FRAMES_AT; at < scan->segment.bytes; at += FRAME_ALIGNMENT) {
+        uint64_t body = at + FRAME_HEADER_BYTES;
+
+        if (!whole_header_at(scan, at, &frame) ||
+            !candidate_at(scan, body, scan->segment.bytes, &first))
+            continue;
+        for (int tried = 0; tried < 2; tried++) {
+            scan->segment.salt = segment_salt(scan->segment.number, tried == 1);
+            if (candidate_sum(scan, &first, sum_before(scan, body)) == sum_before(scan, first.end))
+                return tried == 1;
+        }
+    }
+    return segment_is_reused(scan->segment.bytes);
+}
+
 /* Hands out the records of the next segment, which may have any length. known_end is a position where a
  * frame ends, or 0. Returns 0, or the error of found(). */
 static int salvage_scan_segment(struct salvage_scan *scan, const struct segment_scan *segment,
@@ -299,6 +326,7 @@ static int salvage_scan_segment(struct salvage_scan *scan, const struct segment_
     if (segment->bytes <= at || is_another_segment(segment))
         return 0;
     scan->segment = *segment;
+    scan->segment.salt = segment_salt(segment->number, is_reused(scan));
     if (segment->number == 1) {
         scan->next = (struct frame_header){.first_lsn = 1, .previous = segment->incarnation};
         scan->last_end = position_make(1, at);

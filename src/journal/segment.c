@@ -9,11 +9,15 @@
 #include <assert.h>
 #include <decree/error.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "bytes.h"
 #include "format.h"
 #include "fs_direct.h"
 #include "fs_util.h"
+
+#define READ_BYTES ((size_t)128 << 10)
 
 void segment_name(char *name, uint64_t number)
 {
@@ -93,10 +97,30 @@ static int segment_write_zeros(struct segment_maker *maker, uint64_t bytes_max,
     return maker->order.is_direct ? store_error_of_sync(error) : error->code;
 }
 
+static int segment_sync_directory(const struct segment_maker *maker, struct store_error *error)
+{
+    const struct segment_order *order = &maker->order;
+    int result = order->fs->ops->sync_directory(order->fs, order->directory);
+
+    if (result == 0)
+        return 0;
+    fs_fail(error, result, "sync directory", order->directory);
+    return store_error_of_sync(error);
+}
+
+static void segment_close(struct segment_maker *maker)
+{
+    maker->order.fs->ops->close(maker->order.fs, maker->file);
+    maker->is_open = false;
+    free(maker->edges);
+    maker->edges = NULL;
+}
+
 static int segment_complete(struct segment_maker *maker, struct store_error *error)
 {
     const struct segment_order *order = &maker->order;
-    struct segment_header header = {.version = FORMAT_VERSION,
+    struct segment_header header = {.version = order->reuses ? FORMAT_VERSION_REUSED
+                                                             : FORMAT_VERSION,
                                     .incarnation = order->incarnation,
                                     .number = order->number,
                                     .bytes = maker->bytes};
@@ -110,29 +134,102 @@ static int segment_complete(struct segment_maker *maker, struct store_error *err
         return segment_fail(maker, result, "write", error);
     if ((result = segment_sync(maker, error)) != 0)
         return result;
-    fs->ops->close(fs, maker->file);
-    maker->is_open = false;
+    segment_close(maker);
     segment_name(name, order->number);
     fs_path(path, order->directory, name);
     fs_path(new_path, order->directory, SEGMENT_NEW_NAME);
     if ((result = fs->ops->rename(fs, new_path, path)) != 0)
         return fs_fail(error, result, "rename to", path);
-    result = fs->ops->sync_directory(fs, order->directory);
+    result = segment_sync_directory(maker, error);
     maker->is_complete = result == 0;
-    if (result == 0)
-        return 0;
-    fs_fail(error, result, "sync directory", order->directory);
-    return store_error_of_sync(error);
+    return result;
 }
 
 void segment_abandon(struct segment_maker *maker)
 {
-    if (!maker->is_open)
+    if (!maker->is_open && (!maker->order.reuses || maker->is_complete))
         return;
-    maker->order.fs->ops->close(maker->order.fs, maker->file);
-    maker->is_open = false;
+    if (maker->is_open)
+        segment_close(maker);
+    maker->order.reuses = false;
     segment_remove_unfinished(maker->order.fs, maker->order.directory);
 }
+
+/* ---- reuse ---- */
+
+/* The file loses its old name for good before any of its bytes change. */
+static int reuse_begin(struct segment_maker *maker, struct store_error *error)
+{
+    struct fs *fs = maker->order.fs;
+    char path[FS_PATH_MAX];
+    int result;
+
+    if ((result = segment_sync_directory(maker, error)) != 0)
+        return result;
+    fs_path(path, maker->order.directory, SEGMENT_NEW_NAME);
+    if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &maker->file)) != 0)
+        return segment_fail(maker, result, "open", error);
+    maker->is_open = true;
+    maker->bytes = maker->order.bytes;
+    maker->edges = calloc(1, (size_t)segment_edges_bytes(maker->bytes) + READ_BYTES);
+    return maker->edges != NULL ? 0 : segment_fail(maker, -ENOMEM, "read", error);
+}
+
+static int reuse_read_edges(struct segment_maker *maker, uint64_t bytes, struct store_error *error)
+{
+    uint64_t end = maker->bytes - maker->filled < bytes ? maker->bytes : maker->filled + bytes;
+    uint8_t *data = maker->edges + segment_edges_bytes(maker->bytes);
+    struct fs *fs = maker->order.fs;
+
+    assert(bytes % SEGMENT_EDGE_UNIT == 0);
+    while (maker->filled < end) {
+        size_t size = end - maker->filled < READ_BYTES ? (size_t)(end - maker->filled) : READ_BYTES;
+        ssize_t got = fs_read_all(fs, maker->file, data, size, maker->filled);
+
+        if (got != (ssize_t)size)
+            return segment_fail(maker, got < 0 ? (int)got : -EIO, "read", error);
+        for (size_t at = 0; at < size; at += SEGMENT_EDGE_UNIT)
+            maker->edges[(maker->filled + at) / SEGMENT_EDGE_UNIT] =
+                data[at + SEGMENT_EDGE_UNIT - 1];
+        maker->filled += size;
+    }
+    return 0;
+}
+
+/* The file must have exactly the length of a reused one, whatever has happened to it. */
+static int reuse_complete(struct segment_maker *maker, struct store_error *error)
+{
+    size_t size = (size_t)segment_edges_bytes(maker->bytes);
+    struct fs *fs = maker->order.fs;
+    struct writer writer;
+    uint64_t file_bytes;
+    int result;
+
+    if ((result = fs->ops->size(fs, maker->file, &file_bytes)) != 0 ||
+        (file_bytes != maker->bytes && file_bytes != maker->bytes + size))
+        return segment_fail(maker, result != 0 ? result : -EIO, "reuse", error);
+    writer_init(&writer, maker->edges + size - SEGMENT_EDGE_COUNT_BYTES, SEGMENT_EDGE_COUNT_BYTES);
+    write_u32(&writer, (uint32_t)(maker->filled / SEGMENT_EDGE_UNIT));
+    if (maker->order.is_direct && fs->ops->uncache != NULL)
+        fs->ops->uncache(fs, maker->file);
+    if ((result = fs_write_all(fs, maker->file, maker->edges, size, maker->bytes)) != 0)
+        return segment_fail(maker, result, "write", error);
+    return segment_complete(maker, error);
+}
+
+static int reuse_advance(struct segment_maker *maker, uint64_t bytes, bool hurries,
+                         struct store_error *error)
+{
+    int result;
+
+    if (!maker->is_open && (result = reuse_begin(maker, error)) != 0)
+        return result;
+    if (maker->filled == maker->bytes || hurries)
+        return reuse_complete(maker, error);
+    return reuse_read_edges(maker, bytes, error);
+}
+
+/* ---- steps ---- */
 
 /* Reserved space reads as zeros too. But the first write to each of its blocks changes metadata, so its
  * sync takes longer. */
@@ -160,7 +257,9 @@ int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
     int result;
 
     assert(!maker->is_complete);
-    if ((result = segment_advance(maker, bytes, hurries, ret_error)) != 0)
+    result = (maker->order.reuses ? reuse_advance : segment_advance)(maker, bytes, hurries,
+                                                                     ret_error);
+    if (result != 0)
         segment_abandon(maker);
     return result;
 }

@@ -17,8 +17,23 @@ static bool header_at(const struct segment_scan *scan, uint64_t offset,
                                position_make(scan->number, offset), ret_header, ret_sum);
 }
 
-/* Could a write of [offset, end) over zeros that was cut off, or zeros over such a one, have left
- * these bytes? */
+_Static_assert(SEGMENT_EDGE_UNIT == FS_SECTOR_BYTES, "a write tears at the edges");
+
+/* True if the sector with this byte may still be as it was before the segment was reused. */
+static bool sector_is_old(const struct segment_scan *scan, uint64_t offset)
+{
+    uint64_t sector = offset / FS_SECTOR_BYTES;
+    struct reader reader;
+
+    if (scan->edges == NULL)
+        return false;
+    reader_init(&reader, scan->edges + scan->bytes / FS_SECTOR_BYTES, SEGMENT_EDGE_COUNT_BYTES);
+    return sector >= read_u32(&reader) ||
+           scan->data[(sector + 1) * FS_SECTOR_BYTES - 1] == scan->edges[sector];
+}
+
+/* Could a write of [offset, end) over zeros or old sectors that was cut off, or zeros over such a one,
+ * have left these bytes? */
 static bool torn_possible(const struct segment_scan *scan, uint64_t offset, uint64_t end)
 {
     assert(offset < end);
@@ -28,7 +43,7 @@ static bool torn_possible(const struct segment_scan *scan, uint64_t offset, uint
 
         if (next > end)
             next = end;
-        if (scan->data[offset] == 0 || scan->data[next - 1] == 0)
+        if (scan->data[offset] == 0 || scan->data[next - 1] == 0 || sector_is_old(scan, offset))
             return true;
         offset = next;
     }
@@ -50,6 +65,7 @@ static enum frame_state scan_body(const struct segment_scan *scan, uint64_t offs
         return FRAME_FOREIGN;
     reader_init(&reader, scan->data + body_at, header->body_bytes);
     for (uint32_t i = 0; i < header->record_count; i++) {
+        chain ^= scan->salt;
         if (!record_read(&reader, &chain, &image))
             return torn_possible(scan, offset, end) ? FRAME_NONE : FRAME_ROTTEN;
         known = known && record_known(&image);
@@ -106,7 +122,12 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
                        uint64_t *ret_mark)
 {
     uint64_t used_end = offset, mark = 0;
+    uint8_t magic[4];
+    struct writer writer;
+    bool is_old = false; /* a sector in which the chain ends was written */
 
+    writer_init(&writer, magic, sizeof(magic));
+    write_u32(&writer, FRAME_MAGIC);
     assert(offset % FRAME_ALIGNMENT == 0);
     assert(scan->bytes % FRAME_ALIGNMENT == 0);
     for (uint64_t at = offset; (at = skip_zero_sectors(scan, at)) < scan->bytes;
@@ -114,13 +135,18 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
         struct frame_header header;
         uint64_t word, sum;
 
+        if (at % FS_SECTOR_BYTES == 0)
+            is_old = sector_is_old(scan, at);
         memcpy(&word, scan->data + at, sizeof(word));
-        if (word == 0)
+        if (word != 0 && !is_old && used_end <= at)
+            used_end = at + FRAME_ALIGNMENT;
+        if (memcmp(&word, magic, sizeof(magic)) != 0 || !header_at(scan, at, &header, &sum))
             continue;
-        used_end = at + FRAME_ALIGNMENT;
-        if (header_at(scan, at, &header, &sum) && header.synced > mark)
+        if (header.synced > mark)
             mark = header.synced;
+        if (scan->edges != NULL && used_end < at + FRAME_HEADER_BYTES + header.body_bytes)
+            used_end = frame_align(at + FRAME_HEADER_BYTES + header.body_bytes);
     }
-    *ret_used_end = used_end;
+    *ret_used_end = used_end < scan->bytes ? used_end : scan->bytes;
     *ret_mark = mark;
 }

@@ -15,6 +15,8 @@ struct segment_scan {
     uint64_t bytes;      /* a multiple of 8 */
     uint64_t incarnation;
     uint64_t number;
+    uint64_t salt;        /* see segment_salt() */
+    const uint8_t *edges; /* of a reused segment; else NULL */
 };
 
 enum frame_state {
@@ -41,8 +43,8 @@ enum frame_state segment_scan_frame(const struct segment_scan *scan, uint64_t of
 bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, uint64_t chain,
                             decree_lsn first_lsn);
 
-/* Goes over all that is at offset and behind it. ret_used_end: past the last byte that is not zero;
- * offset if there is none. ret_mark: the highest synced position that a frame there tells of; 0:
+/* Goes over all that is at offset and behind it. ret_used_end: past the last byte that is neither
+ * zero nor old; offset if there is none. ret_mark: the highest synced position that a frame there tells of; 0:
  * none. */
 void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_t *ret_used_end,
                        uint64_t *ret_mark);

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format.h"
+
 void segment_table_release(struct segment_table *table)
 {
     free(table->entries);
@@ -31,7 +33,7 @@ bool segment_table_reserve(struct segment_table *table, uint64_t number)
 }
 
 void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn first_lsn,
-                       uint64_t bytes)
+                       uint64_t file_bytes)
 {
     if (table->count == 0)
         table->first = number;
@@ -39,7 +41,8 @@ void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn 
     while (table->first + table->count < number)
         table->entries[table->count++] = (struct segment_entry){.first_lsn = first_lsn};
     assert(table->count < table->capacity);
-    table->entries[table->count++] = (struct segment_entry){first_lsn, bytes};
+    table->entries[table->count++] = (struct segment_entry){first_lsn, segment_bytes_of(file_bytes),
+                                                            segment_is_reused(file_bytes)};
 }
 
 void segment_table_drop_first(struct segment_table *table)

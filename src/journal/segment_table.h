@@ -7,7 +7,8 @@
 
 struct segment_entry {
     decree_lsn first_lsn; /* of its first record, written or not */
-    uint64_t bytes;       /* of the file */
+    uint64_t bytes;       /* of the file, without edges */
+    bool is_reused;
 };
 
 struct segment_table { /* a zeroed struct is an empty table */
@@ -24,7 +25,7 @@ bool segment_table_reserve(struct segment_table *table, uint64_t number);
 /* Adds a segment after the last one. Room must have been reserved. Segments between the two have no
  * records: a large record did not fit into them. */
 void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn first_lsn,
-                       uint64_t bytes);
+                       uint64_t file_bytes);
 
 /* Takes out the first segment. */
 void segment_table_drop_first(struct segment_table *table);

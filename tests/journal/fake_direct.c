@@ -52,10 +52,12 @@ static void fake_destroy(struct fs_appender *appender)
     free(appender);
 }
 
-static int fake_attach(struct fs_appender *appender, const char *path, uint64_t offset)
+static int fake_attach(struct fs_appender *appender, const char *path, uint64_t offset,
+                       uint64_t end)
 {
     int error = atomic_exchange(&appender->fake->attach_error, 0);
 
+    assert(offset <= end);
     (void)offset;
     fake_detach(appender);
     return error != 0 ? error

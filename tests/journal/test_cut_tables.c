@@ -132,7 +132,7 @@ static void model_add(struct model *model, uint64_t number, decree_lsn first_lsn
     else
         for (uint64_t skipped = model->last + 1; skipped < number; skipped++)
             model->segments[skipped] = (struct segment_entry){.first_lsn = first_lsn};
-    model->segments[number] = (struct segment_entry){first_lsn, bytes};
+    model->segments[number] = (struct segment_entry){first_lsn, bytes, false};
     model->last = number;
 }
 
@@ -148,7 +148,7 @@ static void test_segment_table(void **state)
 
         prng_init(&prng, seed);
         for (; number < SEGMENTS; number += prng_below(&prng, 10) == 0 ? 3 : 1) {
-            uint64_t bytes = 1 + prng_below(&prng, 1000);
+            uint64_t bytes = 4096 * (1 + prng_below(&prng, 1000));
             uint32_t count;
 
             assert_true(segment_table_reserve(&table, number));

@@ -73,7 +73,7 @@ static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
         append_and_wait(5);
     }
     append_and_wait(((size_t)9 << 20) + 3); /* more than twice the buffer */
-    assert_int_equal(direct->attach(appender, path, end), 0);
+    assert_int_equal(direct->attach(appender, path, end, FILE_BYTES), 0);
     append_and_wait(100);
     check_file();
 }
@@ -92,7 +92,7 @@ static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(vo
         int result;
 
         if (i == 20)
-            assert_int_equal(direct->attach(appender, path, end), 0);
+            assert_int_equal(direct->attach(appender, path, end, FILE_BYTES), 0);
         make_pieces(size, pieces);
         result = direct->begin(appender, pieces, 2, end, event.fd);
         if (result == 0) {
@@ -124,7 +124,7 @@ static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **s
     assert_int_equal(ftruncate(file, FIRST_OFFSET), 0);
     assert_int_equal(ftruncate(file, (off_t)size), 0);
     assert_int_equal(fsync(file), 0);
-    assert_int_equal(direct->attach(appender, path, end), 0);
+    assert_int_equal(direct->attach(appender, path, end, size), 0);
     append_and_wait(FS_BLOCK_BYTES);
     if (!stores_zeros || lseek(file, 0, SEEK_HOLE) == (off_t)size)
         print_message("the holes of this file system do not show what was written\n");
@@ -153,7 +153,7 @@ int main(void)
     assert_int_equal(direct->fill(fs_system(), file, FILE_BYTES, 0), 0);
     assert_int_equal(fs_write_all(fs_system(), file, wanted, FIRST_OFFSET, 0), 0);
     appender = direct->create(fs_system());
-    if (direct->attach(appender, path, end) == -EINVAL)
+    if (direct->attach(appender, path, end, FILE_BYTES) == -EINVAL)
         (void)puts("the file system of the build folder has no direct writes");
     else
         status = cmocka_run_group_tests(tests, NULL, NULL);

@@ -372,7 +372,7 @@ static void test_another_version_is_said_to_be_one(void **state)
     fixture_close(&fixture);
     file = fake_disk_file(fixture.disk, SEGMENT_1);
     assert_true(segment_header_decode(file->seen, &header));
-    header.version = 2;
+    header.version = FORMAT_VERSION_REUSED + 1;
     segment_header_encode(&header, file->seen);
     assert_int_equal(fixture_open(&fixture), DECREE_VERSION);
     header.version = FORMAT_VERSION;

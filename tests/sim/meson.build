@@ -27,6 +27,9 @@ endforeach
 # Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
 test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..100', '--checkpoint-bytes', '16k',
   '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+# The same with segments whose files are reused, and with direct writes of sectors.
+test('sim-reuse-1..12', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..12', '--checkpoint-bytes', '16k',
+  '--tail-bytes', '0', '--segment-bytes', '16k', '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500'])
 
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',

@@ -276,6 +276,7 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
         .checkpoint_bytes = scales && prng_below(&journal->luck, 2) == 0 ? 0 : bytes,
         .weight = scales ? CHECKPOINT_DUE_BYTES / bytes : 1,
         .tail_bytes = journal->tail_bytes,
+        .spare_bytes = journal->options->spare_bytes,
         .fill_bytes = journal->options->segment_bytes / 4 / FS_BLOCK_BYTES * FS_BLOCK_BYTES,
         .fetch_slots = 64};
 }
@@ -305,6 +306,8 @@ void sim_journal_start(struct sim_journal *journal, const struct journal_sink *s
     struct sim_executor *executor = journal->executor;
     struct journal_ops *ops = &executor->driver.ops;
 
+    if (journal->options->spare_bytes != 0)
+        disk_take_sectors(journal->disk);
     if (journal->options->medium_fails != 0 ||
         prng_chance(&journal->luck, (uint32_t)journal->options->direct_writes))
         disk_journal_write_directly(journal->journal);

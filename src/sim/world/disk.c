@@ -33,6 +33,7 @@ struct disk {
     unsigned change_count;
     struct disk_file *handles[DISK_HANDLES_MAX];
     bool is_direct[DISK_HANDLES_MAX];
+    bool takes_sectors;
     struct fs_appender *writing; /* has begun a write of so many bytes; NULL: none */
     size_t writing_bytes;
     ssize_t written; /* the result of that write */
@@ -157,6 +158,16 @@ static size_t pieces_size(const struct iovec *pieces, int count)
     return size;
 }
 
+void disk_take_sectors(struct disk *disk)
+{
+    disk->takes_sectors = true;
+}
+
+static size_t disk_direct_unit(const struct disk *disk)
+{
+    return disk->takes_sectors ? FS_SECTOR_BYTES : FS_BLOCK_BYTES;
+}
+
 /* A direct write is durable when it ends, but it syncs no other part of the file. */
 static ssize_t disk_write(struct fs *fs, int handle, const struct iovec *pieces, int count,
                           uint64_t offset)
@@ -165,7 +176,8 @@ static ssize_t disk_write(struct fs *fs, int handle, const struct iovec *pieces,
     struct disk *disk = disk_of(fs);
     struct disk_file *file = disk_handle(disk, handle);
     bool is_direct = disk->is_direct[handle];
-    size_t size = pieces_size(pieces, count), done = 0, unit = is_direct ? FS_BLOCK_BYTES : 1;
+    size_t size = pieces_size(pieces, count), done = 0,
+           unit = is_direct ? disk_direct_unit(disk) : 1;
     int error = 0;
 
     assert(size % unit == 0 && offset % unit == 0);
@@ -334,7 +346,7 @@ static int device_open(struct fs_appender *appender, const char *path)
     if (result != 0)
         return result;
     disk->is_direct[appender->file] = true;
-    appender->file_bytes = disk_handle(disk, appender->file)->size;
+    appender->unit = disk_direct_unit(disk);
     appender->filled_end = disk_handle(disk, appender->file)->filled;
     return 0;
 }
@@ -361,9 +373,10 @@ void disk_end_write(struct disk *disk)
     if (appender != NULL && prng_chance(&disk->prng, disk->faults.write_short))
         disk->written = -EAGAIN;
     else if (appender != NULL)
-        disk->written = disk_write(&disk->fs, appender->file,
-                                   &(struct iovec){appender->buffer, disk->writing_bytes}, 1,
-                                   appender->buffer_offset);
+        disk->written = disk_write(
+            &disk->fs, appender->file,
+            &(struct iovec){appender->buffer + appender->skipped, disk->writing_bytes}, 1,
+            appender->buffer_offset + appender->skipped);
 }
 
 static ssize_t device_collect(struct fs_appender *appender, bool wait)

@@ -47,6 +47,9 @@ void disk_allow(struct disk *disk, unsigned operations);
 /* Carries out the direct write that was begun, if there is one. */
 void disk_end_write(struct disk *disk);
 
+/* From now on a direct write may be whole sectors, and need not be whole blocks. */
+void disk_take_sectors(struct disk *disk);
+
 /* The process that used it has ended; what it wrote is there, as the machine has not failed. Files
  * and locks of before are gone. */
 void disk_restart(struct disk *disk);
