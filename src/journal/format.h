@@ -100,7 +100,7 @@
  *
  * REUSED SEGMENT. Zeros would double the journal's writes. So the file of a segment that a checkpoint
  * has replaced becomes the next segment: it is renamed to "segment.new", gets a header of version 2,
- * is synced, and is renamed again. Commit FIRSTCOMMIT is the first that writes this. The old bytes stay
+ * is synced, and is renamed again. Commit 1ff48e33 is the first that writes this. The old bytes stay
  * where a new segment has zeros, with these differences:
  *
  *  - Old seals and frame headers do not check, because their seeds have the old segment's number. The

@@ -206,6 +206,67 @@ static void test_many_pairs_are_sorted_a_bit_at_a_time(void **state)
     check_many(10, MANY / PAIRS_PER_STEP, 10);
 }
 
+static void note_last(void *context, const struct kv_pair *pair)
+{
+    (void)snprintf(context, 16, "%.*s", (int)pair->key.size, (const char *)pair->key.data);
+}
+
+/* Reads a page of 100 keys, and moves the key behind it. Returns the number of steps. */
+static unsigned read_page(struct page_counts *counts, uint64_t store, char *key, int64_t revision,
+                          uint64_t wanted_count)
+{
+    struct range_request request = {
+        .key = bytes_of(key), .range_end = bytes_of("l"), .limit = 100, .revision = revision};
+    struct kv_range_result result;
+    struct range_reader reader;
+    unsigned steps = 1;
+    char last[16];
+
+    assert_int_equal(range_reader_init(&reader, kv, &request, 0), KV_OK);
+    range_reader_count_in(&reader, counts, store);
+    while (range_reader_step(&reader, note_last, last))
+        steps++;
+    assert_true(range_reader_result(&reader, &result));
+    assert_int_equal(result.count, wanted_count);
+    range_reader_rewind(&reader);
+    for (unsigned again = 1; range_reader_step(&reader, note_last, last); again++)
+        assert_true(again < steps);
+    assert_true(range_reader_result(&reader, &result));
+    assert_int_equal(result.count, wanted_count);
+    assert_int_equal(result.more, wanted_count > 100);
+    range_reader_release(&reader);
+    (void)snprintf(key, 32, "%s!", last);
+    return steps;
+}
+
+/* Two members get the pages in turn, while other clients add keys. */
+static void test_a_page_takes_its_count_from_an_earlier_one(void **state)
+{
+    static struct page_counts members[2];
+    char key[32];
+    int64_t revision;
+
+    (void)teardown(state);
+    (void)setup(state);
+    for (int i = 0; i < 5000; i++) {
+        (void)snprintf(key, sizeof(key), "k%05d", 2 * i);
+        put(key, "");
+    }
+    revision = kv_revision(kv);
+    strcpy(key, "k");
+    for (unsigned page = 0; page < 50; page++) {
+        unsigned steps = read_page(&members[page % 2], 0, key, revision, 5000 - 100 * page);
+        char other[16];
+
+        assert_true(page == 1 ? steps > 1 : steps == 1);
+        (void)snprintf(other, sizeof(other), "k%05u", 9999 - 194 * page);
+        put(other, "");
+    }
+    assert_true(read_page(&members[0], 0, strcpy(key, "k"), revision + 1, 5001) > 1);
+    assert_true(read_page(&members[0], 0, strcpy(key, "k"), revision + 1, 5001) == 1);
+    assert_true(read_page(&members[0], 1, strcpy(key, "k"), revision + 1, 5001) > 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +276,7 @@ int main(void)
         cmocka_unit_test(test_plain_ranges_are_not_sorted),
         cmocka_unit_test(test_future_revision),
         cmocka_unit_test(test_many_pairs_are_sorted_a_bit_at_a_time),
+        cmocka_unit_test(test_a_page_takes_its_count_from_an_earlier_one),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

@@ -152,6 +152,9 @@ static enum kv_error add_range(struct answer *answer, const struct range_request
     if (error != KV_OK)
         return error;
     range_reader_sort_in(&reader, spools_of(answer->call));
+    if (moment == 0)
+        range_reader_count_in(&reader, &call_services(answer->call)->large_answers->page_counts,
+                              call_backend(answer->call)->store_changes);
     if ((before >= FRAME_BYTES && moment != 0) ||
         write_some(&reader, is_deleted, answer->out, NULL)) {
         answer->out->size = before;

@@ -16,6 +16,7 @@
 
 #include "grpc.h"
 #include "kv_messages.h"
+#include "page_counts.h"
 
 struct answer_part;
 
@@ -25,6 +26,7 @@ struct large_answers {       /* of a member; all zero at first */
     uint32_t pins;           /* of the store, by answers */
     uint64_t waits_since_ms; /* how long compaction has waited for them */
     bool compaction_first;   /* too long: it gets its turn before other large answers */
+    struct page_counts page_counts;
 };
 
 struct answer_length { /* of a message with parts in it: five bytes that are written at the end */

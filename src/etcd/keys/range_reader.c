@@ -37,12 +37,38 @@ void range_reader_sort_in(struct range_reader *reader, const struct allocator *h
     reader->sort.source.heap = heap;
 }
 
+static struct kv_range_request page_of(const struct range_reader *reader)
+{
+    return (struct kv_range_request){.key = reader->request->key,
+                                     .range_end = reader->request->range_end,
+                                     .revision = reader->revision};
+}
+
+void range_reader_count_in(struct range_reader *reader, struct page_counts *counts, uint64_t store)
+{
+    const struct range_request *request = reader->request;
+    const struct kv *kv = reader->reader.kv;
+    struct kv_range_request page;
+
+    if (reader->is_sorted || request->limit <= 0 || request->range_end.size == 0)
+        return;
+    reader->counts = counts;
+    reader->store = store;
+    reader->revision = request->revision > 0 ? request->revision : kv_revision(kv);
+    page = page_of(reader);
+    if (reader->revision < kv_revision(kv) &&
+        page_counts_find(counts, store, kv, &page, &reader->count))
+        kv_reader_know_count(&reader->reader, reader->count);
+}
+
 void range_reader_rewind(struct range_reader *reader)
 {
     if (reader->is_sorted)
         reader->at = 0;
     else
         kv_reader_rewind(&reader->reader);
+    if (reader->count > 0)
+        kv_reader_know_count(&reader->reader, reader->count);
 }
 
 void range_reader_move(struct range_reader *reader, const struct range_request *request)
@@ -74,10 +100,23 @@ static bool visit_some(struct range_reader *reader, kv_visit *visit, void *conte
     return reader->at < sort->count;
 }
 
+static bool step_in_order(struct range_reader *reader, kv_visit *visit, void *context)
+{
+    struct kv_range_request page;
+
+    if (kv_reader_step(&reader->reader, visit, context))
+        return true;
+    if (reader->counts == NULL)
+        return false;
+    page = page_of(reader);
+    page_counts_note(reader->counts, reader->store, &page, kv_reader_result(&reader->reader).count);
+    return false;
+}
+
 bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *context)
 {
     if (!reader->is_sorted)
-        return kv_reader_step(&reader->reader, visit, context);
+        return step_in_order(reader, visit, context);
     if (!reader->is_read && kv_reader_step(&reader->reader, gather, reader))
         return true;
     reader->is_read = true;

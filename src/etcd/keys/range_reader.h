@@ -7,6 +7,7 @@
 #ifndef DECREE_ETCD_RANGE_READER_H
 #define DECREE_ETCD_RANGE_READER_H
 
+#include "page_counts.h"
 #include "range_sort.h"
 
 struct range_reader {
@@ -14,7 +15,11 @@ struct range_reader {
     const struct range_request *request;
     struct range_sort sort;
     bool is_sorted, is_read, is_ordered;
-    size_t at; /* sorted pairs that were visited */
+    size_t at;                  /* sorted pairs that were visited */
+    struct page_counts *counts; /* NULL: this is no page of a list */
+    uint64_t store;
+    int64_t revision; /* of the page */
+    uint64_t count;   /* of the range at a past revision; 0: not known yet */
 };
 
 /* request, and its bytes, are borrowed. moment is that of kv_range_request, or 0. Errors: as
@@ -24,6 +29,9 @@ enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv
 
 /* Before the first step: a heap for the memory that sorting takes. */
 void range_reader_sort_in(struct range_reader *reader, const struct allocator *heap);
+
+/* Before the first step, and not in a txn: a page takes its count from an earlier one, and leaves it for later ones. */
+void range_reader_count_in(struct range_reader *reader, struct page_counts *counts, uint64_t store);
 
 /* As kv_reader_rewind(). */
 void range_reader_rewind(struct range_reader *reader);

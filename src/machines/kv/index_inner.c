@@ -66,6 +66,13 @@ static uint64_t hint_of(struct kv_bytes key, uint32_t prefix)
 {
     uint64_t hint = 0;
 
+    if (key.size >= (size_t)prefix + HINT_BYTES) { /* compilers make one load of this */
+        const uint8_t *at = key.data + prefix;
+
+        return (uint64_t)at[0] << 56 | (uint64_t)at[1] << 48 | (uint64_t)at[2] << 40 |
+               (uint64_t)at[3] << 32 | (uint64_t)at[4] << 24 | (uint64_t)at[5] << 16 |
+               (uint64_t)at[6] << 8 | at[7];
+    }
     for (uint32_t i = 0; i < HINT_BYTES; i++)
         hint = hint << 8 | ((size_t)prefix + i < key.size ? key.data[prefix + i] : 0u);
     return hint;
@@ -85,14 +92,6 @@ static int prefix_compare(const struct inner *inner, struct kv_bytes key)
     return key_compare(key, prefix);
 }
 
-static bool separator_follows(const struct inner *inner, unsigned at, struct kv_bytes key,
-                              uint64_t hint)
-{
-    if (inner->hints[at] != hint)
-        return inner->hints[at] > hint;
-    return key_compare(separator_key(inner->separators[at]), key) > 0;
-}
-
 void inner_prefetch(const struct inner *inner)
 {
     __builtin_prefetch(&inner->separators[1]);
@@ -102,19 +101,35 @@ void inner_prefetch(const struct inner *inner)
     }
 }
 
+/* The first separator whose hint is above this one. No branch depends on the hints, because it would be mispredicted
+ * half of the time. */
+static unsigned first_above(const struct inner *inner, uint64_t hint)
+{
+    unsigned below = 0;
+
+    for (unsigned left = inner->count; left > 1; left -= left / 2)
+        below += inner->hints[below + left / 2] <= hint ? left / 2 : 0;
+    return below + 1;
+}
+
 unsigned inner_search(const struct inner *inner, struct kv_bytes key)
 {
     uint64_t hint = hint_of(key, inner->prefix);
-    unsigned low = 1, high = inner->count;
+    unsigned low = 1, high;
     int order = prefix_compare(inner, key);
 
     assert(inner->count > 0);
     if (order != 0)
         return order < 0 ? 0 : inner->count - 1;
+    high = first_above(inner, hint);
+    if (high == 1 || inner->hints[high - 1] != hint)
+        return high - 1;
+    if (hint > 0)
+        low = first_above(inner, hint - 1);
     while (low < high) {
         unsigned middle = low + (high - low) / 2;
 
-        if (separator_follows(inner, middle, key, hint))
+        if (key_compare(separator_key(inner->separators[middle]), key) > 0)
             high = middle;
         else
             low = middle + 1;

@@ -13,6 +13,7 @@
 
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
+#define PREFETCHED_ROUNDS 3u
 #define CACHE_LINE_BYTES 64u
 
 int key_compare(struct kv_bytes a, struct kv_bytes b)
@@ -118,19 +119,30 @@ struct leaf *leaf_load(struct allocator *allocator, unsigned count, uint32_t pre
     return leaf;
 }
 
-/* The first of [low, high) whose hint is at least hint. */
+/* The first key whose hint is at least this one. As in inner nodes, no branch depends on the hints. */
 static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
 {
-    unsigned low = 0, left = leaf->count;
+    unsigned low = 0;
 
-    while (left > 0) {
-        unsigned half = left / 2;
-        bool below = leaf->hints[low + half] < hint;
+    if (leaf->count == 0)
+        return 0;
+    for (unsigned left = leaf->count; left > 1; left -= left / 2)
+        low += leaf->hints[low + left / 2] < hint ? left / 2 : 0;
+    return low + (leaf->hints[low] < hint);
+}
 
-        low = below ? low + half + 1 : low;
-        left = below ? left - half - 1 : half;
-    }
-    return low;
+/* A search among keys with equal hints reads one record after the other, and waits for the memory each time. This asks
+ * at once for those of its next rounds. */
+static void prefetch_probes(struct leaf *leaf, const struct store *store, unsigned low,
+                            unsigned high, unsigned rounds)
+{
+    unsigned middle = low + (high - low) / 2;
+
+    if (low >= high || rounds == 0)
+        return;
+    store_prefetch(store, key_index_last(leaf_key_indexes(leaf)[middle]));
+    prefetch_probes(leaf, store, low, middle, rounds - 1);
+    prefetch_probes(leaf, store, middle + 1, high, rounds - 1);
 }
 
 /* Less or more than 0 if the key is before or after all that begin with the leaf's prefix, else
@@ -172,9 +184,11 @@ unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_byt
         return order < 0 ? 0 : leaf->count;
     for (high = low; high < leaf->count && leaf->hints[high] == hint; high++)
         ;
-    while (low < high) {
+    for (unsigned round = 0; low < high; round++) {
         unsigned middle = low + (high - low) / 2;
 
+        if (round % PREFETCHED_ROUNDS == 0 && high - low > 1)
+            prefetch_probes(leaf, store, low, high, PREFETCHED_ROUNDS);
         order = key_compare(key, leaf_key(leaf, store, middle));
         if (order == 0) {
             *ret_found = true;

@@ -247,6 +247,10 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
  * pairs again, from the first. The store must be pinned since then. */
 void kv_reader_rewind(struct kv_reader *reader);
 
+/* Before the first step of a reader of a past revision, or after a rewind: the range has so many keys, which it need not
+ * count. */
+void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
+
 /* Before a step: makes the slices smaller. A slice still has one key, however large its pair is. */
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 

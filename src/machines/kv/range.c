@@ -63,7 +63,8 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
         slice->keys--;
         if (!key_index_alive(*key_index))
             continue;
-        index_prefetch(&kv->index, &span->from);
+        if (reader->request.range_end.size > 0)
+            index_prefetch(&kv->index, &span->from);
         show(reader, key_index_last(*key_index), slice);
         reader->count++;
     }
@@ -97,7 +98,8 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
         if (slice->keys == 0 || slice->bytes == 0)
             return true;
         slice->keys--;
-        index_prefetch(&kv->index, &span->from);
+        if (reader->left > 0 && reader->request.range_end.size > 0)
+            index_prefetch(&kv->index, &span->from);
         if (!find_put(kv, *key_index, &horizon, &position))
             continue;
         reader->count += !reader->is_counted;
@@ -150,6 +152,13 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
         reader->place = key_index_last(*span_at(kv, &span));
     reader->has_place = more;
     return more;
+}
+
+void kv_reader_know_count(struct kv_reader *reader, uint64_t count)
+{
+    assert(!is_now(reader->kv, &reader->request));
+    reader->count = count;
+    reader->is_counted = true;
 }
 
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes)

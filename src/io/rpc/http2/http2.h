@@ -68,6 +68,7 @@ struct http2_stream {
     bool in_parts;   /* the request is handed on piece by piece, see http2_take_parts() */
     bool paused;     /* its pieces are not wanted now */
     bool begun;      /* the answer is given piece by piece, and has begun */
+    bool is_bulk;    /* the answer gives way to small ones */
     bool idle;       /* nghttp2 waits for more of the answer */
     bool wants_room; /* to be offered when half of what is unsent is gone */
 };

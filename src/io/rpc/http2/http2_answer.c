@@ -15,6 +15,23 @@
 
 #include <decree/error.h>
 
+#define BULK_BYTES ((size_t)256 << 10) /* of an answer, unsent at one time */
+
+/* nghttp2 sends all that a stream has before anything of a later one. So a page of a list, or a snapshot, would hold up
+ * the answers to all later writes on its connection. With a lower urgency it comes after them, and takes turns
+ * with other such streams. */
+static void note_bulk(struct http2_stream *stream)
+{
+    const nghttp2_extpri priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY + 1, .inc = 1};
+
+    if (stream->is_bulk || stream->out.size - stream->out_sent < BULK_BYTES)
+        return;
+    stream->is_bulk = true;
+    if (nghttp2_session_change_extpri_stream_priority(stream->connection->session, stream->id,
+                                                      &priority, 1) == NGHTTP2_ERR_NOMEM)
+        stream->connection->failed = true;
+}
+
 /* nghttp2 has all of the body: the trailers follow, or the end. */
 static int end_of_body(nghttp2_session *session, struct http2_stream *stream, uint32_t *data_flags)
 {
@@ -88,6 +105,7 @@ void http2_answer(struct http2_stream *stream, const nghttp2_nv *headers, size_t
     http2_forget_request(stream);
     connection->answer_bytes += stream->out.size;
     connection->server->counters.answer_bytes += stream->out.size;
+    note_bulk(stream);
     if (nghttp2_submit_response(connection->session, stream->id, headers, count,
                                 has_body ? &body : NULL) != 0)
         connection->failed = true;
@@ -160,6 +178,7 @@ void http2_answer_more(struct http2_stream *stream, size_t size)
     byte_buffer_grew(&stream->out, size);
     stream->connection->answer_bytes += size;
     stream->connection->server->counters.answer_bytes += size;
+    note_bulk(stream);
     go_on(stream);
 }
 

@@ -84,6 +84,7 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
     stream->in_parts = false;
     stream->paused = false;
     stream->begun = false;
+    stream->is_bulk = false;
     stream->idle = false;
     stream->wants_room = false;
     stream->header_bytes = 0;

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: MIT */
+/* page_counts.c -- see page_counts.h. */
+#include "page_counts.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "index_leaf.h"
+
+#define GAP_SLICES_MAX 64u
+
+static struct kv_bytes page_key(const struct page_count *page)
+{
+    return (struct kv_bytes){page->bytes, page->key_size};
+}
+
+/* The page of the same list that begins last, but not after this one; NULL: none. */
+static struct page_count *page_before(struct page_counts *counts, uint64_t store,
+                                      const struct kv_range_request *request)
+{
+    struct page_count *best = NULL;
+
+    assert(request->revision > 0);
+    for (struct page_count *page = counts->pages; page < counts->pages + PAGE_COUNTS_MAX; page++) {
+        struct kv_bytes end = {page->bytes + page->key_size, page->end_size};
+
+        if (page->revision == request->revision && page->store == store &&
+            key_compare(end, request->range_end) == 0 &&
+            key_compare(page_key(page), request->key) <= 0 &&
+            (best == NULL || key_compare(page_key(page), page_key(best)) > 0))
+            best = page;
+    }
+    return best;
+}
+
+void page_counts_note(struct page_counts *counts, uint64_t store,
+                      const struct kv_range_request *request, uint64_t count)
+{
+    size_t key_size = request->key.size, end_size = request->range_end.size;
+    struct page_count *page;
+
+    if (count < PAGE_COUNT_MIN || key_size == 0 || key_size + end_size > PAGE_COUNT_KEY_BYTES)
+        return;
+    page = page_before(counts, store, request);
+    if (page == NULL)
+        page = &counts->pages[counts->next++ % PAGE_COUNTS_MAX];
+    *page = (struct page_count){store, request->revision, count, key_size, end_size, {0}};
+    memcpy(page->bytes, request->key.data, key_size);
+    memcpy(page->bytes + key_size, request->range_end.data, end_size);
+}
+
+/* As the end of a range, a key of one zero byte means "all further keys", and an empty key means "only the first". But
+ * such a key is after no other, so the two pages begin alike. */
+bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
+                      const struct kv_range_request *request, uint64_t *ret_count)
+{
+    const struct page_count *page = page_before(counts, store, request);
+    struct kv_range_request gap = {
+        .range_end = request->key, .revision = request->revision, .count_only = true};
+    struct kv_reader reader;
+    uint64_t between;
+
+    if (page == NULL)
+        return false;
+    gap.key = page_key(page);
+    if (key_compare(gap.key, request->key) == 0) {
+        *ret_count = page->count;
+        return true;
+    }
+    if (kv_reader_init(&reader, kv, &gap) != KV_OK)
+        return false;
+    for (unsigned slices = 1; kv_reader_step(&reader, NULL, NULL); slices++)
+        if (slices == GAP_SLICES_MAX)
+            return false;
+    between = kv_reader_result(&reader).count;
+    if (between >= page->count) /* this page may begin behind the end of the range */
+        return false;
+    *ret_count = page->count - between;
+    return true;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/* page_counts.h -- remembers the counts of the lists that clients read in pages.
+ *
+ * Each page of a list has the count of all keys from its first to the end of the range, at the list's revision. The
+ * index counts only the present, so for a past revision each key has to be looked at. A list of n keys would take
+ * time in proportion to n squared. But the count of a range at a revision never changes. So a page's count is that of
+ * an earlier page, less the keys between the two. The earlier page need not be the one before, because clients send
+ * their pages to all members in turn.
+ */
+#ifndef DECREE_ETCD_PAGE_COUNTS_H
+#define DECREE_ETCD_PAGE_COUNTS_H
+
+#include "kv.h"
+
+#define PAGE_COUNTS_MAX 32u
+#define PAGE_COUNT_KEY_BYTES \
+    512u                     /* of both ends of the range together; a longer one is counted anew */
+#define PAGE_COUNT_MIN 1000u /* a smaller count is not worth a place */
+
+struct page_count {
+    uint64_t store;
+    int64_t revision; /* 0: the place is free */
+    uint64_t count;
+    size_t key_size, end_size;
+    uint8_t bytes[PAGE_COUNT_KEY_BYTES];
+};
+
+struct page_counts { /* all zero at first */
+    struct page_count pages[PAGE_COUNTS_MAX];
+    uint32_t next; /* the place that a new list takes */
+};
+
+/* store is a number that changes whenever another store takes the place of the member's. Of the request, only the two
+ * ends and the revision matter. */
+void page_counts_note(struct page_counts *counts, uint64_t store,
+                      const struct kv_range_request *request, uint64_t count);
+
+/* Returns false if no earlier page is known, or none is near enough to count from it in a few milliseconds. */
+bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
+                      const struct kv_range_request *request, uint64_t *ret_count);
+
+#endif
