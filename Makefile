@@ -11,6 +11,8 @@ MESON_OPTIONS ?=
 # An environment's TIME is the format of time(1), so only the command line sets it.
 TIME =
 SIM_OPTIONS ?=
+# Further options of `meson test` for `make asan` and `make tsan`, such as the names of tests.
+TEST_OPTIONS =
 # The fuzzers that `make fuzz` runs, such as FUZZER=wire.
 FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZER = $(FUZZERS)
@@ -97,12 +99,12 @@ model:
 asan:
 	scripts/install-deps build test
 	test -f $(BUILD)-asan/build.ninja || meson setup $(BUILD)-asan $(ASAN)
-	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 meson test -C $(BUILD)-asan --print-errorlogs --timeout-multiplier 4 --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized
+	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 meson test -C $(BUILD)-asan --print-errorlogs --timeout-multiplier 4 --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
 
 tsan:
 	scripts/install-deps build test
 	test -f $(BUILD)-tsan/build.ninja || meson setup $(BUILD)-tsan -Db_sanitize=thread -Db_lundef=false
-	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp meson test -C $(BUILD)-tsan --print-errorlogs --suite threads --timeout-multiplier 4
+	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp meson test -C $(BUILD)-tsan --print-errorlogs --suite threads --timeout-multiplier 4 $(TEST_OPTIONS)
 
 fuzz: fuzz-setup
 	ninja -C $(BUILD)-fuzz $(FUZZER:%=tests/fuzz/fuzz_%)

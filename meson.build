@@ -42,6 +42,13 @@ endif
 library_args = is_top ? [] : ['-UNDEBUG', '-fvisibility=default', '-w']
 library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_std=c11', 'unity=off']}
 
+# With a sanitizer, the optimiser takes half of a file's time. Code in which the tests spend little time goes without it.
+cold_args = []
+if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
+  cold_args = cc.get_id() == 'gcc' ? ['-Og'] : ['-O0']
+endif
+cold_rules = library_rules + {'c_args': library_args + cold_args}
+
 public_inc = include_directories('include')
 public_headers = []
 foreach name : ['broadcast', 'error', 'log', 'node', 'paxos', 'register', 'sim', 'synod', 'transport', 'version']
@@ -167,6 +174,7 @@ if with_python
   subdir('python')
 endif
 if with_tests
+  cmocka_dep = declare_dependency(dependencies: cmocka_dep, compile_args: cold_args)
   subdir('web/lab')
   subdir('tests')
 endif

@@ -54,7 +54,8 @@ cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_d
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.
-cmd_lib = static_library('cmd', cmd_sources, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies)
+cmd_lib = static_library('cmd', cmd_sources, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies,
+  c_args: cold_args)
 no_pages_lib = static_library('no_pages', no_pages_c, dependencies: server_dep)
 cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_rooms, dependencies: cmd_dependencies)
 cmd_main = files('main.c')

@@ -43,7 +43,7 @@ def compile_one(build, command, source, target):
     for flag in ("-MF", "-MQ"):
         if flag in words:
             words[words.index(flag) + 1] = target + (".d" if flag == "-MF" else "")
-    words += ["-Wno-error", "-g0"]  # a sabotage need not look well
+    words += ["-w", "-g0", "-Og"]  # a sabotage need not look well, and takes longer to compile than to find
     return subprocess.run(words, cwd=build, capture_output=True, text=True)
 
 

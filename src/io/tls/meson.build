@@ -10,5 +10,5 @@ tls_context_sources = files('tls_auto.c', 'tls_certificate.c', 'tls_chain.c', 't
 tls_sources = with_tls ? tls_channel_sources + tls_context_sources : files('channel_plain.c')
 tls_needs = [base_dep, loop_dep] + (with_tls ? [ssl_dep, crypto_dep] : [])
 
-tls_lib = static_library('tls', 'channel_tcp.c', tls_sources, dependencies: tls_needs, kwargs: library_rules)
+tls_lib = static_library('tls', 'channel_tcp.c', tls_sources, dependencies: tls_needs, kwargs: cold_rules)
 tls_dep = declare_dependency(link_with: tls_lib, include_directories: include_directories('.'), dependencies: tls_needs)
