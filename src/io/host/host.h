@@ -54,7 +54,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */
     struct decree_machine machine;
-    struct engine_checks checks; /* of the machine; used if the members can change */
+    struct machine_exchange exchange; /* of the machine; used if the members can change */
+    struct engine_checks checks;      /* of the machine; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;

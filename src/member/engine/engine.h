@@ -49,6 +49,7 @@
 #include "histogram.h"
 #include "journal.h"
 #include "machine.h"
+#include "machine_exchange.h"
 #include "transport.h"
 
 struct engine;
@@ -79,6 +80,7 @@ struct engine_config {
     const struct decree_registers_config *registers; /* NULL: no registers */
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
+    struct machine_exchange exchange;
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
 };
