@@ -257,6 +257,12 @@ static void port_read_checkpoint(struct journal *journal, decree_node_id to, uin
     driver_unlock(driver_of(journal));
 }
 
+static void port_keep_tail(struct journal *journal, uint64_t bytes)
+{
+    schedule_keep_tail(driver_lock(driver_of(journal)), bytes);
+    driver_unlock(driver_of(journal));
+}
+
 /* The schedule gets a copy of the contents, so no count of references is shared between threads. */
 static void port_keep_members(struct journal *journal, const struct journal_members *members)
 {
@@ -371,6 +377,7 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
                                        .write_checkpoint = port_write_checkpoint,
                                        .finish_checkpoint = port_finish_checkpoint,
                                        .read_checkpoint = port_read_checkpoint,
+                                       .keep_tail = port_keep_tail,
                                        .keep_members = port_keep_members};
     driver->executor = *executor;
     jobs_init(&driver->jobs, disk, options, &start);

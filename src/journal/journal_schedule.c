@@ -608,6 +608,15 @@ static void take_report(struct journal_schedule *schedule, struct schedule_news 
     }
 }
 
+void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
+{
+    if (bytes < schedule->kept_bytes && schedule->kept_bytes > schedule->limits.tail_bytes) {
+        schedule->cut_ns = 0;
+        wake(schedule, WORKER_WRITER);
+    }
+    schedule->kept_bytes = bytes;
+}
+
 /* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
  * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
 static void give_cut(struct journal_schedule *schedule, struct job *job)
@@ -616,6 +625,8 @@ static void give_cut(struct journal_schedule *schedule, struct job *job)
     job->u.cut.tail_bytes = schedule->limits.tail_bytes;
     if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
         job->u.cut.tail_bytes = schedule->sending.bytes;
+    if (schedule->kept_bytes > job->u.cut.tail_bytes)
+        job->u.cut.tail_bytes = schedule->kept_bytes;
     if (job->type == JOB_MAKE_ROOM) {
         job->u.cut.tail_bytes = 0;
         schedule->trouble.needs_room = false;

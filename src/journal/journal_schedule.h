@@ -211,6 +211,7 @@ struct journal_schedule {
     struct members_order members;
     struct cut_order cut;
     decree_lsn needed_lsn; /* with the last checkpoint */
+    uint64_t kept_bytes;   /* of replaced segments, for peers that get a stream */
     bool wants_permit;
     uint64_t members_ns, permit_ns, cut_ns; /* the earliest times of these jobs */
 
@@ -249,6 +250,7 @@ bool schedule_append(struct journal_schedule *schedule, const struct decree_reco
                      uint32_t count, decree_lsn sync_lsn, uint64_t now_ns);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
+void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);
 

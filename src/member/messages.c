@@ -3,8 +3,11 @@
 #include "messages.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "catch_up.h"
+#include "checksum.h"
+#include "value.h"
 
 #define GREETING_FLAGS(X) \
     X(asks, 1u)           \
@@ -14,7 +17,8 @@
     X(wants_renewal, 16u) \
     X(lacks_base, 32u)    \
     X(is_volatile, 128u)  \
-    X(recognises, 1024u)
+    X(recognises, 1024u)  \
+    X(can_exchange, 2048u)
 
 #define GREETING_NUMBERS(X)  \
     X(identity)              \
@@ -271,6 +275,91 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
     *piece = (struct journal_piece){message->round, message->slot, message->last, value};
     return value != NULL && value->size > 0 && value->size <= PIECE_BYTES &&
            piece->offset < piece->bytes && value->size <= piece->bytes - piece->offset;
+}
+
+/* ---- streams ---- */
+
+enum { STREAM_IS_PART = 1, STREAM_IS_REPEATED = 2, STREAM_IS_LAST = 4 };
+
+#define STREAM_SUM_BYTES 8u
+#define STREAM_INDEX_AT 26u
+
+void stream_seal(struct decree_value *bytes, const struct stream_message *message)
+{
+    uint8_t *data = value_room(bytes);
+    struct writer writer;
+
+    assert(STREAM_HEAD_BYTES + message->size <= bytes->size);
+    bytes->size = (uint32_t)(STREAM_HEAD_BYTES + message->size);
+    writer_init(&writer, data + STREAM_SUM_BYTES, STREAM_HEAD_BYTES - STREAM_SUM_BYTES);
+    write_u8(&writer, (uint8_t)message->kind);
+    write_u8(&writer, (uint8_t)((message->is_part ? STREAM_IS_PART : 0) |
+                                (message->is_repeated ? STREAM_IS_REPEATED : 0) |
+                                (message->is_last ? STREAM_IS_LAST : 0)));
+    write_u64(&writer, message->request);
+    write_u64(&writer, message->making);
+    write_u64(&writer, message->index);
+    write_u64(&writer, message->number);
+    assert(!writer.failed && writer.at == writer.end);
+    writer_init(&writer, data, STREAM_SUM_BYTES);
+    write_u64(&writer, checksum(data + STREAM_SUM_BYTES, bytes->size - STREAM_SUM_BYTES, 0));
+}
+
+struct decree_value *stream_encode(const struct stream_message *message)
+{
+    struct decree_value *bytes = value_new(STREAM_HEAD_BYTES + message->size);
+
+    if (bytes == NULL)
+        return NULL;
+    if (message->size > 0)
+        memcpy(value_room(bytes) + STREAM_HEAD_BYTES, message->body, message->size);
+    stream_seal(bytes, message);
+    return bytes;
+}
+
+/* The index is repeated for traces. */
+struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again)
+{
+    struct reader reader;
+
+    reader_init(&reader, bytes->data + STREAM_INDEX_AT, sizeof(uint64_t));
+    return (struct packed){.message = {.type = DECREE_CHECKPOINT,
+                                       .to = to,
+                                       .last = read_u64(&reader),
+                                       .again = is_again},
+                           .carrier.command.value = bytes};
+}
+
+struct decree_value *stream_unpack(const struct decree_message *message,
+                                   struct stream_message *ret_stream)
+{
+    struct decree_value *bytes = message->pvalue_count == 1 ? message->pvalues[0].command.value
+                                                            : NULL;
+    struct reader reader;
+    uint8_t kind, flags;
+
+    if (message->slot != 0 || bytes == NULL || bytes->size < STREAM_HEAD_BYTES ||
+        bytes->size > PIECE_BYTES)
+        return NULL;
+    reader_init(&reader, bytes->data, bytes->size);
+    if (read_u64(&reader) !=
+        checksum(bytes->data + STREAM_SUM_BYTES, bytes->size - STREAM_SUM_BYTES, 0))
+        return NULL;
+    kind = read_u8(&reader);
+    flags = read_u8(&reader);
+    if (kind < STREAM_REQUEST || kind > STREAM_GONE)
+        return NULL;
+    *ret_stream = (struct stream_message){.kind = (enum stream_kind)kind,
+                                          .is_part = (flags & STREAM_IS_PART) != 0,
+                                          .is_repeated = (flags & STREAM_IS_REPEATED) != 0,
+                                          .is_last = (flags & STREAM_IS_LAST) != 0,
+                                          .request = read_u64(&reader)};
+    ret_stream->making = read_u64(&reader);
+    ret_stream->index = read_u64(&reader);
+    ret_stream->number = read_u64(&reader);
+    ret_stream->body = reader.at;
+    ret_stream->size = reader_left(&reader);
+    return bytes;
 }
 
 /* ---- the survey ---- */

@@ -10,6 +10,7 @@
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
  *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
+ *     stream_message    CHECKPOINT       0       index                                its bytes
  *     piece_ask         CHECKPOINT_ASK           offset   digest     count
  *     survey_ask        SURVEY_ASK       first   epoch    question   is_repeated
  *     survey_answer     SURVEY           0       last     question   is_damaged       ballot: promised; decided
@@ -23,12 +24,20 @@
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
- *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises; and 64, 256 and 512 for the
- *                   levels from FEATURES_USERS up to the sender's
+ *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange;
+ *                   and 64, 256 and 512 for the levels from FEATURES_USERS up to the sender's
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes
  *     4 registers   see register/catch_up.h
+ *
+ * MESSAGES OF STREAMS (taker.h) go only to peers that greet with can_exchange. Numbers are little-endian.
+ *
+ *      0  8  XXH3 of all bytes after these, seed 0
+ *      8  1  kind: enum stream_kind
+ *      9  1  flags: 1 is_part, 2 is_repeated, 4 is_last
+ *     10  8  request, 18  8  making, 26  8  index, 34  8  number; see struct stream_message
+ *     42     the body
  */
 #ifndef DECREE_MEMBER_MESSAGES_H
 #define DECREE_MEMBER_MESSAGES_H
@@ -62,6 +71,7 @@ struct greeting_mark {    /* how far a node's journal has come */
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     enum feature_level level;
     bool can_load, has_registers;
+    bool can_exchange;            /* its machine has machine_exchange.h */
     bool is_fresh;                /* see standing.h */
     bool is_volatile, lacks_base; /* see engine_members.h */
     bool wants_renewal;           /* the sender is in doubt, and asks the leader for a move */
@@ -165,6 +175,50 @@ struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
 
 /* Returns false if the piece is invalid. Its value is borrowed from the message. */
 bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
+
+/* ---- streams; see taker.h ---- */
+
+#define STREAM_HEAD_BYTES 42u
+#define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES) /* at most */
+#define STREAM_PIECES_FIRST 2u                              /* are sent without an ask */
+#define STREAM_PIECES_MAX 32u /* under way, or waiting for the machine */
+
+enum stream_kind {
+    /* To the sender: */
+    STREAM_REQUEST =
+        1,      /* index: the least slot of use; number: the machine has this one; body: the hint */
+    STREAM_ASK, /* index: all pieces before it have come; number: all before it may be sent */
+    STREAM_STOP,
+    /* To the receiver: */
+    STREAM_OFFER, /* number: the applied slot */
+    STREAM_PIECE, /* index; number: about the bytes of the whole stream; body */
+    STREAM_ALIVE, /* answers a repeated ask */
+    STREAM_GONE   /* the stream has failed, or is unknown */
+};
+
+struct stream_message {
+    enum stream_kind kind;
+    bool is_part;             /* a request or an ask: for a part of the machine, without the core */
+    bool is_repeated;         /* an ask after a silence */
+    bool is_last;             /* a piece */
+    uint64_t request, making; /* the receiver's and the sender's name of the stream; 0: not known */
+    uint64_t index, number;
+    const uint8_t *body; /* borrowed */
+    size_t size;
+};
+
+/* Completes a value from value_new() that has the body in its place. */
+void stream_seal(struct decree_value *bytes, const struct stream_message *message);
+
+/* Copies the body. Returns NULL without memory. */
+struct decree_value *stream_encode(const struct stream_message *message);
+
+/* Takes over the reference on bytes. is_again: as in struct decree_message. */
+struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
+
+/* Returns the bytes, which are borrowed from the message; NULL: it is none of a stream, or is damaged. */
+struct decree_value *stream_unpack(const struct decree_message *message,
+                                   struct stream_message *ret_stream);
 
 /* ---- the survey of a repair; see member_repair.h ---- */
 

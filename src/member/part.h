@@ -13,6 +13,7 @@
 
 #include <assert.h>
 
+#include "machine_exchange.h"
 #include "messages.h"
 #include "standing.h"
 
@@ -23,11 +24,14 @@ struct view { /* of the whole member; only the engine writes it */
     uint64_t now_ns;
     uint64_t incarnation;
     bool is_started;
-    bool is_busy;    /* the effects of the cores are borrowed, so no core may be stepped */
-    bool is_writing; /* the journal has an order for a checkpoint */
-    bool can_load;   /* a peer's checkpoint */
+    bool is_busy;      /* the effects of the cores are borrowed, so no core may be stepped */
+    bool is_writing;   /* the journal has an order for a checkpoint */
+    bool can_load;     /* a peer's checkpoint */
+    bool can_exchange; /* see machine_exchange.h */
     decree_slot applied;
     decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
+    decree_slot
+        held_slot; /* the machine lacks the commands from it on (holder.h); 0: it lacks none */
     decree_lsn persisted;     /* by the journal's numbers */
     decree_lsn awaited;       /* likewise: the last record that a sync was asked for */
     uint32_t seats;           /* of the members that get messages, and of this one */
@@ -53,6 +57,12 @@ static inline bool view_takes_part(const struct view *view)
     return !view->is_repairing && view->configured.self != DECREE_MEMBERS_MAX;
 }
 
+/* Returns true if the machine has the state of the applied slot. */
+static inline bool view_is_in_step(const struct view *view)
+{
+    return view->applied >= view->machine_slot && view->held_slot == 0;
+}
+
 /* Returns true if a node must begin with a checkpoint instead of this slot. lacks_base: as it says of itself. */
 static inline bool view_needs_base(const struct view *view, decree_node_id id, bool lacks_base,
                                    decree_slot slot)
@@ -69,6 +79,7 @@ enum effect_type {
     EFFECT_WRITE,      /* the next piece of a checkpoint goes to the journal */
     EFFECT_FINISH,     /* the journal completes the checkpoint */
     EFFECT_SAVE_REFUSED,
+    EFFECT_TRANSFER_BEGINS,
     EFFECT_TRANSFER_ENDS
 };
 
@@ -128,6 +139,22 @@ static inline void effects_add(struct effects *out, struct effect effect)
 static inline void effects_send(struct effects *out, struct packed packed)
 {
     effects_add(out, (struct effect){EFFECT_SEND, {.send = packed}});
+}
+
+/* Without memory the message is lost, as any may be. */
+static inline void effects_send_stream(struct effects *out, decree_node_id to,
+                                       const struct stream_message *message)
+{
+    struct decree_value *bytes = stream_encode(message);
+
+    if (bytes != NULL)
+        effects_send(out, stream_pack(to, bytes, false));
+}
+
+/* The time of the call that follows this step of a machine: in the owner's next turn, or in a millisecond. */
+static inline uint64_t stream_next_ns(const struct view *view, int step)
+{
+    return view->now_ns + (step == EXCHANGE_WAIT ? UINT64_C(1000000) : UINT64_C(1000));
 }
 
 static inline void effects_report(struct effects *out, enum engine_event_type type,

@@ -87,6 +87,10 @@ struct journal_ops {
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
 
+    /* Later cuts leave at least so many bytes of the replaced records, for peers that get a stream. May be NULL in any
+     * journal. */
+    void (*keep_tail)(struct journal *journal, uint64_t bytes);
+
     /* Stores it soon, at the latest in close(); a later call replaces an earlier one. Takes its own
      * reference on the contents. */
     void (*keep_members)(struct journal *journal, const struct journal_members *members);

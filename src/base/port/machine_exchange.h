@@ -38,6 +38,10 @@ enum exchange_step { /* or an error, which is negative and ends the stream */
                      EXCHANGE_WAIT  /* call again in a millisecond: another thread works */
 };
 
+/* A machine with mend_begin may return this from apply: it is damaged, and has not applied the command. The engine
+ * offers the same command again from time to time, and keeps the later ones (holder.h). */
+#define EXCHANGE_HELD ((void *)1)
+
 struct exchange_hint { /* its meaning is the machine's; size 0 asks for the whole state */
     size_t size;
     uint8_t bytes[EXCHANGE_HINT_BYTES_MAX];
@@ -91,7 +95,8 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* ---- a machine that has lost something; both are called once in a heartbeat, and may be NULL ---- */
 
     /* Returns true while the machine needs a whole state although the log lacks no slot. The engine then asks the
-     * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream. */
+     * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream, unless
+     * commands are held. */
     bool (*lacks_state)(void *context);
     /* Returns NULL, or a pointer as take_begin does, and then the hint names a part. The
      * engine asks the peers in turn for its stream. It ends with take_finish and take_end, without take_switch, and

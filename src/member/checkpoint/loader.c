@@ -11,6 +11,8 @@
 #define SAVED_HEADER_BYTES 8u /* version and size */
 #define SAVED_BYTES_MAX (1u << 20)
 #define SUM_MAGIC "DSUM"
+#define MARK_MAGIC "DLOC"
+#define MARK_BYTES 16u
 
 void loader_write_sum(const struct command_sum *commands, uint8_t *data)
 {
@@ -22,6 +24,48 @@ void loader_write_sum(const struct command_sum *commands, uint8_t *data)
     write_u64(&writer, commands->base);
     write_u64(&writer, commands->sum);
     assert(!writer.failed && writer.at == writer.end);
+}
+
+/* Returns the room for the core's part. */
+static uint8_t *loader_begin_head(struct writer *writer, const struct command_sum *sum,
+                                  const decree_slot *machine_slot, size_t saved_size)
+{
+    uint8_t *room;
+
+    if (sum != NULL)
+        loader_write_sum(sum, write_space(writer, LOADER_SUM_BYTES));
+    if (machine_slot != NULL) {
+        write_bytes(writer, MARK_MAGIC, 4);
+        write_u32(writer, MARK_BYTES);
+        write_u64(writer, *machine_slot);
+    }
+    room = write_space(writer, saved_size);
+    assert(room != NULL);
+    return room;
+}
+
+size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
+                         const decree_slot *machine_slot, uint8_t *data, size_t size)
+{
+    struct writer writer;
+
+    writer_init(&writer, data, size);
+    decree_paxos_save(paxos,
+                      loader_begin_head(&writer, sum, machine_slot, decree_paxos_save_size(paxos)));
+    return (size_t)(writer.at - data);
+}
+
+size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint8_t *data,
+                        size_t size)
+{
+    struct writer writer;
+
+    assert(machine_slot >= loader->slot);
+    writer_init(&writer, data, size);
+    memcpy(loader_begin_head(&writer, loader->has_sum ? &loader->commands : NULL, &machine_slot,
+                             loader->saved_size),
+           loader->saved, loader->saved_size);
+    return (size_t)(writer.at - data);
 }
 
 static bool loader_begins_with_sum(const uint8_t *data, size_t size)
@@ -90,10 +134,27 @@ static int loader_take_sum(struct loader *loader)
     return 0;
 }
 
-/* The sum, or the core's part; returns how many bytes it took, or an error. */
+static int loader_take_mark(struct loader *loader)
+{
+    struct reader reader;
+
+    if (loader->is_local || loader->saved_size != MARK_BYTES)
+        return DECREE_CORRUPT;
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, MARK_BYTES - SAVED_HEADER_BYTES);
+    loader->machine_slot = read_u64(&reader);
+    loader->is_local = true;
+    loader->saved_bytes = loader->saved_size = 0;
+    return loader->machine_slot <= INT64_MAX ? 0 : DECREE_CORRUPT;
+}
+
+static bool loader_has_head(const struct loader *loader)
+{
+    return loader->saved_size != 0 && loader->saved_bytes == loader->saved_size;
+}
+
+/* The sum, the mark, or the core's part; returns how many bytes it took, or an error. */
 static int loader_add_saved(struct loader *loader, const struct decree_paxos *paxos,
-                            const struct decree_machine *machine, const uint8_t *data, size_t size,
-                            size_t *ret_taken)
+                            const uint8_t *data, size_t size, size_t *ret_taken)
 {
     size_t taken = 0;
     int error = 0;
@@ -115,11 +176,27 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
         return 0;
     if (loader_begins_with_sum(loader->saved, loader->saved_size))
         return loader_take_sum(loader);
+    if (memcmp(loader->saved, MARK_MAGIC, 4) == 0)
+        return loader_take_mark(loader);
     error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
-    if (error != 0)
-        return error;
-    loader->load = machine->load_begin(machine->context);
-    return loader->load == NULL ? DECREE_NOMEM : 0;
+    if (loader->machine_slot < loader->slot)
+        loader->machine_slot = loader->slot;
+    return error;
+}
+
+int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
+                    size_t size)
+{
+    while (!loader_has_head(loader) && size > 0) {
+        size_t taken = 0;
+        int error = loader_add_saved(loader, paxos, data, size, &taken);
+
+        if (error != 0)
+            return error;
+        data += taken;
+        size -= taken;
+    }
+    return loader_has_head(loader) && size == 0 && !loader->is_local ? 0 : DECREE_CORRUPT;
 }
 
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
@@ -129,10 +206,13 @@ int loader_add(struct loader *loader, const struct decree_paxos *paxos,
         return DECREE_VERSION;
     while (loader->load == NULL && size > 0) {
         size_t taken = 0;
-        int error = loader_add_saved(loader, paxos, machine, data, size, &taken);
+        int error = loader_add_saved(loader, paxos, data, size, &taken);
 
         if (error != 0)
             return error;
+        if (loader_has_head(loader) &&
+            (loader->load = machine->load_begin(machine->context)) == NULL)
+            return DECREE_NOMEM;
         data += taken;
         size -= taken;
     }

@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: MIT */
 /* loader.h -- takes in the contents of a checkpoint, from this node's disk or from a peer.
  *
- *     contents:  the sum of commands, if all members know it; what decree_paxos_save() wrote (paxos/save.h);
- *                what the machine's save_next wrote
+ *     contents:  the sum of commands, if all members know it; the mark of a local checkpoint, if it is one;
+ *                what decree_paxos_save() wrote (paxos/save.h); what the machine's save_next wrote
  *
  *     the sum     0  4  "DSUM", which is no version of paxos/save.h
  *                 4  4  bytes in all: 24
  *                 8  8  base
  *                16  8  sum; see engine_compare.h. Numbers are little-endian
  *
- * Commit eca6e676 is the first that writes the sum. The bytes come in portions of any size. The machine builds the loaded state beside the present one.
+ *     the mark    0  4  "DLOC"; no peer can load such a checkpoint (machine_exchange.h)
+ *                 4  4  bytes in all: 16
+ *                 8  8  the slot of the machine's state, which is not below that of the core's part
+ *
+ * Commit eca6e676 is the first that writes the sum, and FIRSTCOMMIT the first that writes the mark.
+ *
+ * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */
 #ifndef DECREE_MEMBER_LOADER_H
 #define DECREE_MEMBER_LOADER_H
@@ -28,14 +34,26 @@ struct loader {                     /* all zero: nothing is being loaded */
     size_t saved_bytes, saved_size; /* size: 0 until it is known */
     void *load;                     /* of the machine */
     decree_slot slot;               /* known when saved is complete; else 0 */
-    bool has_sum;
+    decree_slot machine_slot;       /* likewise; that of the mark, or else the same */
+    bool has_sum, is_local;
     struct command_sum commands;
 };
 
 /* Writes LOADER_SUM_BYTES. */
 void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
-/* Returns the slot of the checkpoint with this first piece; 0: it is damaged. */
+/* Writes all that comes before the machine's bytes, and returns its size. sum may be NULL; so may machine_slot, for
+ * a checkpoint that is not local. The second function takes sum and core from a loader. */
+size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
+                         const decree_slot *machine_slot, uint8_t *data, size_t size);
+size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint8_t *data,
+                        size_t size);
+
+/* Takes in such a head at once, without a machine. Errors: as loader_add(). */
+int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
+                    size_t size);
+
+/* Returns the slot of the checkpoint with this first piece; 0: it is damaged, or local. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load), NOMEM, or the machine's.

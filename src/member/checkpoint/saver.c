@@ -40,14 +40,15 @@ bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
 }
 
 /* A machine may refuse for a while. If it refuses for long, the operator should know why the journal grows. */
-bool saver_begin(struct saver *saver)
+bool saver_begin(struct saver *saver, bool is_local)
 {
     struct saving *saving = &saver->saving;
 
-    *saving = (struct saving){.next_ns = saver->view->now_ns + RETRY_NS};
+    *saving = (struct saving){.is_local = is_local, .next_ns = saver->view->now_ns + RETRY_NS};
     if (!saving_new_piece(saving))
         return false;
-    saving->save = saver->machine->save_begin(saver->machine->context);
+    saving->save = is_local ? saver->exchange->local_begin(saver->machine->context)
+                            : saver->machine->save_begin(saver->machine->context);
     saver->refusals = saving->save == NULL ? saver->refusals + 1 : 0;
     if (saver->refusals == REFUSALS_MAX)
         effects_add(saver->out, (struct effect){.type = EFFECT_SAVE_REFUSED});
@@ -56,26 +57,40 @@ bool saver_begin(struct saver *saver)
     return saving->save != NULL;
 }
 
+static void saver_start(struct saver *saver, size_t head_size, decree_slot slot)
+{
+    struct saving *saving = &saver->saving;
+
+    saving->filled = (uint32_t)head_size;
+    saving->first = true;
+    saving->state = SAVER_SAVING;
+    saving->slot = slot;
+    if (saver->machine->save_size != NULL)
+        saving->state_bytes = saver->machine->save_size(saver->machine->context);
+    saving->next_ns = saving->began_ns = saver->view->now_ns;
+    saver->may_be_local = saver->may_be_local || saving->is_local;
+}
+
 void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
                       const struct command_sum *sum, decree_lsn first_lsn)
 {
     struct saving *saving = &saver->saving;
-    size_t saved_size = decree_paxos_save_size(paxos);
+    decree_slot slot = saver->view->applied;
 
-    assert(LOADER_SUM_BYTES + saved_size <= PIECE_BYTES);
-    if (sum != NULL) {
-        loader_write_sum(sum, saving->room);
-        saving->filled = LOADER_SUM_BYTES;
-    }
-    decree_paxos_save(paxos, saving->room + saving->filled);
-    saving->filled += (uint32_t)saved_size;
-    saving->first = saving->appends_again = true;
-    saving->state = SAVER_SAVING;
-    saving->slot = saver->view->applied;
-    if (saver->machine->save_size != NULL)
-        saving->state_bytes = saver->machine->save_size(saver->machine->context);
+    saver_start(
+        saver,
+        loader_write_head(paxos, sum, saving->is_local ? &slot : NULL, saving->room, PIECE_BYTES),
+        slot);
+    saving->appends_again = true;
     saving->first_lsn = first_lsn;
-    saving->next_ns = saving->began_ns = saver->view->now_ns;
+}
+
+void saver_copy_head(struct saver *saver, const struct loader *loader)
+{
+    assert(saver->saving.is_local && saver->view->applied <= loader->slot);
+    saver_start(
+        saver, loader_copy_head(loader, saver->view->machine_slot, saver->saving.room, PIECE_BYTES),
+        loader->slot);
 }
 
 /* While registers are rewritten, their new records look like the rewritten ones. */
@@ -205,6 +220,7 @@ bool saver_on_written(struct saver *saver, int error)
     saver->saved_bytes = saving->state_bytes;
     saver->rests_until_ns = now_ns + (now_ns - saving->began_ns);
     saver->has_checkpoint = true;
+    saver->may_be_local = saving->is_local;
     saver->is_needed = false;
     return true;
 }

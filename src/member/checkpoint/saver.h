@@ -32,7 +32,8 @@ struct saving { /* one checkpoint */
     struct decree_value *piece; /* being filled */
     uint8_t *room;              /* its bytes */
     uint32_t filled;
-    bool first; /* the next piece is the first */
+    bool first;    /* the next piece is the first */
+    bool is_local; /* see machine_exchange.h */
     decree_slot slot;
     uint64_t state_bytes;  /* save_size() at the beginning */
     decree_lsn first_lsn;  /* of the records that the journal needs beside the checkpoint */
@@ -48,10 +49,12 @@ struct saver {
     const struct view *view;
     struct effects *out;
     const struct decree_machine *machine;
+    const struct machine_exchange *exchange;
 
     struct saving saving;
     bool has_checkpoint;
-    bool is_needed;          /* a newcomer waits for the first checkpoint */
+    bool may_be_local;       /* the latest one; a checkpoint that has failed may have its name */
+    bool is_needed;          /* a peer waits for a checkpoint that it can load */
     uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
     uint64_t sized_ns;       /* when save_size() was last asked */
     uint64_t rests_until_ns; /* after a checkpoint */
@@ -66,8 +69,7 @@ static inline bool saver_is_ready(const struct saver *saver)
 {
     const struct view *view = saver->view;
 
-    return !view->is_writing && view->applied >= view->machine_slot &&
-           view->now_ns >= saver->saving.next_ns &&
+    return !view->is_writing && view_is_in_step(view) && view->now_ns >= saver->saving.next_ns &&
            (view->now_ns >= saver->rests_until_ns ||
             view->now_ns - saver->command_ns >= SAVER_QUIET_NS);
 }
@@ -78,9 +80,12 @@ bool saver_measure(struct saver *saver, uint64_t *ret_bytes);
 
 /* Returns false if the machine does not begin to save. Otherwise the engine lets the cores rewrite their records, and
  * then calls saver_write_head() or saver_abandon(). sum may be NULL. */
-bool saver_begin(struct saver *saver);
+bool saver_begin(struct saver *saver, bool is_local);
 void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
                       const struct command_sum *sum, decree_lsn first_lsn);
+
+/* In place of that function, for a state from a peer. It replaces no records of this node. */
+void saver_copy_head(struct saver *saver, const struct loader *loader);
 
 /* A record is appended. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);

@@ -44,7 +44,7 @@ static void compare_take_sample(struct compare *compare)
     struct sample sample = {.slot = compare->view->applied,
                             .digests[SAMPLE_COMMANDS] = compare->commands.sum};
 
-    if (compare->view->applied == 0 || compare->view->applied < compare->view->machine_slot)
+    if (compare->view->applied == 0 || !view_is_in_step(compare->view))
         return;
     if (checks->digest != NULL)
         sample.digests[SAMPLE_STATE] = checks->digest(checks->context);

@@ -21,179 +21,6 @@
 #define TAKES_PER_TURN_MAX 64u /* then the loop serves its sockets first */
 #define RECORDS_AT_ONCE 64u    /* of the registers */
 
-/* ---- checkpoints ---- */
-
-/* The journal is cut only when all members can catch up by a checkpoint (abilities.h). */
-static bool engine_wants_checkpoint(struct engine *engine)
-{
-    struct journal *journal = engine->journal;
-    struct saver *saver = &engine->saver;
-    bool is_smaller = false;
-    uint64_t bytes;
-
-    if (abilities_permit_cut(&engine->abilities) || saver->is_needed)
-        journal->ops->permit_checkpoints(journal);
-    if (engine->machine.save_size != NULL &&
-        engine->view.now_ns - saver->sized_ns >= SAVER_SIZE_NS) {
-        is_smaller = saver_measure(saver, &bytes);
-        if (journal->ops->note_state_size != NULL)
-            journal->ops->note_state_size(
-                journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
-    }
-    return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
-           (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
-}
-
-/* Steps both cores, so that the next take returns the records again that outlive the cut. */
-static void engine_begin_checkpoint(struct engine *engine)
-{
-    struct decree_event event = {.type = DECREE_EVENT_REWRITE};
-
-    if (!saver_begin(&engine->saver))
-        engine_carry_out(engine);
-    else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
-             !register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_REWRITE))
-        saver_abandon(&engine->saver);
-    else
-        saver_write_head(
-            &engine->saver, engine->log.paxos,
-            engine->config.compares && members_know_sums(engine) ? &engine->compare.commands : NULL,
-            engine->lsns.appended + 1);
-}
-
-static void engine_turn_saver(struct engine *engine)
-{
-    if (engine->saver.saving.state != SAVER_NONE) {
-        bool is_rewriting = engine->log.stepped || register_core_is_rewriting(&engine->registers);
-
-        saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
-        engine_carry_out(engine);
-    } else if (engine->can_save && engine->transfer.from == 0 && saver_is_ready(&engine->saver) &&
-               engine_wants_checkpoint(engine)) {
-        engine_begin_checkpoint(engine);
-    }
-}
-
-static void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
-{
-    struct engine *engine = context;
-    const struct saving *saving = &engine->saver.saving;
-
-    (void)what;
-    engine->view.is_writing = false;
-    if (engine->transfer.begun) {
-        transfer_on_written(&engine->transfer, bytes, error);
-    } else if (saver_on_written(&engine->saver, error)) {
-        engine->counters.checkpoints++;
-        if (engine->hooks.on_checkpoint != NULL)
-            engine->hooks.on_checkpoint(engine->hooks.context, saving->slot, bytes,
-                                        engine->view.now_ns - saving->began_ns);
-    }
-}
-
-/* ---- checkpoints for peers ---- */
-
-/* A copy of a wrong state would count as a witness for it (engine_compare.h). */
-static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
-{
-    if (engine->journal->ops->read_checkpoint == NULL)
-        return false;
-    if (!compare_is_contradicted(&engine->compare))
-        return engine->compare.status.is_checked || !engine->config.compares;
-    engine_warn(engine, ENGINE_WITHHOLDS, to);
-    return false;
-}
-
-static void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
-{
-    if (abilities_may_offer(&engine->abilities, to) && engine_may_give_checkpoint(engine, to))
-        engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0);
-}
-
-/* The peer lacks the state before the first slot, so this node writes a checkpoint if it has none. */
-static void engine_offer_base(struct engine *engine, decree_node_id to)
-{
-    if (engine->saver.has_checkpoint)
-        engine_offer_checkpoint(engine, to);
-    else if (engine->view.applied > 0)
-        engine->saver.is_needed = true;
-}
-
-static void engine_on_piece_ask(struct engine *engine, decree_node_id from, struct piece_ask ask)
-{
-    if (!engine_may_give_checkpoint(engine, from))
-        return;
-    for (uint64_t i = 0; i < ask.count && i < TRANSFER_PIECES_MAX; i++)
-        engine->journal->ops->read_checkpoint(engine->journal, from, ask.digest,
-                                              ask.offset + i * PIECE_BYTES);
-}
-
-static void engine_on_checkpoint_read(void *context, decree_node_id to,
-                                      const struct journal_piece *piece)
-{
-    engine_send_now(context, piece_pack(to, piece));
-}
-
-/* ---- checkpoints of peers ---- */
-
-static void engine_on_piece(struct engine *engine, decree_node_id from,
-                            const struct journal_piece *piece)
-{
-    if (transfer_wants(&engine->transfer, piece)) {
-        if (!engine->view.can_load) {
-            engine_warn(engine, ENGINE_NEEDS_LOAD, from);
-            return;
-        }
-        saver_abandon(&engine->saver);
-        engine->journal->ops->permit_checkpoints(
-            engine->journal); /* the peer has one, so all members know them */
-        transfer_begin(&engine->transfer, from, piece);
-        if (engine->hooks.on_transfer_begin != NULL)
-            engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
-    }
-    transfer_on_piece(&engine->transfer, from, piece);
-    engine_carry_out(engine);
-}
-
-int engine_follow_loader(struct engine *engine)
-{
-    struct decree_event event = {
-        .type = DECREE_EVENT_LOAD,
-        .u.load = {.data = engine->loader.saved, .size = engine->loader.saved_size}};
-    int error = log_core_step(&engine->log, &event);
-
-    if (error != 0)
-        return error;
-    engine->view.applied = engine->loader.slot;
-    engine->saver.has_checkpoint = true;
-    if (engine->view.has_roster)
-        members_on_load(engine);
-    if (engine->config.compares)
-        compare_on_load(&engine->compare, &engine->loader);
-    return 0;
-}
-
-static void engine_turn_transfer(struct engine *engine)
-{
-    if (engine->transfer.durable) {
-        int error = engine_follow_loader(engine);
-
-        if (error == 0)
-            log_core_lose_dropped(&engine->log);
-        engine->counters.transfers += error != DECREE_FULL;
-        transfer_on_followed(&engine->transfer, error);
-    } else if (transfer_turn(&engine->transfer)) {
-        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
-        members_check_twin(engine);
-        if (transfer_accept(&engine->transfer)) {
-            if (engine->view.machine_slot < engine->loader.slot)
-                engine->view.machine_slot = engine->loader.slot;
-            engine->saver.saved_bytes = 0;
-        }
-    }
-    engine_carry_out(engine);
-}
-
 /* ---- handing out the effects of the cores ---- */
 
 /* Returns true if the records need a sync. */
@@ -275,7 +102,7 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
 
-    if (own.type == DECREE_CATCH_UP && transfer_is_moving(&engine->transfer))
+    if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
         return; /* these slots come with the checkpoint */
     if (own.type == DECREE_HEARTBEAT)
         heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
@@ -291,6 +118,24 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
         engine->round = own.round;
         engine->round_sent_ns = engine->view.now_ns;
     }
+}
+
+/* Returns false if the command is held. */
+static bool engine_offer_command(struct engine *engine, const struct decree_pvalue *decision,
+                                 void **ret_result)
+{
+    struct decree_value *value = decision->command.value;
+
+    if (engine->view.held_slot == 0) {
+        *ret_result = engine->machine.apply(engine->machine.context, decision->slot, value->data,
+                                            value->size);
+        if (*ret_result != EXCHANGE_HELD || engine->exchange.mend_begin == NULL)
+            return true;
+        engine->view.held_slot = decision->slot;
+    }
+    *ret_result = NULL;
+    holder_add(&engine->holder, decision->slot, value);
+    return false;
 }
 
 void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
@@ -310,8 +155,8 @@ void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
     if (!is_loaded && !configures && command->origin != 0)
-        result = engine->machine.apply(engine->machine.context, decision->slot,
-                                       command->value->data, command->value->size);
+        is_loaded = !engine_offer_command(engine, decision,
+                                          &result); /* its result is unknown too */
     if (engine->log.proposals_open > 0)
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
@@ -321,7 +166,7 @@ void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
 static void engine_complete_read(struct engine *engine, uint64_t name)
 {
     bool lacks_commands = engine->view.fate == ENGINE_FATE_EMPTIED ||
-                          engine->view.machine_slot == UINT64_MAX;
+                          engine->view.machine_slot == UINT64_MAX || engine->view.held_slot != 0;
 
     if (name == MARKS_READ)
         marks_on_read(&engine->marks);
@@ -347,6 +192,8 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
 {
     bool flush;
 
+    if (engine->taker.taking.state != TAKER_NONE && effects->decision_count > 0)
+        engine_make_way(engine);
     engine->view.is_busy = true;
     engine_append(engine, effects, foreign != NULL && engine_append_foreign(engine, foreign));
     flush = foreign != NULL && engine_send_foreign(engine, foreign);
@@ -410,6 +257,10 @@ static void engine_take(struct engine *engine)
     engine_turn_saver(engine);
     if (engine->transfer.from != 0)
         engine_turn_transfer(engine);
+    if (engine->view.can_exchange)
+        engine_turn_streams(engine);
+    if (engine->view.held_slot != 0)
+        engine_turn_holder(engine);
     if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine))
         members_turn(engine);
 }
@@ -426,6 +277,12 @@ uint64_t engine_wake_at(const struct engine *engine)
         wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
     if (engine->transfer.from != 0)
         wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
+    if (engine->taker.taking.state != TAKER_NONE)
+        wake_ns = min_u64(wake_ns, taker_wake_at(&engine->taker));
+    if (engine->giver.count > 0)
+        wake_ns = min_u64(wake_ns, giver_wake_at(&engine->giver));
+    if (engine->view.held_slot != 0)
+        wake_ns = min_u64(wake_ns, engine_holder_wake_at(engine));
     return wake_ns;
 }
 
@@ -523,6 +380,10 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
         members_on_heartbeat(engine, message);
     if (!engine_works_with(engine, peer))
         return false;
+    if (engine->holder.bytes > HOLDER_BYTES_MAX &&
+        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
+         message->type == DECREE_PROPOSE))
+        return false;
     if (stamp_travels_with(message->type))
         marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));
     if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
@@ -541,19 +402,13 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
 
 static void engine_on_paxos_message(struct engine *engine, const struct decree_message *message)
 {
-    struct journal_piece piece;
-
     if (engine->view.has_roster && !engine_admit(engine, message))
         return;
     if (message->type != DECREE_CHECKPOINT && message->type != DECREE_CHECKPOINT_ASK)
         engine_on_message(engine, message);
-    else if (message->to != engine->view.self ||
-             (engine->view.seats & roster_seat_bit(message->from)) == 0)
-        return;
-    else if (message->type == DECREE_CHECKPOINT_ASK)
-        engine_on_piece_ask(engine, message->from, piece_ask_unpack(message));
-    else if (piece_unpack(message, &piece))
-        engine_on_piece(engine, message->from, &piece);
+    else if (message->to == engine->view.self &&
+             (engine->view.seats & roster_seat_bit(message->from)) != 0)
+        engine_on_checkpoint_message(engine, message);
 }
 
 static void engine_on_other_message(struct engine *engine, const struct peer_message *message)

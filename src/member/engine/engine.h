@@ -180,6 +180,9 @@ uint32_t engine_open_count(const struct engine *engine);
 /* Every slot up to the returned one is applied at this node. */
 decree_slot engine_applied(const struct engine *engine);
 
+/* The same for the machine, which may have loaded a state that is further, or be behind (holder.h). */
+decree_slot engine_machine_slot(const struct engine *engine);
+
 /* Returns the member from which this node is getting a checkpoint, and how far it is; 0: none. */
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);

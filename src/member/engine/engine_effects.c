@@ -144,6 +144,11 @@ static void engine_carry_out_one(struct engine *engine, struct effect effect)
         if (hooks->on_checkpoint_refused != NULL)
             hooks->on_checkpoint_refused(hooks->context);
         break;
+    case EFFECT_TRANSFER_BEGINS:
+        if (hooks->on_transfer_begin != NULL)
+            hooks->on_transfer_begin(hooks->context, effect.u.transfer.from,
+                                     effect.u.transfer.bytes);
+        break;
     case EFFECT_TRANSFER_ENDS:
         if (hooks->on_transfer != NULL)
             hooks->on_transfer(hooks->context, effect.u.transfer.from, effect.u.transfer.slot,

@@ -3,7 +3,8 @@
  * Each of its files calls only those below it:
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
- *     engine.c           messages, requests and turns of the cores; checkpoints
+ *     engine.c           messages, requests and turns of the cores
+ *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_members.c   the roster, and the parts that depend on it
  *     engine_effects.c   carries out the effects of parts
  */
@@ -15,16 +16,20 @@
 #include "compare.h"
 #include "engine_members.h"
 #include "follow.h"
+#include "giver.h"
+#include "holder.h"
 #include "member_repair.h"
 #include "saver.h"
 #include "scrubber.h"
 #include "steward.h"
+#include "taker.h"
 #include "transfer.h"
 
 struct engine {
     struct journal *journal;
     struct transport *transport;
     struct decree_machine machine;
+    struct machine_exchange exchange;
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;
@@ -35,6 +40,7 @@ struct engine {
     uint32_t asking_again;     /* the seats of peers that have asked for the same slots before */
     uint64_t warn_ns;          /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
+    uint64_t tail_bytes;           /* as the journal was last told */
     struct engine_counters counters;
 
     uint64_t tick_ns; /* the next turn of the parts that depend on the roster, at the latest */
@@ -64,6 +70,9 @@ struct engine {
     struct compare compare;
     struct steward steward;
     struct repair repair;
+    struct giver giver;
+    struct taker taker;
+    struct holder holder;
 
     struct histogram round_trips[DECREE_MEMBERS_MAX];
     struct roster scratch;
@@ -87,6 +96,19 @@ static inline bool engine_is_about_the_past(enum decree_message_type type)
            type == DECREE_CHECKPOINT_ASK || type == DECREE_SURVEY || type == DECREE_SURVEY_ASK;
 }
 
+/* Returns true while a stream is to replace the machine's state, or the core has to follow it. */
+static inline bool engine_takes_state(const struct engine *engine)
+{
+    return engine->taker.taking.state != TAKER_NONE &&
+           engine->taker.taking.need != TAKER_NEEDS_PART;
+}
+
+/* Returns true while a peer's state is on its way, so that this node need not ask for slots. */
+static inline bool engine_gets_state(const struct engine *engine)
+{
+    return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
+}
+
 /* ---- engine.c ---- */
 
 /* The sinks. */
@@ -94,6 +116,29 @@ void engine_connect_sinks(struct engine *engine);
 
 /* Applies a decision, and completes the proposal if it was made here. */
 void engine_apply(struct engine *engine, const struct decree_pvalue *decision);
+
+/* ---- engine_checkpoints.c ---- */
+
+/* At the end of a take. The second needs a transfer, the third a machine that can exchange. */
+void engine_turn_saver(struct engine *engine);
+void engine_turn_transfer(struct engine *engine);
+void engine_turn_streams(struct engine *engine);
+
+/* Decisions are about to be applied, and the taker has a stream. */
+void engine_make_way(struct engine *engine);
+
+/* While commands are held. */
+void engine_turn_holder(struct engine *engine);
+uint64_t engine_holder_wake_at(const struct engine *engine);
+
+/* The peer lacks slots that the journal no longer has; or the state before the first slot. */
+void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
+void engine_offer_base(struct engine *engine, decree_node_id to);
+
+/* A CHECKPOINT or a CHECKPOINT_ASK of a member; and two functions of the journal's sink. */
+void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message);
+void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what);
+void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece);
 
 /* The core continues after the loader's checkpoint. Errors: as decree_paxos_step(). */
 int engine_follow_loader(struct engine *engine);

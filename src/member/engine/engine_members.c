@@ -356,6 +356,7 @@ static struct greeting members_describe(const struct engine *engine)
 
     return (struct greeting){.level = FEATURES_OWN,
                              .can_load = view->can_load,
+                             .can_exchange = view->can_exchange,
                              .has_registers = engine->registers.core != NULL,
                              .is_fresh = view->standing.fresh,
                              .is_volatile = view->is_volatile,
@@ -394,7 +395,7 @@ static void members_step_parts(struct engine *engine)
     engine_carry_out(engine);
     if (engine->registers.core != NULL)
         members_send_lists(engine, engine->registers.core);
-    if (!transfer_is_moving(&engine->transfer))
+    if (!engine_gets_state(engine))
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     steward_turn(&engine->steward, &own);

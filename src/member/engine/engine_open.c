@@ -18,6 +18,7 @@ static void engine_connect_parts(struct engine *engine)
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
     CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver), CONNECT(transfer);
     CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
+    CONNECT(giver), CONNECT(taker);
 #undef CONNECT
     engine->log.view = engine->registers.view = &engine->view;
     engine->registers.lsns = &engine->lsns;
@@ -29,7 +30,11 @@ static void engine_connect_parts(struct engine *engine)
         &engine->peers;
     engine->steward.prng = engine->repair.prng = &engine->prng;
     engine->saver.machine = engine->transfer.machine = &engine->machine;
-    engine->transfer.loader = &engine->loader;
+    engine->holder.view = &engine->view;
+    engine->holder.machine = engine->giver.machine = engine->taker.machine = &engine->machine;
+    engine->saver.exchange = engine->giver.exchange = engine->taker.exchange = &engine->exchange;
+    engine->giver.peers = engine->taker.peers = &engine->peers;
+    engine->transfer.loader = engine->taker.loader = &engine->loader;
     engine->scrubber.checks = &engine->compare.checks;
 }
 
@@ -73,12 +78,13 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
         engine->view.seats |= roster_seat_bit(core.members[i]);
     error = log_core_open(&engine->log, &core,
                           config->members != NULL && roster_added_in(core.self) != 0);
-    engine->transfer.paxos = engine->log.paxos;
+    engine->transfer.paxos = engine->taker.paxos = engine->log.paxos;
     return error != 0 || config->registers == NULL ? error : engine_open_registers(engine, config);
 }
 
 static void engine_free(struct engine *engine)
 {
+    holder_release(&engine->holder);
     repair_release(&engine->repair);
     register_core_close(&engine->registers);
     log_core_close(&engine->log);
@@ -96,6 +102,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine_connect_parts(engine);
     engine_connect_sinks(engine);
     engine->machine = config->machine;
+    engine->exchange = config->exchange;
     engine->hooks = config->hooks;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->view.level = FEATURES_OWN;
@@ -131,6 +138,9 @@ void engine_close(struct engine *engine)
         return;
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
+    giver_release(&engine->giver);
+    engine->taker.taking.from = 0; /* the transport has closed */
+    taker_abandon(&engine->taker);
     loader_drop(&engine->loader, &engine->machine);
     engine_abandon(engine);
     engine_free(engine);
@@ -175,8 +185,10 @@ int engine_load_end(struct engine *engine)
     int error = 0;
 
     assert(!engine->view.is_started);
-    if (engine->view.machine_slot == 0 || engine->loader.slot > engine->view.machine_slot)
+    if (engine->view.machine_slot == 0 || engine->loader.machine_slot > engine->view.machine_slot)
         error = loader_accept(&engine->loader, &engine->machine);
+    if (error == 0 && engine->loader.machine_slot > engine->loader.slot)
+        engine->view.machine_slot = max_u64(engine->view.machine_slot, engine->loader.machine_slot);
     if (error == 0)
         error = engine_follow_loader(engine);
     if (error == 0) /* the first records of the journal may refer to deleted ones */
@@ -243,7 +255,10 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
     assert(transport != NULL);
     engine->journal = journal;
     engine->transport = transport;
-    engine->can_save = engine->machine.save_begin != NULL && journal->ops->wants_checkpoint != NULL;
+    engine->view.can_exchange = engine->exchange.local_begin != NULL && engine->view.has_roster &&
+                                journal->ops->write_checkpoint != NULL;
+    engine->can_save = (engine->machine.save_begin != NULL || engine->view.can_exchange) &&
+                       journal->ops->wants_checkpoint != NULL;
     engine->view.can_load = engine->machine.load_begin != NULL &&
                             journal->ops->write_checkpoint != NULL;
     log_core_step_surely(&engine->log, &event);
@@ -279,6 +294,13 @@ decree_slot engine_applied(const struct engine *engine)
     return engine->view.applied;
 }
 
+decree_slot engine_machine_slot(const struct engine *engine)
+{
+    decree_slot held = engine->view.held_slot;
+
+    return max_u64(held != 0 ? held - 1 : engine->view.applied, engine->view.machine_slot);
+}
+
 void engine_status(const struct engine *engine, struct decree_status *ret_status)
 {
     decree_paxos_status(engine->log.paxos, ret_status);
@@ -298,6 +320,14 @@ const struct histogram *engine_round_trips(const struct engine *engine, decree_n
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes)
 {
+    const struct taking *taking = &engine->taker.taking;
+
+    if (engine_takes_state(engine)) {
+        *ret_received = taking->bytes;
+        *ret_bytes = taking->state > TAKER_TAKING ? taking->bytes
+                                                  : max_u64(taking->estimate, taking->bytes + 1);
+        return taking->from;
+    }
     *ret_received = engine->transfer.received;
     *ret_bytes = engine->transfer.bytes;
     return engine->transfer.from;

@@ -316,7 +316,7 @@ static int set_damage_aside(struct start *start)
         error = check_file(start, salvage_set_aside(*start->disk, &start->failure));
     if (error != 0)
         return error;
-    start->machine_slot = engine_applied(*start->engine);
+    start->machine_slot = engine_machine_slot(*start->engine);
     engine_close(*start->engine);
     *start->engine = NULL;
     close_disk(start);

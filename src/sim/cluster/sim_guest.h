@@ -10,6 +10,7 @@
 #include <decree/node.h>
 
 #include "byte_buffer.h"
+#include "machine_exchange.h"
 
 struct sim_node;
 
@@ -24,6 +25,8 @@ struct sim_guest {
     uint64_t (*turn)(void *context, struct sim_node *node);
     /* Returns the machine for the engine, which must pass all calls on to sim_state_machine(). */
     struct decree_machine (*machine)(void *context, struct sim_node *node);
+    /* Returns the port of that machine, for the knob exchange. May be NULL. */
+    struct machine_exchange (*exchange)(void *context, struct sim_node *node);
     /* A client begins an operation. Returns at most value_bytes, which stay until its outcome. */
     const struct byte_buffer *(*request)(void *context, unsigned client, bool is_read);
     /* The client stops waiting. Errors: LOST, or CLOSED if no node has taken the operation. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "random_range.h"
+#include "sim_exchange.h"
 #include "sim_node_inside.h"
 #include "sim_witness.h"
 #include "start.h"
@@ -111,6 +112,18 @@ static struct decree_machine node_machine(struct sim_node *node)
     return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
 }
 
+/* A start without the port is like one of an earlier release. */
+static struct machine_exchange node_exchange(struct sim_node *node)
+{
+    const struct sim_options *options = node->cluster->options;
+    const struct sim_guest *guest = options->guest;
+
+    if (options->exchange == 0 || (guest != NULL && guest->exchange == NULL) ||
+        !prng_chance(&node->prng, (uint32_t)options->exchange))
+        return (struct machine_exchange){.local_begin = NULL};
+    return guest != NULL ? guest->exchange(guest->context, node) : sim_exchange();
+}
+
 /* The nodes have unequal limits, and every third has none. */
 static uint64_t node_vote_bytes_max(const struct sim_node *node)
 {
@@ -157,6 +170,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
                                    .members = start->settings.can_change ? &roster : NULL,
                                    .vote_bytes_max = node_vote_bytes_max(node),
                                    .machine = node_machine(node),
+                                   .exchange = node_exchange(node),
                                    .hooks = {.context = node,
                                              .on_decision = sim_witness_decision,
                                              .on_trouble = sim_witness_trouble,

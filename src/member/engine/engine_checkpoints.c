@@ -1,0 +1,408 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_checkpoints.c -- steps the parts that save the state, and those that pass it between members: as a whole
+ * checkpoint (transfer.h), or as a stream (taker.h). */
+#include "engine_inside.h"
+
+#include "numbers.h"
+
+/* ---- checkpoints ---- */
+
+/* A member that is down counts as it was last seen. */
+static bool engine_saves_locally(struct engine *engine)
+{
+    if (!engine->view.can_exchange || engine->machine.save_begin == NULL)
+        return engine->view.can_exchange;
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        const struct peer *peer = &engine->peers.all[i];
+
+        if (peers_is_partner(&engine->peers, peer) && !peer->greeting.can_exchange)
+            return false;
+    }
+    return members_know_sums(engine) || peers_started_level(&engine->peers) >= FEATURES_0_3;
+}
+
+/* The journal is cut only when all members can catch up by a checkpoint (abilities.h). */
+static bool engine_wants_checkpoint(struct engine *engine)
+{
+    struct journal *journal = engine->journal;
+    struct saver *saver = &engine->saver;
+    bool is_smaller = false;
+    uint64_t bytes;
+
+    if (abilities_permit_cut(&engine->abilities) || saver->is_needed)
+        journal->ops->permit_checkpoints(journal);
+    if (engine->machine.save_size != NULL &&
+        engine->view.now_ns - saver->sized_ns >= SAVER_SIZE_NS) {
+        is_smaller = saver_measure(saver, &bytes);
+        if (journal->ops->note_state_size != NULL)
+            journal->ops->note_state_size(
+                journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
+    }
+    return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
+           (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
+}
+
+/* Steps both cores, so that the next take returns the records again that outlive the cut. */
+static void engine_begin_checkpoint(struct engine *engine)
+{
+    struct decree_event event = {.type = DECREE_EVENT_REWRITE};
+
+    if (!saver_begin(&engine->saver, engine_saves_locally(engine)))
+        engine_carry_out(engine);
+    else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
+             !register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_REWRITE))
+        saver_abandon(&engine->saver);
+    else
+        saver_write_head(
+            &engine->saver, engine->log.paxos,
+            engine->config.compares && members_know_sums(engine) ? &engine->compare.commands : NULL,
+            engine->lsns.appended + 1);
+}
+
+void engine_turn_saver(struct engine *engine)
+{
+    if (engine->saver.saving.state != SAVER_NONE) {
+        bool is_rewriting = engine->log.stepped || register_core_is_rewriting(&engine->registers);
+
+        saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
+        engine_carry_out(engine);
+    } else if (engine->can_save && engine->transfer.from == 0 && !engine_takes_state(engine) &&
+               saver_is_ready(&engine->saver) && engine_wants_checkpoint(engine)) {
+        engine_begin_checkpoint(engine);
+    }
+}
+
+static void engine_tell_machine_of_checkpoint(struct engine *engine)
+{
+    if (engine->exchange.on_checkpoint != NULL)
+        engine->exchange.on_checkpoint(engine->machine.context);
+}
+
+void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
+{
+    struct engine *engine = context;
+    const struct saving *saving = &engine->saver.saving;
+
+    (void)what;
+    engine->view.is_writing = false;
+    if (engine->transfer.begun) {
+        transfer_on_written(&engine->transfer, bytes, error);
+        if (engine->transfer.durable && engine->loader.slot >= engine->view.machine_slot)
+            engine_tell_machine_of_checkpoint(engine);
+        return;
+    }
+    if (!saver_on_written(&engine->saver, error))
+        return;
+    engine_tell_machine_of_checkpoint(engine);
+    if (engine->taker.taking.state == TAKER_SAVING) {
+        taker_on_saved(&engine->taker);
+        return;
+    }
+    engine->counters.checkpoints++;
+    if (engine->hooks.on_checkpoint != NULL)
+        engine->hooks.on_checkpoint(engine->hooks.context, saving->slot, bytes,
+                                    engine->view.now_ns - saving->began_ns);
+}
+
+/* ---- checkpoints for peers ---- */
+
+/* A copy of a wrong state would count as a witness for it (engine_compare.h). */
+static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
+{
+    if (engine->journal->ops->read_checkpoint == NULL)
+        return false;
+    if (!compare_is_contradicted(&engine->compare))
+        return engine->compare.status.is_checked || !engine->config.compares;
+    engine_warn(engine, ENGINE_WITHHOLDS, to);
+    return false;
+}
+
+void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
+{
+    const struct peer *peer = peers_find(&engine->peers, to);
+    struct stream_message offer = {.kind = STREAM_OFFER, .number = engine->view.applied};
+
+    if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
+        return;
+    if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
+        effects_send_stream(&engine->out, to, &offer);
+        engine_carry_out(engine);
+    } else if (!engine->saver.may_be_local) {
+        engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0);
+    } else if (engine->machine.save_begin != NULL) {
+        engine->saver.is_needed = true;
+    } else {
+        engine_warn(engine, ENGINE_PEER_CANNOT_LOAD, to);
+    }
+}
+
+/* The peer lacks the state before the first slot, so this node writes a checkpoint if it has none. */
+void engine_offer_base(struct engine *engine, decree_node_id to)
+{
+    if (engine->saver.has_checkpoint || (engine->view.applied > 0 && engine_saves_locally(engine)))
+        engine_offer_checkpoint(engine, to);
+    else if (engine->view.applied > 0)
+        engine->saver.is_needed = true;
+}
+
+static void engine_on_piece_ask(struct engine *engine, decree_node_id from, struct piece_ask ask)
+{
+    if (!engine_may_give_checkpoint(engine, from))
+        return;
+    for (uint64_t i = 0; i < ask.count && i < TRANSFER_PIECES_MAX; i++)
+        engine->journal->ops->read_checkpoint(engine->journal, from, ask.digest,
+                                              ask.offset + i * PIECE_BYTES);
+}
+
+void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece)
+{
+    engine_send_now(context, piece_pack(to, piece));
+}
+
+/* ---- checkpoints of peers ---- */
+
+static void engine_on_piece(struct engine *engine, decree_node_id from,
+                            const struct journal_piece *piece)
+{
+    if (engine->taker.taking.state != TAKER_NONE && !taker_yields(&engine->taker, from))
+        return;
+    engine_carry_out(engine);
+    if (transfer_wants(&engine->transfer, piece)) {
+        if (!engine->view.can_load) {
+            engine_warn(engine, ENGINE_NEEDS_LOAD, from);
+            return;
+        }
+        saver_abandon(&engine->saver);
+        engine->journal->ops->permit_checkpoints(
+            engine->journal); /* the peer has one, so all members know them */
+        transfer_begin(&engine->transfer, from, piece);
+        if (engine->hooks.on_transfer_begin != NULL)
+            engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
+    }
+    transfer_on_piece(&engine->transfer, from, piece);
+    engine_carry_out(engine);
+}
+
+int engine_follow_loader(struct engine *engine)
+{
+    struct decree_event event = {
+        .type = DECREE_EVENT_LOAD,
+        .u.load = {.data = engine->loader.saved, .size = engine->loader.saved_size}};
+    int error = log_core_step(&engine->log, &event);
+
+    if (error != 0)
+        return error;
+    engine->view.applied = engine->loader.slot;
+    engine->saver.has_checkpoint = true;
+    engine->saver.may_be_local = engine->loader.is_local || engine_takes_state(engine);
+    if (engine->view.has_roster)
+        members_on_load(engine);
+    if (engine->config.compares)
+        compare_on_load(&engine->compare, &engine->loader);
+    return 0;
+}
+
+static int engine_follow_peer(struct engine *engine)
+{
+    int error = engine_follow_loader(engine);
+
+    if (error == 0)
+        log_core_lose_dropped(&engine->log);
+    engine->counters.transfers += error != DECREE_FULL;
+    return error;
+}
+
+void engine_turn_transfer(struct engine *engine)
+{
+    if (engine->transfer.durable) {
+        transfer_on_followed(&engine->transfer, engine_follow_peer(engine));
+    } else if (transfer_turn(&engine->transfer)) {
+        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
+        members_check_twin(engine);
+        if (transfer_accept(&engine->transfer)) {
+            if (engine->view.machine_slot < engine->loader.slot)
+                engine->view.machine_slot = engine->loader.slot;
+            engine->saver.saved_bytes = 0;
+        }
+    }
+    engine_carry_out(engine);
+}
+
+/* ---- streams; see taker.h ---- */
+
+/* The member's own checkpoint has no use now, and the machine may need its state for itself. */
+static void engine_clear_for_stream(struct engine *engine)
+{
+    if (engine->saver.saving.state != SAVER_NONE)
+        saver_abandon(&engine->saver);
+    engine->journal->ops->permit_checkpoints(engine->journal);
+}
+
+/* A checkpoint that is about to get its name must be reported to the machine. */
+static bool engine_may_take_state(const struct engine *engine)
+{
+    return engine->saver.saving.state != SAVER_FINISHING && !transfer_is_moving(&engine->transfer);
+}
+
+static void engine_on_offer(struct engine *engine, decree_node_id from, decree_slot slot)
+{
+    if (slot <= engine->view.applied || !engine_may_take_state(engine) ||
+        !taker_yields(&engine->taker, from))
+        return;
+    transfer_abandon(&engine->transfer);
+    engine_clear_for_stream(engine);
+    taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
+}
+
+/* A part is checked against the receiver's own sums, so it cannot spread a wrong state. */
+static void engine_on_stream_message(struct engine *engine, decree_node_id from,
+                                     const struct stream_message *message,
+                                     struct decree_value *bytes)
+{
+    if (message->kind == STREAM_OFFER)
+        engine_on_offer(engine, from, message->number);
+    else if (message->kind > STREAM_OFFER)
+        taker_on_message(&engine->taker, from, message, bytes);
+    else if (message->kind == STREAM_STOP || message->is_part ||
+             engine_may_give_checkpoint(engine, from))
+        giver_on_message(&engine->giver, from, message);
+    engine_carry_out(engine);
+}
+
+void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message)
+{
+    struct stream_message stream;
+    struct journal_piece piece;
+    struct decree_value *bytes;
+
+    if (message->type == DECREE_CHECKPOINT_ASK)
+        engine_on_piece_ask(engine, message->from, piece_ask_unpack(message));
+    else if (piece_unpack(message, &piece))
+        engine_on_piece(engine, message->from, &piece);
+    else if (engine->view.can_exchange && (bytes = stream_unpack(message, &stream)) != NULL)
+        engine_on_stream_message(engine, message->from, &stream, bytes);
+}
+
+static void engine_on_switched(struct engine *engine)
+{
+    if (engine->view.machine_slot != UINT64_MAX)
+        engine->view.machine_slot = engine->loader.slot;
+    engine->saver.saved_bytes = 0;
+    engine->saver.saving.next_ns = engine->view.now_ns;
+}
+
+void engine_make_way(struct engine *engine)
+{
+    if (taker_make_way(&engine->taker))
+        engine_on_switched(engine);
+    engine_carry_out(engine);
+}
+
+/* If the core has passed the peer's slot meanwhile, the member's next checkpoint has the new state. */
+static void engine_save_taken(struct engine *engine)
+{
+    struct saver *saver = &engine->saver;
+
+    if (saver->saving.state != SAVER_NONE || engine->view.is_writing)
+        return;
+    if (engine->view.applied > engine->loader.slot || engine->view.fate != ENGINE_FATE_NONE) {
+        saver->is_needed = true;
+        taker_on_followed(&engine->taker, 0);
+    } else if (engine->view.now_ns >= saver->saving.next_ns && saver_begin(saver, true)) {
+        saver_copy_head(saver, &engine->loader);
+    }
+}
+
+static void engine_turn_taker(struct engine *engine)
+{
+    struct taker *taker = &engine->taker;
+
+    if (taker_turn(taker))
+        engine_on_switched(engine);
+    if (taker->taking.state == TAKER_READY) {
+        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
+        members_check_twin(engine);
+        if (engine->view.fate == ENGINE_FATE_NONE)
+            taker_accept(taker);
+        else
+            taker_abandon(taker);
+    }
+    if (taker->taking.state == TAKER_SAVING)
+        engine_save_taken(engine);
+    else if (taker->taking.state >= TAKER_DURABLE)
+        taker_on_followed(taker, engine_follow_peer(engine));
+    engine_carry_out(engine);
+}
+
+static void engine_turn_giver(struct engine *engine)
+{
+    struct journal *journal = engine->journal;
+    struct giver_state state = {.paxos = engine->log.paxos,
+                                .sum = engine->config.compares ? &engine->compare.commands : NULL,
+                                .is_whole = view_is_in_step(&engine->view) &&
+                                            !engine_takes_state(engine)};
+    uint64_t tail_bytes;
+
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
+        giver_turn(&engine->giver, i, &state);
+        engine_carry_out(engine);
+    }
+    tail_bytes = giver_tail_bytes(&engine->giver);
+    if (tail_bytes != engine->tail_bytes && journal->ops->keep_tail != NULL)
+        journal->ops->keep_tail(journal, tail_bytes);
+    engine->tail_bytes = tail_bytes;
+}
+
+void engine_turn_streams(struct engine *engine)
+{
+    if (engine->taker.taking.state != TAKER_NONE) {
+        engine_turn_taker(engine);
+    } else if (engine->view.now_ns >= engine->tick_ns && engine->transfer.from == 0 &&
+               !engine_is_silent(engine)) {
+        taker_look_for_losses(&engine->taker, engine->saver.saving.state == SAVER_NONE);
+        if (engine_takes_state(engine))
+            engine_clear_for_stream(engine);
+        engine_carry_out(engine);
+    }
+    if (engine->giver.count > 0)
+        engine_turn_giver(engine);
+}
+
+/* ---- held commands; see holder.h ---- */
+
+/* A full holder takes no new command, so its member must not lead. */
+static void engine_leave_lead(struct engine *engine)
+{
+    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER};
+
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        const struct roster_member *member = roster_find(&engine->view.standing.roster,
+                                                         engine->peers.all[i].id);
+
+        if (member != NULL && (member->flags & ROSTER_VOTER) != 0 &&
+            peers_progress(&engine->peers, member->id).heard)
+            event.u.hand_over = member->id;
+    }
+    if (event.u.hand_over != 0)
+        log_core_step_surely(&engine->log, &event);
+}
+
+uint64_t engine_holder_wake_at(const struct engine *engine)
+{
+    bool is_taking = engine_takes_state(engine) && engine->taker.taking.take != NULL;
+
+    return is_taking || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX : engine->holder.next_ns;
+}
+
+void engine_turn_holder(struct engine *engine)
+{
+    if (engine->holder.has_failed)
+        engine_end(engine, (struct ending){.fate = ENGINE_FATE_FAILED});
+    if (engine->holder.bytes > HOLDER_BYTES_MAX && engine->view.now_ns >= engine->tick_ns)
+        engine_leave_lead(engine);
+    if (engine->view.now_ns < engine_holder_wake_at(engine))
+        return;
+    engine->view.is_busy = true;
+    engine->view.held_slot = holder_turn(&engine->holder);
+    engine->view.is_busy = false;
+}

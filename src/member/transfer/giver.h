@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* giver.h -- sends streams of the machine's state (machine_exchange.h) to peers; taker.h has the picture.
+ *
+ * The machine makes each piece once, and only when the peer has room for it. A piece stays here until the peer has
+ * confirmed it, so a stream continues after a break. The machine may hold old data for a stream, so a stream ends when
+ * its peer has restarted, or is silent for 30 seconds.
+ *
+ * The peer then needs the slots that follow the stream's. So the journal keeps as many bytes as the stream has, until
+ * the peer has caught up or is silent. That is enough if the link is faster than the journal grows.
+ */
+#ifndef DECREE_MEMBER_GIVER_H
+#define DECREE_MEMBER_GIVER_H
+
+#include "loader.h"
+#include "peers.h"
+
+struct giving;
+
+struct giver {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+    const struct decree_machine *machine;
+    const struct machine_exchange *exchange;
+
+    struct giving *streams[DECREE_MEMBERS_MAX]; /* by seat; NULL: none */
+    uint32_t count;
+    uint64_t makings; /* of streams so far */
+};
+
+struct giver_state { /* what a stream can begin with now */
+    const struct decree_paxos *paxos;
+    const struct command_sum *sum; /* may be NULL */
+    bool is_whole;                 /* the machine has the state of the applied slot */
+};
+
+/* A request, an ask or a stop. */
+void giver_on_message(struct giver *giver, decree_node_id from,
+                      const struct stream_message *message);
+
+/* Does a slice of the stream with this index, if it has one. */
+void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *state);
+uint64_t giver_wake_at(const struct giver *giver);
+
+/* The bytes of replaced records that the journal should keep for the peers. */
+uint64_t giver_tail_bytes(const struct giver *giver);
+
+void giver_release(struct giver *giver);
+
+#endif
