@@ -13,7 +13,7 @@
  *                 4  4  bytes in all: 16
  *                 8  8  the slot of the machine's state, which is not below that of the core's part
  *
- * Commit eca6e676 is the first that writes the sum, and FIRSTCOMMIT the first that writes the mark.
+ * Commit eca6e676 is the first that writes the sum, and 494dda65 the first that writes the mark.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */
