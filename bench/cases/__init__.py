@@ -34,7 +34,7 @@ CASES = {
     "library": Case(library.library, True, "the library beside libraft", 1, 13),
     "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
-    "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart", 10, 0, 12),
+    "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart; two sites", 30, 0, 12),
     "clients": Case(growth.clients, True, "puts and gets of 1 to 10,000 clients", 10, 0, 20),
     "watches": Case(watches.watches, True, "a put until 1 to 10,000 watches have it", 6, 0, 10),
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),

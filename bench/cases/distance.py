@@ -17,12 +17,14 @@ import sys
 import time
 
 from harness.bench import Bench, Figure, Options, Turn
-from harness.cluster import Cluster, Place, running
+from harness.cluster import Cluster, Decree, Etcd, Place, running
 from harness.loads import GET_CALL, PUT_CALL, Call, call_turn
+from harness.messages import PUT, put_request
 from harness.results import Result
 from harness.workspace import Failure, Unsupported, Workspace, finish, wait_ready
 
 ROUND_TRIP_US = 20000
+RETURN_S = 6  # decree gives the lead back after three
 NEAR, FAR = "10.0.0.1", "10.0.0.2"
 TUN = "/dev/net/tun"
 # The leader, and the member that the client calls.
@@ -92,6 +94,28 @@ def turn_in_round_trips(cluster: Cluster, call: Call, leader: int, member: int, 
     return turn
 
 
+class TwoSites(Decree):
+    def command(self, i: int) -> list[object]:
+        return [*super().command(i), "--lead", ("first", "normal", "last")[i]]
+
+
+def turn_after_outage(cluster: Cluster, round_trip_us: float) -> Turn:
+    """The near member leads, is killed, and returns. Its client writes all the time from then on."""
+    def turn() -> list[Figure]:
+        cluster.move_leader(0)
+        cluster.kill(0)
+        cluster.read(1)
+        cluster.start(0)
+        cluster.read(0)
+        began, times = time.monotonic(), []
+        while (now := time.monotonic()) < began + RETURN_S:
+            cluster.call(0, PUT, put_request())
+            times.append((time.monotonic() - now) * 1e6 / round_trip_us)
+        return [Figure("slowest put", max(times), "round trips"),
+                Figure("put afterwards", statistics.median(times[-20:]), "round trips")]
+    return turn
+
+
 def measure(bench: Bench) -> None:
     far = connect_networks(bench)
     round_trip_us = measure_round_trip_us()
@@ -101,6 +125,9 @@ def measure(bench: Bench) -> None:
             for call in (PUT_CALL, GET_CALL):
                 turns = {cluster.name: turn_in_round_trips(cluster, call, leader, member, round_trip_us) for cluster in clusters}
                 bench.compare(f"{scene}, {call.name}", turns, 1)
+    with running(bench, (TwoSites, Etcd), [Place(NEAR), far, far]) as clusters:
+        bench.compare("two sites, after an outage of the first",
+                      {cluster.name: turn_after_outage(cluster, round_trip_us) for cluster in clusters}, 1)
 
 
 def main() -> None:

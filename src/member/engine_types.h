@@ -29,6 +29,9 @@ enum engine_fate {
     ENGINE_FATE_FAILED      /* a sync has failed, or memory has run out; only a host finds this */
 };
 
+/* A higher rank should lead rather than a lower one; see preference.h. */
+enum engine_rank { ENGINE_RANK_LAST = -1, ENGINE_RANK_NORMAL, ENGINE_RANK_FIRST };
+
 enum engine_event_type {
     ENGINE_EVENT_ROSTER = 1,       /* engine_roster() has changed */
     ENGINE_EVENT_PEERS,            /* engine_peer() has changed; messages to the new ones follow */
@@ -41,6 +44,7 @@ enum engine_event_type {
     ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
     ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
     ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
+    ENGINE_EVENT_LEAD_RETURNS,     /* this leader hands over to peer, which has a higher rank */
     ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
     ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
     ENGINE_EVENT_DISPUTE_ENDS,

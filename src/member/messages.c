@@ -17,6 +17,8 @@
     X(wants_renewal, 16u) \
     X(lacks_base, 32u)    \
     X(is_volatile, 128u)  \
+    X(leads_first, 4096u) \
+    X(leads_last, 8192u)  \
     X(recognises, 1024u)  \
     X(can_exchange, 2048u)
 

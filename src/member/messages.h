@@ -24,8 +24,8 @@
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
- *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange;
- *                   and 64, 256 and 512 for the levels from FEATURES_USERS up to the sender's
+ *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
+ *                   4096 leads_first, 8192 leads_last; and 64, 256 and 512 for the levels from FEATURES_USERS up to the sender's
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes
@@ -75,6 +75,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool is_fresh;                /* see standing.h */
     bool is_volatile, lacks_base; /* see engine_members.h */
     bool wants_renewal;           /* the sender is in doubt, and asks the leader for a move */
+    bool leads_first, leads_last; /* its rank, see preference.h */
     bool asks;                    /* for a greeting in return */
     bool recognises; /* the sender has found the receiver's mark of it in its lineage */
     uint64_t identity, former, epoch; /* of the sender's latest roster */

@@ -26,6 +26,9 @@ struct decree_paxos {
     bool started;
     bool speaking; /* the BOOT record is durable, so this node may send messages of its own */
     bool passive;  /* see repair.h */
+    uint64_t reluctance_ns; /* likewise */
+    uint64_t
+        could_scout_ns; /* since when this node only waits for others to scout; 0: it does not */
     struct decree_ballot configured_ballot; /* that has chosen the members; bottom: config */
     struct decree_value *configuration;     /* the command that has set the members; NULL: config */
     decree_slot configured;  /* the first slot that they govern, as far as is known */

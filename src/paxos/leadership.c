@@ -41,6 +41,7 @@ void leadership_changed(struct decree_paxos *paxos)
     reads_again(&paxos->reads);
     outbox_timer(&paxos->outbox, TIMER_READ, UINT64_MAX);
     paxos->replica.detour = 0;
+    paxos->could_scout_ns = 0;
     replica_anew(&paxos->replica, &paxos->outbox);
 }
 

@@ -37,6 +37,11 @@ int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
     return 0;
 }
 
+void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns)
+{
+    paxos->reluctance_ns = reluctance_ns;
+}
+
 /* The engine ends the passive time only when all records are durable. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive)
 {

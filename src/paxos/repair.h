@@ -13,6 +13,9 @@ int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
 /* A passive core starts no scout, not even as the only voter. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive);
 
+/* When its turn to scout has come, the core waits so much longer for another leader. A campaign does not wait. */
+void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns);
+
 /* After the last RESTORE: the next incarnation is above this one. */
 void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation);
 

@@ -5,9 +5,24 @@
 #include "ballot.h"
 #include "leadership.h"
 
+/* The wait begins anew after each leader. A leader that goes on after a change of members does not wait. */
+static bool timers_lets_others_scout(struct decree_paxos *paxos)
+{
+    uint64_t now_ns = paxos->outbox.now_ns;
+
+    if (paxos->could_scout_ns == 0)
+        paxos->could_scout_ns = now_ns;
+    return now_ns - paxos->could_scout_ns < paxos->reluctance_ns &&
+           now_ns >= paxos->succession.until_ns;
+}
+
 static void timers_on_scout(struct decree_paxos *paxos)
 {
-    if (leadership_may_scout(paxos))
+    bool may_scout = leadership_may_scout(paxos);
+
+    if (!may_scout)
+        paxos->could_scout_ns = 0;
+    if (may_scout && !timers_lets_others_scout(paxos))
         leadership_scout(paxos);
     else if (paxos->leader.active || paxos->scout.running)
         outbox_timer(&paxos->outbox, TIMER_SCOUT, UINT64_MAX);

@@ -327,6 +327,13 @@ static void on_member_query(void *context, const char *query, size_t size)
     replica_admitter_on_query(&member->admitter, query, size);
 }
 
+static enum engine_rank member_rank(const char *lead)
+{
+    if (strcmp(lead, "first") == 0)
+        return ENGINE_RANK_FIRST;
+    return strcmp(lead, "last") == 0 ? ENGINE_RANK_LAST : ENGINE_RANK_NORMAL;
+}
+
 static struct host_member_options member_roster_options(struct member *member)
 {
     const struct serve_options *options = member->options;
@@ -338,6 +345,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .public_id = backend_cluster_id(member->token),
+                                          .rank = member_rank(options->settings.lead),
                                           .on_roster = on_member_roster,
                                           .on_fate = on_member_fate,
                                           .may_promote = member_has_published,

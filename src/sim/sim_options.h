@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #define SIM_CLIENTS_MAX 16u
-#define SIM_KNOBS_MAX 96u
+#define SIM_KNOBS_MAX 112u
 
 /* X(name, unit, text). Chances are kept per million, durations in nanoseconds, sizes in bytes. */
 #define SIM_KNOB_TABLE(X)                                                                         \
@@ -58,6 +58,7 @@
     X(checkpoint_crash, CHANCE, "share of checkpoints at which power fails or the disk is full")  \
     X(leader_loss, CHANCE, "share of new leaders that soon crash or are cut off")                 \
     X(hand_over, DURATION, "mean time between requests to hand over the lead")                    \
+    X(ranks, COUNT, "1: the first node should lead, and the last one should not; with a roster")  \
     X(members, DURATION, "mean time between changes of the voters in the core; no roster")        \
     X(roster, COUNT, "1: nodes have a roster, as in decree serve; 0: their members are fixed")    \
     X(founders, COUNT, "number of nodes in the first roster; 0: all")                             \

@@ -34,6 +34,11 @@ void scenario_script_unheard_member(struct sim_run *run);
 void scenario_prepare_late_founder(struct sim_options *options);
 void scenario_script_late_founder(struct sim_run *run);
 void scenario_script_slow_heartbeats(struct sim_run *run);
+void scenario_prepare_two_sites(struct sim_options *options);
+void scenario_script_two_sites(struct sim_run *run);
+void scenario_script_flapping_site(struct sim_run *run);
+void scenario_prepare_last_resort(struct sim_options *options);
+void scenario_script_last_resort(struct sim_run *run);
 void scenario_script_damaged_records(struct sim_run *run);
 
 #endif

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_stop.py -- SIGTERM ends a node with 0, under load too, and starting again finds everything."""
 import signal
+from types import SimpleNamespace
 
 import pytest
 
@@ -46,3 +47,22 @@ def test_a_data_folder_of_another_cluster_is_refused(make_cluster):
     second.start(second.nodes[1])
     assert second.nodes[1].wait() not in (0, None)
     assert "another cluster or member" in second.nodes[1].text_of_log() or "belongs" in second.nodes[1].text_of_log()
+
+
+def test_the_lead_returns_to_the_preferred_member_without_a_failed_write(make_cluster):
+    cluster = make_cluster(3)
+    first, second, last = cluster.nodes
+    for node, lead in zip(cluster.nodes, ["first", "normal", "last"]):
+        node.prefix = ["env", f"DECREE_LEAD={lead}"]
+    cluster.started()
+    wait_until(lambda: cluster.leader() is first, 120, "the preferred member leads")
+    first.kill()
+    wait_until(lambda: cluster.leader() is second, 120, "the second site leads")
+    second.client.put(b"missed", b"by the first")
+    with Load(SimpleNamespace(nodes=[second, last]), timeout=60, pause=0.02) as load:
+        cluster.start(first)
+        wait_until(lambda: cluster.leader() is first, 120, "the lead has returned")
+        before = load.count()
+        wait_until(lambda: load.count() > before + 8, 60, "writes go on")
+    assert not load.failures and f"lead_returns node={second.name} to={first.name}" in second.text_of_log()
+    load.check()

@@ -111,6 +111,7 @@ int host_open_engine(struct host *host, const struct host_start *start)
         .machine_slot = start->run.machine_slot,
         .lacks_base = options->members.lacks_base,
         .saves_slots = options->members.saves_slots,
+        .rank = options->members.rank,
         .compares = true,
         .on_event = host_on_event,
         .may_promote = options->members.may_promote != NULL ? host_may_promote : NULL,

@@ -211,6 +211,9 @@ void host_on_event(void *context, const struct engine_event *event)
     case ENGINE_EVENT_RECOVERED:
         note_recovered(host);
         break;
+    case ENGINE_EVENT_LEAD_RETURNS:
+        log_info(host->logger, "lead_returns", "node=%s to=%s", host->name, peer);
+        break;
     case ENGINE_EVENT_PEER_DIFFERS:
         log_warn(
             host->logger, "peer_diverged",

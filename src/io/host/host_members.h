@@ -29,6 +29,7 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
         lacks_base; /* with has_base: the machine is empty, since a checkpoint has replaced that state */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
     bool saves_slots;                                   /* see engine_members_config */
+    enum engine_rank rank;
     enum refusal_wording wording;
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */

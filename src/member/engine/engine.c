@@ -312,6 +312,8 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
             &engine->abilities, message,
             engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
         engine_carry_out(engine);
+    } else if (message->type == DECREE_HAND_OVER) {
+        preference_on_hand_over(&engine->preference, message->from);
     } else if (message->type == DECREE_CATCH_UP) {
         engine->asking_again &= ~roster_seat_bit(message->from);
         if (slots_ask_unpack(message).is_repeated)

@@ -19,6 +19,7 @@
 #include "giver.h"
 #include "holder.h"
 #include "member_repair.h"
+#include "preference.h"
 #include "saver.h"
 #include "scrubber.h"
 #include "steward.h"
@@ -69,6 +70,7 @@ struct engine {
     struct peers peers;
     struct compare compare;
     struct steward steward;
+    struct preference preference;
     struct repair repair;
     struct giver giver;
     struct taker taker;

@@ -363,6 +363,8 @@ static struct greeting members_describe(const struct engine *engine)
                              .lacks_base = view->lacks_base,
                              .wants_renewal = view->is_repairing &&
                                               repair_wants_renewal(&engine->repair),
+                             .leads_first = engine->config.rank == ENGINE_RANK_FIRST,
+                             .leads_last = engine->config.rank == ENGINE_RANK_LAST,
                              .identity = view->standing.roster.identity,
                              .former = view->standing.roster.former,
                              .epoch = view->standing.roster.epoch,
@@ -422,6 +424,8 @@ void members_turn(struct engine *engine)
         peers_tick(&engine->peers);
         peers_hear(&engine->peers);
         members_raise_start_bound(engine);
+        preference_tick(&engine->preference);
+        engine_carry_out(engine);
     }
     if ((engine->out.wants & WANT_PEERS) != 0)
         members_report_peers(engine);
@@ -441,6 +445,7 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     engine->config = *config;
     engine->tick_ns = 0;
     prng_init(&engine->prng, ~core->seed ^ config->folder);
+    engine->preference.rank = config->rank;
     engine->steward.saves_slots = config->saves_slots;
     engine->steward.may_promote = config->may_promote;
     engine->steward.context = config->context;

@@ -5,6 +5,7 @@
  *     peers.h           two nodes work together only when each has recognised the other
  *     marks.h           an old copy of a folder is exposed
  *     steward.h         changes that operators ask for, and the leader's steps that complete them
+ *     preference.h      the lead moves to the members that should have it
  *     follow.h          a newcomer fetches the log from peers that its core does not know yet
  *     member_repair.h   a node that has lost records becomes a voter again
  *
@@ -35,6 +36,7 @@ struct engine_members_config { /* copied; it replaces self, members and quorums 
     bool saves_slots;
     /* For the lab, where only the player begins requests: this node lists no versions of registers for its peers. */
     bool without_catch_up;
+    enum engine_rank rank;
     bool compares; /* see engine_compare.h */
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);

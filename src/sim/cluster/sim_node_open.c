@@ -124,6 +124,15 @@ static struct machine_exchange node_exchange(struct sim_node *node)
     return guest != NULL ? guest->exchange(guest->context, node) : sim_exchange();
 }
 
+static enum engine_rank node_rank(const struct sim_node *node)
+{
+    if (node->cluster->options->ranks == 0)
+        return ENGINE_RANK_NORMAL;
+    if (node->id == 1)
+        return ENGINE_RANK_FIRST;
+    return node->id == node->cluster->node_count ? ENGINE_RANK_LAST : ENGINE_RANK_NORMAL;
+}
+
 /* The nodes have unequal limits, and every third has none. */
 static uint64_t node_vote_bytes_max(const struct sim_node *node)
 {
@@ -161,6 +170,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
         .numbers = node_numbers(node, &start->plan.standing),
         .machine_slot = start->machine_slot,
         .without_catch_up = node->cluster->options->without_catch_up,
+        .rank = node_rank(node),
         .compares = node->cluster->options->compare != 0,
         .on_event = sim_member_on_event,
         .context = node};

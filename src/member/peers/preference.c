@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: MIT */
+/* preference.c -- see preference.h. */
+#include "preference.h"
+
+#include "arithmetic.h"
+#include "repair.h"
+
+/* In election timeouts. */
+#define STEADY_ELECTIONS 3u
+#define FORGIVEN_ELECTIONS 300u
+#define REST_ELECTIONS 60u
+
+#define DOUBLINGS_MAX 5u
+#define YIELD_HEARTBEATS 3u /* the others scout within one, and need a sync and a round trip */
+
+static enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
+{
+    const struct peer *peer = peers_find(preference->peers, id);
+
+    if (id == preference->view->self)
+        return preference->rank;
+    if (peer == NULL)
+        return ENGINE_RANK_NORMAL;
+    if (peer->greeting.leads_last)
+        return ENGINE_RANK_LAST;
+    return peer->greeting.leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL;
+}
+
+/* Returns NULL for a node that is not a peer of this member. A restart keeps the losses, so that a member that
+ * crashes again and again is not made the leader each time. */
+static struct candidate *preference_candidate(struct preference *preference, decree_node_id id)
+{
+    const struct peer *peer = peers_find(preference->peers, id);
+    struct candidate *candidate;
+
+    if (peer == NULL || !peer->is_member)
+        return NULL;
+    candidate = &preference->candidates[roster_seat(id) - 1];
+    if (candidate->id != id)
+        *candidate = (struct candidate){.id = id};
+    if (candidate->run != peer->greeting.mark.run)
+        candidate->steady_ns = candidate->rests_until_ns = 0;
+    candidate->run = peer->greeting.mark.run;
+    return candidate;
+}
+
+static void preference_note_leader(struct preference *preference, decree_node_id leader)
+{
+    struct candidate *former = preference_candidate(preference, preference->leader);
+    struct candidate *present = preference_candidate(preference, leader);
+
+    if (former != NULL &&
+        preference_rank_of(preference, former->id) > preference_rank_of(preference, leader)) {
+        former->losses += former->losses <= DOUBLINGS_MAX;
+        former->steady_ns = 0;
+    }
+    if (present != NULL)
+        present->offers = 0;
+    preference->leader = leader;
+}
+
+static void preference_watch(const struct preference *preference, struct candidate *candidate)
+{
+    const struct view *view = preference->view;
+
+    if (!peers_progress(preference->peers, candidate->id).caught_up)
+        candidate->steady_ns = 0;
+    else if (candidate->steady_ns == 0)
+        candidate->steady_ns = view->now_ns;
+    else if (view->now_ns - candidate->steady_ns >= FORGIVEN_ELECTIONS * view->election_ns)
+        candidate->losses = 0;
+}
+
+/* The clients wait while a new leader learns what it lacks, so it must be closer than "caught up" demands. */
+static bool preference_is_ready(const struct preference *preference,
+                                const struct candidate *candidate)
+{
+    const struct view *view = preference->view;
+    uint64_t doublings = candidate->offers + (candidate->losses > 0 ? candidate->losses - 1 : 0);
+    uint64_t wait_ns = STEADY_ELECTIONS * view->election_ns << min_u64(doublings, DOUBLINGS_MAX);
+
+    return candidate->steady_ns != 0 && view->now_ns - candidate->steady_ns >= wait_ns &&
+           view->now_ns >= candidate->rests_until_ns &&
+           peers_progress(preference->peers, candidate->id).applied >= preference->peers->recent[0];
+}
+
+static void preference_offer(struct preference *preference, struct candidate *candidate)
+{
+    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = candidate->id};
+
+    candidate->offers += candidate->offers < DOUBLINGS_MAX;
+    candidate->steady_ns = 0;
+    log_core_step_surely(preference->log, &event);
+    effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
+}
+
+void preference_tick(struct preference *preference)
+{
+    const struct view *view = preference->view;
+    const struct roster *roster = &view->standing.roster;
+    uint32_t voters = roster_set(roster, ROSTER_VOTER);
+    enum engine_rank best_rank = preference->rank;
+    struct candidate *best = NULL;
+    struct decree_status status;
+    uint64_t yield_ns = 0;
+
+    decree_paxos_status(preference->log->paxos, &status);
+    if (status.leader != 0 && status.leader != preference->leader)
+        preference_note_leader(preference, status.leader);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct candidate *candidate = preference_candidate(preference, roster->members[i].id);
+        enum engine_rank rank = preference_rank_of(preference, roster->members[i].id);
+
+        if (candidate == NULL || (voters >> i & 1) == 0 || rank <= preference->rank)
+            continue;
+        preference_watch(preference, candidate);
+        if (preference->rank == ENGINE_RANK_LAST)
+            yield_ns = 2 * view->election_ns;
+        else if (candidate->id != preference->leader && candidate->losses <= 1 &&
+                 peers_progress(preference->peers, candidate->id).heard)
+            yield_ns = YIELD_HEARTBEATS * view->heartbeat_ns;
+        if (rank > best_rank && preference_is_ready(preference, candidate))
+            best = candidate, best_rank = rank;
+    }
+    paxos_set_reluctance(preference->log->paxos, yield_ns);
+    if (best != NULL && status.leading && (roster->flags & ROSTER_MOVING) == 0)
+        preference_offer(preference, best);
+}
+
+void preference_on_hand_over(struct preference *preference, decree_node_id from)
+{
+    struct candidate *candidate = preference_candidate(preference, from);
+
+    if (candidate != NULL && preference_rank_of(preference, from) > preference->rank)
+        candidate->rests_until_ns = preference->view->now_ns +
+                                    REST_ELECTIONS * preference->view->election_ns;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* preference.h -- moves the lead to the members that should have it. Safety never depends on this.
+ *
+ * Each member has a rank, and names it in its greetings. Two rules follow from the ranks:
+ *
+ *     - Without a leader, a member lets those of a higher rank scout first. It only waits, so it leads if they cannot.
+ *     - A leader hands over to a voter of a higher rank that has been steady: heard, caught up and in one run, for
+ *       three election timeouts.
+ *
+ * Against flapping, that time doubles whenever the voter loses the lead to a lower rank again, or fails to take it.
+ * Every member counts this, because each may be the next leader. A leader that has handed over to a lower rank was asked
+ * to, so it gets the lead back only after a minute, or after its restart.
+ */
+#ifndef DECREE_MEMBER_PREFERENCE_H
+#define DECREE_MEMBER_PREFERENCE_H
+
+#include "log_core.h"
+#include "peers.h"
+
+struct candidate { /* a peer, as a possible leader */
+    decree_node_id id;
+    uint64_t run;
+    uint64_t steady_ns;      /* since when; 0: it is not */
+    uint64_t rests_until_ns; /* it has given the lead away */
+    uint32_t losses;         /* of the lead, since it was last steady for long */
+    uint32_t offers;         /* of the lead, since it last had it */
+};
+
+struct preference {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+    struct log_core *log;
+
+    enum engine_rank rank;
+    decree_node_id leader;                           /* the last one that was known */
+    struct candidate candidates[DECREE_MEMBERS_MAX]; /* by seat */
+};
+
+/* Once in a heartbeat. */
+void preference_tick(struct preference *preference);
+
+/* The leader asks this node to take over. */
+void preference_on_hand_over(struct preference *preference, decree_node_id from);
+
+#endif

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_lead_scenario.c -- two sites and a third voter: node 1 should lead, and node 3 only if no other can. */
+#include "sim_scenario_inside.h"
+
+#define NODE(id) (1u << (id))
+#define ALL (NODE(1) | NODE(2) | NODE(3))
+#define FLAPS 6u
+
+void scenario_prepare_two_sites(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->register_clients = 0;
+    options->think = options->election / 2;
+    options->ranks = 1;
+}
+
+/* Runs for so many election timeouts at most. */
+static void script_await_leader(struct sim_run *run, unsigned set, unsigned leader,
+                                unsigned elections, const char *expected)
+{
+    uint64_t until_ns = run->world.now_ns + elections * run->options.election;
+
+    while (!run->world.stopped && run->world.now_ns < until_ns &&
+           sim_cluster_leader(&run->cluster, set) != leader)
+        sim_run_for(run, run->options.heartbeat);
+    sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, expected);
+}
+
+/* The first roster takes a ballot of its own. */
+static void script_begin(struct sim_run *run, unsigned set)
+{
+    workload_start(&run->workload, set);
+    sim_run_for(run, 2 * run->options.election);
+    script_await_leader(run, set, 1, 6, "that the first site leads");
+}
+
+/* Nobody begins to lead in that time, not even the same node anew. */
+static void script_expect_calm(struct sim_run *run, unsigned elections, const char *expected)
+{
+    uint64_t adopted = run->cluster.ballots.adopted;
+
+    sim_run_for(run, elections * run->options.election);
+    sim_run_expect(run, run->cluster.ballots.adopted == adopted, expected);
+}
+
+static void script_isolate(struct sim_run *run, unsigned id, unsigned elections)
+{
+    for (unsigned other = 1; other <= 3; other++)
+        if (other != id)
+            network_cut_both(&run->cluster.network, id, other, NETWORK_CUT_SCRIPT);
+    sim_run_for(run, elections * run->options.election);
+    network_mend_all(&run->cluster.network, NETWORK_CUT_SCRIPT);
+}
+
+static void script_lose_site(struct sim_run *run)
+{
+    uint64_t adopted = run->cluster.ballots.adopted;
+
+    sim_node_crash(&run->cluster.nodes[1], true);
+    script_await_leader(run, NODE(2) | NODE(3), 2, 2, "that the second site takes over");
+    sim_node_restart(&run->cluster.nodes[1]);
+    script_await_leader(run, ALL, 1, 6, "that the lead returns to the first site");
+    sim_run_expect(run, run->cluster.ballots.adopted == adopted + 2, "two changes of the leader");
+}
+
+void scenario_script_two_sites(struct sim_run *run)
+{
+    script_begin(run, ALL);
+    script_expect_calm(run, 5, "that the first site keeps the lead");
+    script_lose_site(run);
+
+    liveness_hand_over(&run->workload, ALL, 2, 3 * run->options.election);
+    script_expect_calm(run, 15, "that the lead stays where the operator has put it");
+    sim_node_crash(&run->cluster.nodes[1], false);
+    sim_node_restart(&run->cluster.nodes[1]);
+    script_await_leader(run, ALL, 1, 10, "that the lead returns after the restart");
+}
+
+void scenario_script_flapping_site(struct sim_run *run)
+{
+    uint64_t adopted;
+
+    script_begin(run, ALL);
+    adopted = run->cluster.ballots.adopted;
+    for (unsigned flap = 0; flap < FLAPS; flap++) {
+        script_isolate(run, 1, 2);
+        sim_run_for(run, 5 * run->options.election);
+    }
+    sim_run_expect(run, run->cluster.ballots.adopted <= adopted + 3,
+                   "that the lead returns to a flapping site once at most");
+    script_await_leader(run, ALL, 1, 10, "that the lead returns when the link is steady");
+}
+
+/* With five nodes, only node 5 reaches a quorum. */
+void scenario_prepare_last_resort(struct sim_options *options)
+{
+    scenario_prepare_two_sites(options);
+    options->nodes = 5;
+}
+
+void scenario_script_last_resort(struct sim_run *run)
+{
+    unsigned all = ALL | NODE(4) | NODE(5);
+
+    script_begin(run, all);
+    for (unsigned a = 1; a <= 4; a++)
+        for (unsigned b = a + 1; b <= 4; b++)
+            network_cut_both(&run->cluster.network, a, b, NETWORK_CUT_SCRIPT);
+    script_await_leader(run, all, 5, 6, "that the last node leads, since no other can");
+    script_expect_calm(run, 10, "that offers to nodes without a quorum change nothing");
+    network_mend_all(&run->cluster.network, NETWORK_CUT_SCRIPT);
+    script_await_leader(run, all, 1, 30, "that the lead returns to the first site");
+}
