@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: MIT
-"""Members in two networks that are a round trip of 20 ms apart.
+"""Members in networks that are a round trip of 20 ms apart.
 
     near: members 0 and 1 -- TUN device -- bench/delay_line -- TUN device -- far: member 2
+
+A third network has such a line to each of these, for the third voter of two sites.
 
 The packets are delayed below TCP, so acknowledgements take as long as data. The case runs in a second process, inside a network
 namespace of its own, which sends its results as lines of JSON. The client is always in the network of the member that it calls.
 """
 import contextlib
 import dataclasses
+import itertools
 import json
 import os
 import socket
@@ -25,7 +28,7 @@ from harness.workspace import Failure, Unsupported, Workspace, finish, wait_read
 
 ROUND_TRIP_US = 20000
 RETURN_S = 6  # decree gives the lead back after three
-NEAR, FAR = "10.0.0.1", "10.0.0.2"
+NEAR, FAR, THIRD = "10.0.0.1", "10.0.0.2", "10.0.0.3"
 TUN = "/dev/net/tun"
 # The leader, and the member that the client calls.
 SCENES = {"one follower away": (0, 0), "client at the far follower": (0, 2), "both followers away": (2, 2)}
@@ -57,19 +60,26 @@ class JsonListener:
         """This case has no long steps."""
 
 
-def connect_networks(bench: Bench) -> Place:
-    """Returns the place of the far member."""
-    workspace, ip = bench.workspace, bench.installed("ip")
-    holder = workspace.talk_to(bench.installed("unshare"), "--net", "sh", "-c", "echo ready 1; exec cat")
+def new_network(bench: Bench, address: str) -> tuple[Place, int]:
+    """Returns also the process that keeps the network."""
+    holder = bench.workspace.talk_to(bench.installed("unshare"), "--net", "sh", "-c", "echo ready 1; exec cat")
     wait_ready(holder)
-    wait_ready(workspace.talk_to(bench.built("bench/delay_line"), "near", "far", ROUND_TRIP_US // 2))
-    enter = (bench.installed("nsenter"), f"--net=/proc/{holder.pid}/ns/net")
-    workspace.output(ip, "link", "set", "far", "netns", holder.pid)
-    for prefix, device, address in (((), "near", NEAR), (enter, "far", FAR)):
-        workspace.output(*prefix, ip, "address", "add", f"{address}/24", "dev", device)
-        for name in ("lo", device):
-            workspace.output(*prefix, ip, "link", "set", name, "up")
-    return Place(FAR, enter)
+    return Place(address, (bench.installed("nsenter"), f"--net=/proc/{holder.pid}/ns/net")), holder.pid
+
+
+def connect_networks(bench: Bench) -> tuple[Place, Place]:
+    """Returns the far place and the third one."""
+    workspace, ip = bench.workspace, bench.installed("ip")
+    networks = [(Place(NEAR), os.getpid()), new_network(bench, FAR), new_network(bench, THIRD)]
+    for a, b in itertools.combinations(range(len(networks)), 2):
+        wait_ready(workspace.talk_to(bench.built("bench/delay_line"), f"line{a}{b}", f"line{b}{a}", ROUND_TRIP_US // 2))
+        for here, there in ((a, b), (b, a)):
+            (place, pid), device = networks[here], f"line{here}{there}"
+            workspace.output(ip, "link", "set", device, "netns", pid)
+            workspace.output(*place.prefix, ip, "address", "add", place.host, "peer", networks[there][0].host, "dev", device)
+            for name in ("lo", device):
+                workspace.output(*place.prefix, ip, "link", "set", name, "up")
+    return networks[1][0], networks[2][0]
 
 
 def measure_round_trip_us() -> float:
@@ -117,7 +127,7 @@ def turn_after_outage(cluster: Cluster, round_trip_us: float) -> Turn:
 
 
 def measure(bench: Bench) -> None:
-    far = connect_networks(bench)
+    far, third = connect_networks(bench)
     round_trip_us = measure_round_trip_us()
     bench.record("between the networks", "decree", [Figure("round trip", round_trip_us, "us")])
     with running(bench, places=[Place(NEAR), Place(NEAR), far]) as clusters:
@@ -125,7 +135,7 @@ def measure(bench: Bench) -> None:
             for call in (PUT_CALL, GET_CALL):
                 turns = {cluster.name: turn_in_round_trips(cluster, call, leader, member, round_trip_us) for cluster in clusters}
                 bench.compare(f"{scene}, {call.name}", turns, 1)
-    with running(bench, (TwoSites, Etcd), [Place(NEAR), far, far]) as clusters:
+    with running(bench, (TwoSites, Etcd), [Place(NEAR), far, third]) as clusters:
         bench.compare("two sites, after an outage of the first",
                       {cluster.name: turn_after_outage(cluster, round_trip_us) for cluster in clusters}, 1)
 

@@ -11,7 +11,7 @@
 #define REST_ELECTIONS 60u
 
 #define DOUBLINGS_MAX 5u
-#define YIELD_HEARTBEATS 3u /* the others scout within one, and need a sync and a round trip */
+#define YIELD_HEARTBEATS 4u /* the others may listen for two, and need a sync and a round trip */
 
 static enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
 {
@@ -94,6 +94,16 @@ static void preference_offer(struct preference *preference, struct candidate *ca
     effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
 }
 
+/* When its link fails or returns, a node may for a heartbeat have answers of a quorum, and no word of the leader. It
+ * would then take the lead that it is not yet meant to have. */
+static uint64_t preference_listen_ns(const struct preference *preference)
+{
+    bool is_waiting = preference->leader != 0 &&
+                      preference_rank_of(preference, preference->leader) < preference->rank;
+
+    return is_waiting ? 2 * preference->view->heartbeat_ns : 0;
+}
+
 void preference_tick(struct preference *preference)
 {
     const struct view *view = preference->view;
@@ -122,7 +132,7 @@ void preference_tick(struct preference *preference)
         if (rank > best_rank && preference_is_ready(preference, candidate))
             best = candidate, best_rank = rank;
     }
-    paxos_set_reluctance(preference->log->paxos, yield_ns);
+    paxos_set_reluctance(preference->log->paxos, yield_ns + preference_listen_ns(preference));
     if (best != NULL && status.leading && (roster->flags & ROSTER_MOVING) == 0)
         preference_offer(preference, best);
 }
