@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 # An image of the package that `make deb` has built; see docs/running/installing.md.
+# It has the lab and the console unless `make deb` has said that they are left out.
 # BASE must be the release of Debian that built it.
 ARG BASE=docker.io/library/debian:13-slim
 FROM $BASE AS installed

@@ -6,6 +6,8 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 # Options of Meson for a new build folder of `make`, `make demo`, `make test` or `make install`.
 MESON_OPTIONS ?=
+# Whether `make install` and `make deb` include the lab and the console: auto (if they can be built), yes or no.
+export PAGES ?= auto
 # The length of `make soak`, such as 8h, and further options of `decree sim`. Without TIME it runs until Ctrl-C.
 # For `make fuzz` it is the time of each fuzzer, one minute by default.
 # An environment's TIME is the format of time(1), so only the command line sets it.
@@ -35,13 +37,12 @@ define check_rights
 test -w "$$folder" || { echo "You may not write to $$folder: run sudo make $(strip $(1) $(MAKEOVERRIDES))"; exit 1; }
 endef
 
-# Files that root has built belong to the owner of the sources.
-give_to_owner = if [ "$$(id -u)" = 0 ]; then chown -R --reference=. $(BUILD)-release; fi
+# Files that root has built belong to the owner of the sources, also after a failure or Ctrl-C.
+give_to_owner = if [ "$$(id -u)" = 0 ] && [ -e $(BUILD)-release ]; then chown -R --reference=. $(BUILD)-release; fi
 
-# Once `make lab` or `make test` has built the lab and the console, installations and packages include them.
-has_pages = $(wildcard $(BUILD)/web/ui/pages.c)
-without_pages = The lab and the console are left out. To include them, run make lab, and then make $@ again.
-note_pages = $(if $(has_pages)$(findstring -Dpages=,$(MESON_OPTIONS)),,@echo "$(without_pages)")
+# MESON_OPTIONS may name the pages itself, or leave out the program that holds them.
+options_decide_pages = $(filter -Dpages=% -Dprogram=disabled,$(MESON_OPTIONS))
+release_pages = $(BUILD)-release/web/ui
 
 # Builds what `make install` installs. `make test` builds the tests.
 all: $(BUILD)/build.ninja
@@ -130,14 +131,18 @@ soak:
 install:
 	$(call check_rights,install)
 	scripts/install-deps build
+	@trap '$(give_to_owner)' EXIT; trap 'exit 130' HUP INT TERM; \
+	PYTHONDONTWRITEBYTECODE=1 $(MAKE) --no-print-directory install-steps
+
+install-steps:
 	test -f $(BUILD)-release/build.ninja || meson setup $(BUILD)-release $(RELEASE) $(MESON_OPTIONS)
 	ninja -C $(BUILD)-release build.ninja
-	meson configure $(BUILD)-release --prefix="$(PREFIX)" $(libdir) $(if $(has_pages),-Dpages=build)
+	$(if $(options_decide_pages),,pages=$$(scripts/build-pages $(release_pages)) &&) \
+	meson configure $(BUILD)-release --prefix="$(PREFIX)" $(libdir) $(if $(options_decide_pages),,-Dpages="$$pages")
 	ninja -C $(BUILD)-release installed
 	$(staging) meson install -C $(BUILD)-release --no-rebuild
-	@$(give_to_owner)
 	@$(staging) PREFIX="$(PREFIX)" scripts/installed record $(BUILD)-release/meson-logs/install-log.txt
-	$(note_pages)
+	$(if $(options_decide_pages),,@test ! -e $(release_pages)/left-out || cat $(release_pages)/left-out)
 
 uninstall:
 	$(call check_rights,uninstall)
@@ -145,8 +150,7 @@ uninstall:
 
 deb:
 	scripts/install-deps build deb
-	scripts/make-deb $(BUILD)-deb $(if $(has_pages),--pages)
-	$(note_pages)
+	scripts/make-deb $(BUILD)-deb
 
 # The packages and the container file, on each supported release of Debian. It needs root.
 deb-check:
@@ -168,4 +172,4 @@ clean:
 $(BUILD)/build.ninja:
 	meson setup $(BUILD) --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test slow model asan tsan fuzz fuzz-setup bench soak install uninstall deb deb-check lint format clean
+.PHONY: all demo lab test slow model asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean

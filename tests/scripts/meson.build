@@ -1,3 +1,5 @@
 # SPDX-License-Identifier: MIT
 test('scripts-results', import('python').find_installation(), suite: 'scripts', timeout: 60,
   args: [files('test_results.py'), files('../../scripts/test-results')])
+test('scripts-install', import('python').find_installation(), suite: 'scripts', timeout: 120,
+  args: [files('test_install.py'), meson.project_source_root()])

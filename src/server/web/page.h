@@ -15,10 +15,9 @@
     "default-src 'none'; style-src 'self'; img-src 'self' data:; base-uri 'none'; " \
     "form-action 'none'; frame-ancestors 'none'; "
 
-#define PAGE_ADVICE                                                                  \
-    "Run `make lab` in decree's sources: it installs Node.js and clang, and builds " \
-    "build/decree with the lab and the console. After that, `make install` and "     \
-    "`make deb` include them too."
+#define PAGE_ADVICE                                                                        \
+    "`make install` and `make deb` include the lab and the console if they reach the npm " \
+    "registry, unless PAGES is no. `make lab` in decree's sources builds build/decree with them."
 
 struct page_file {
     const char *name; /* has no slash */
