@@ -51,6 +51,12 @@ struct lab_message {
 
 enum lab_process { LAB_UP = 1, LAB_DOWN, LAB_FROZEN };
 
+/* The wait after which a node begins a ballot, or repeats one. All zero: it has none, or it is held. */
+struct lab_timer {
+    uint64_t due_ns; /* by the node's own clock, which may differ from the world's */
+    uint64_t left_ns;
+};
+
 struct lab_node_state {
     unsigned id;
     enum lab_process process;
@@ -71,6 +77,7 @@ struct lab_node_state {
         uint64_t slot_in, slot_out;
         unsigned leader;
     } replica;
+    struct lab_timer timer;
 };
 
 struct lab_members {
@@ -97,6 +104,9 @@ struct lab_answer {
 void lab_message_number(struct lab_message *message, const char *name, uint64_t number);
 void lab_message_text(struct lab_message *message, const char *name, const char *text);
 void lab_message_ballot(struct lab_message *message, const char *name, struct lab_ballot ballot);
+
+/* Both times are those of the node's clock. */
+struct lab_timer lab_timer_until(uint64_t due_ns, uint64_t now_ns);
 
 /* These two report only a change. */
 void lab_report_node(struct lab *lab, const struct lab_node_state *state);

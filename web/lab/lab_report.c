@@ -112,16 +112,39 @@ static void event_roles(struct byte_buffer *line, const struct lab_node_state *s
     lab_json_close(line, '}');
 }
 
+struct lab_timer lab_timer_until(uint64_t due_ns, uint64_t now_ns)
+{
+    if (due_ns <= now_ns || due_ns >= UINT64_MAX / 2)
+        return (struct lab_timer){0};
+    return (struct lab_timer){.due_ns = due_ns, .left_ns = due_ns - now_ns};
+}
+
+/* Each heartbeat moves a timer, so it has a short event of its own. */
+static void report_timer(struct lab *lab, unsigned id, struct lab_timer timer)
+{
+    if (lab->pass.nodes[id].timer.due_ns == timer.due_ns)
+        return;
+    lab->pass.nodes[id].timer = timer;
+    if (!lab_event_begin(lab, "timer"))
+        return;
+    lab_json_number(&lab->line, "node", id);
+    lab_json_number(&lab->line, "wait", timer.left_ns);
+    lab_event_finish(lab);
+}
+
 void lab_report_node(struct lab *lab, const struct lab_node_state *state)
 {
     static const char *const processes[] = {
         [LAB_UP] = "up", [LAB_DOWN] = "down", [LAB_FROZEN] = "frozen"};
+    struct lab_timer timer = state->process == LAB_UP ? state->timer : (struct lab_timer){0};
 
     assert(state->id >= 1 && state->id <= SIM_NODES_MAX);
     assert(state->process >= LAB_UP && state->process <= LAB_FROZEN);
+    report_timer(lab, state->id, timer);
     if (same_state(&lab->pass.nodes[state->id], state))
         return;
     lab->pass.nodes[state->id] = *state;
+    lab->pass.nodes[state->id].timer = timer;
     if (!lab_event_begin(lab, "node"))
         return;
     lab_json_number(&lab->line, "id", state->id);

@@ -7,11 +7,14 @@ import { arePagesEmbedded, chromiumPath, pagesFolder } from "./tests/support/pla
 const CONSOLE = /ui\/tests\/(console|keys)\/.*\.spec\.ts$/;
 const LESSONS = /ui\/tests\/(lessons|puzzles)\/.*\.spec\.ts$/;
 
+/** The layout stays the same, but each frame of an animation has a quarter of the pixels to paint. */
+const FEW_PIXELS = { deviceScaleFactor: 0.5 };
+
 /** Each project is one test of Meson. */
 const PROJECTS = [
   { name: "console", testMatch: CONSOLE },
-  { name: "lessons", testMatch: LESSONS },
-  { name: "lab", testIgnore: [CONSOLE, LESSONS] },
+  { name: "lessons", testMatch: LESSONS, use: FEW_PIXELS },
+  { name: "lab", testIgnore: [CONSOLE, LESSONS], use: FEW_PIXELS },
 ];
 
 export default defineConfig({
@@ -34,6 +37,11 @@ export default defineConfig({
         "--disable-sync",
         "--disable-quic",
         "--disable-gpu",
+        // Fewer processes and no optimising compiler save CPU in short tests.
+        "--in-process-gpu",
+        "--disable-software-rasterizer",
+        "--enable-features=NetworkServiceInProcess2",
+        "--js-flags=--no-opt",
         "--no-proxy-server",
         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost",
         // A console that the tests route from its folder counts as a page from the internet, so its members must too.

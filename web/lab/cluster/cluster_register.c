@@ -120,6 +120,9 @@ void cluster_register_state(struct lab_cluster *cluster, const struct sim_node *
     if (operation == NULL)
         return;
     shown_proposer(cluster, &engine_register_core(node->engine)->outbox.members, operation, state);
+    if (operation->round.timer.place != 0)
+        state->timer = lab_timer_until(operation->round.timer.at_ns,
+                                       engine_register_core(node->engine)->now_ns);
     if (!cluster->is_seeded)
         shown_note_round(cluster, node->id, operation);
 }

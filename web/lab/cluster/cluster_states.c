@@ -82,6 +82,8 @@ static void states_log(struct lab_cluster *cluster, const struct sim_node *node,
     state->replica.slot_out = paxos->log.delivered + 1;
     state->replica.leader = cluster_home(cluster, status.leader);
     state->replica.reaches_quorum = status.quorum_connected;
+    if (membership_votes(&paxos->outbox.members))
+        state->timer = lab_timer_until(paxos->outbox.timers_ns[TIMER_SCOUT], paxos->outbox.now_ns);
 }
 
 /* ---- nodes and members ---- */

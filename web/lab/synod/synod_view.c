@@ -112,6 +112,8 @@ struct lab_node_state synod_view_node(const struct synod_node *node)
     view_acceptor(node, &state);
     if (node->synod != NULL)
         view_proposer(node->synod, &state);
+    if (node->synod != NULL && !node->synod->state.decided && !node->cluster->setup->hold_timers)
+        state.timer = lab_timer_until(node->wake_at_ns, node->cluster->world.now_ns);
     return state;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
-// The sizes of elements and texts. Pictures are laid out in real pixels, so their text never shrinks with them.
+// The sizes of elements and texts. A picture may grow with its box, but its text never shrinks.
 
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Size } from "./plane";
 
 export const SMALL_FONT = "11px system-ui, sans-serif";
@@ -47,4 +47,12 @@ export function useSize() {
     return () => observer.disconnect();
   }, []);
   return [box, size] as const;
+}
+
+/** Likewise for a picture that is magnified in a box that is larger than `usual`. Its size is in its own units. */
+export function useScaledSize(usual: Size | undefined) {
+  const [box, pixels] = useSize();
+  const scale = usual ? Math.max(1, Math.min(pixels.width / usual.width, pixels.height / usual.height)) : 1;
+  const size = useMemo(() => ({ width: pixels.width / scale, height: pixels.height / scale }), [pixels, scale]);
+  return [box, size, scale] as const;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Points and boxes in pixels.
+// Points and boxes in the units of a picture, which are pixels unless it is magnified.
 
 export interface Point {
   x: number;
@@ -43,7 +43,9 @@ export function isInside(box: Box, size: Size): boolean {
   return box.x >= 0 && box.y >= 0 && box.x + box.width <= size.width && box.y + box.height <= size.height;
 }
 
+/** In the units of the picture, which states its magnification as data-scale. */
 export function pointerIn(element: Element | null, event: MouseEvent): Point {
   const corner = element?.getBoundingClientRect() ?? { x: 0, y: 0 };
-  return { x: event.clientX - corner.x, y: event.clientY - corner.y };
+  const scale = Number(element?.closest<HTMLElement>("[data-scale]")?.dataset.scale ?? 1);
+  return { x: (event.clientX - corner.x) / scale, y: (event.clientY - corner.y) / scale };
 }

@@ -78,7 +78,9 @@ function shortestLink({ seats }: RingLayout): number {
 /** Captions get narrower, and then lose lines, until nothing overlaps. */
 export function layOutRing(size: Size, count: number, wantedLines: number): RingLayout {
   for (let lines = wantedLines; lines > 0; lines--) {
-    for (const width of size.width > 640 ? [160, 120, 92, 76] : [116, 104, 94, 87, 76, 60]) {
+    for (const width of size.width > 640
+      ? [160, 132, 120, 92, 76]
+      : [...(size.width > 440 ? [132] : []), 116, 104, 94, 87, 76, 60]) {
       const [best] = [true, false]
         .map((isWide) => arrange(size, count, width, lines, isWide))
         .filter((layout) => isClear(layout) && (count < 2 || count > 7 || shortestLink(layout) > 3.4 * layout.radius))

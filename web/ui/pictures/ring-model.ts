@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: MIT
 // The input of the ring: a cluster as circles, with links and messages. The lab and the console both draw it.
 
+import type { Size } from "./plane";
+
+/** The number of a value's colour and shape. */
+export type ValueLook = number;
+
 export interface RingNode {
   id: number;
   name: string;
@@ -13,6 +18,8 @@ export interface RingNode {
   briefs?: string[];
   /** The colours of the lines. */
   tones?: (RingMessage["kind"] | undefined)[];
+  /** The value that the node holds. It colours the circle, and the last line. */
+  look?: ValueLook;
   /** The circle gets a tick. */
   hasDecided?: boolean;
   /** For screen readers. */
@@ -30,7 +37,26 @@ export interface RingMessage {
   /** A reply is drawn hollow. */
   isReply?: boolean;
   label: string;
+  /** A second line of the label. */
+  note?: string;
+  /** The value that it carries. */
+  look?: ValueLook;
   description: string;
+}
+
+/** A loop around the nodes that have promised a ballot, or have voted in it. */
+export interface RingGroup {
+  kind: "promises" | "votes";
+  nodes: readonly number[];
+  look?: ValueLook;
+  isQuorum: boolean;
+}
+
+/** The plate in the middle of the ring. */
+export interface RingPlate {
+  title: string;
+  values: readonly { text: string; look?: ValueLook }[];
+  isAlarm: boolean;
 }
 
 export type Target =
@@ -41,6 +67,14 @@ export interface RingProps {
   nodes: readonly RingNode[];
   cuts: readonly { from: number; to: number }[];
   messages: readonly RingMessage[];
+  groups?: readonly RingGroup[];
+  /** The nodes that stand out, because two groups meet in them. */
+  shared?: readonly number[];
+  plate?: RingPlate;
+  /** `left` goes from 1 to 0. */
+  timers?: readonly { node: number; left: number }[];
+  /** In a larger box, the ring is magnified together with its texts; default: never. */
+  usualSize?: Size;
   selected?: Target;
   /** The kinds that can be selected; default: all. */
   selectable?: readonly Target["kind"][];

@@ -6,7 +6,7 @@ import { type Box, clamp, translate } from "./plane";
 import { LINE_HEIGHT, type RingLayout, type Seat } from "./ring-layout";
 import type { RingNode, RingProps, Target } from "./ring-model";
 import { tabStop, targetAttributes } from "./ring-targets";
-import { Badge, type Sign } from "./signs";
+import { Badge, lookClass, type Sign, ValueSign } from "./signs";
 
 const SHORT_NAME_MAX = 4;
 const BADGES: Partial<Record<string, Sign>> = {
@@ -48,7 +48,9 @@ export function captionLines(node: RingNode, seat: Seat, layout: RingLayout): Ca
     const text = fitText(brief || whole, caption.width, font, isName);
     const width = textWidth(text, font);
     const x = clamp(seat.x - width / 2, caption.x, caption.x + caption.width - width);
-    const tone = node.tones?.[line];
+    const kind = node.tones?.[line];
+    const isValue = node.look !== undefined && line === node.lines.length - 1;
+    const tone = isValue ? `ring-valued ${lookClass(node.look)}` : kind && `kind-${kind}`;
     return { text, isName, tone, x, y: top + index * LINE_HEIGHT, width, height: LINE_HEIGHT };
   });
 }
@@ -73,6 +75,7 @@ function Circle({ node, radius }: { node: RingNode; radius: number }) {
         {badge(node.disk && BADGES[node.disk], 1, 1)}
         {badge(node.hasDecided ? "tick" : undefined, -1, 1)}
       </g>
+      {node.look !== undefined && <ValueSign look={node.look} at={{ x: 0, y: radius - 1 }} />}
     </>
   );
 }
@@ -90,7 +93,7 @@ export function RingNodes({ ring, layout, focused }: { ring: RingProps; layout: 
           node && (
             <g
               key={node.id}
-              class={`ring-node ring-${node.role} ring-${node.state}`}
+              class={`ring-node ring-${node.role} ring-${node.state} ${lookClass(node.look)}`}
               transform={translate(seat)}
               {...targetAttributes(ring, { kind: "node", id: node.id }, node.description, index === stop)}
             >
@@ -109,7 +112,7 @@ export function RingCaptions({ lines }: { lines: CaptionLine[] }) {
     // biome-ignore lint/a11y/noAriaHiddenOnFocusable: A caption takes no focus.
     <g class="ring-captions" aria-hidden="true">
       {lines.map(({ x, y, text, isName, tone }) => (
-        <text key={`${x} ${y}`} x={x} y={y + 11} class={isName ? "is-name" : tone && `kind-${tone}`}>
+        <text key={`${x} ${y}`} x={x} y={y + 11} class={isName ? "is-name" : tone}>
           {text}
         </text>
       ))}

@@ -9,7 +9,7 @@ const SPACING = 27;
 const TOKENS_MAX = 80;
 const SPREAD_ROUNDS = 16;
 /** A narrower ring has the whole label on only one of several equal messages. */
-const NARROW = 440;
+const NARROW = 380;
 
 export interface Token extends Point {
   message: RingMessage;
@@ -17,7 +17,7 @@ export interface Token extends Point {
   receiver: Point;
   /** It has room for a larger target. */
   isAlone?: boolean;
-  label?: Box & { text: string; place: number };
+  label?: Box & { text: string; note?: string; place: number };
 }
 
 /** Moves `point` away from `other` by this share of the missing distance, and `other` by the rest. */
@@ -71,11 +71,11 @@ export function placeTokens(
   return [...tokens.filter(isRoutine), ...important].slice(-TOKENS_MAX);
 }
 
-function placesAround(token: Token, width: number): Box[] {
+function placesAround(token: Token, width: number, height: number): Box[] {
   const { right } = token.lane;
   const x = (right.x < 0 ? -1 : 1) * (width / 2 + 15);
-  const y = right.y < 0 ? -22 : 22;
-  const at = (dx: number, dy: number) => boxAround({ x: token.x + dx, y: token.y + dy }, width, 15);
+  const y = (right.y < 0 ? -1 : 1) * (height / 2 + 15);
+  const at = (dx: number, dy: number) => boxAround({ x: token.x + dx, y: token.y + dy }, width, height);
   const [beside, across] = [
     [at(x, 0), at(-x, 0)],
     [at(0, y), at(0, -y)],
@@ -84,7 +84,21 @@ function placesAround(token: Token, width: number): Box[] {
   return [...straight, at(x / 2, y), at(-x / 2, y), at(x / 2, -y), at(-x / 2, -y)];
 }
 
-/** A label keeps its side from the last frame if it can. Without room it shrinks to its first word, or is left out. */
+/** The forms of a label, longest first. The value in a note outlasts the ballot in the first line. */
+function formsOf({ label, note, look }: RingMessage): { text: string; note?: string }[] {
+  const words = label.split(" ");
+  const plain = [words.length, 2, 1].map((count) => ({ text: words.slice(0, count).join(" ") }));
+  if (!note) return plain;
+  const brief = { text: words[0] ?? "", note: look === undefined ? note : note.slice(note.indexOf(" ") + 1) };
+  return [{ text: label, note }, brief, ...plain];
+}
+
+const reportsValue = ({ message }: Token) => message.note !== undefined && message.look !== undefined;
+
+/**
+ * A label keeps its side from the last frame if it can. Without room it shrinks, or is left out. One that reports a value
+ * comes first, and may cover an obstacle to keep that value.
+ */
 export function labelTokens(
   tokens: Token[],
   lastFrame: Token[],
@@ -94,22 +108,24 @@ export function labelTokens(
 ): void {
   const important = tokens.filter((token) => !isRoutine(token));
   const taken = [
-    ...obstacles,
     ...layout.seats.map((seat) => boxAround(seat, 2 * layout.radius + 4)),
     ...important.map((token) => boxAround(token, 24)),
   ];
-  const isFree = (box: Box) => isInside(box, layout) && !taken.some((other) => overlap(box, other));
-  for (const token of important) {
-    const { id, label } = token.message;
-    const words = label.split(" ");
+  const avoids = (others: Box[]) => (box: Box) => isInside(box, layout) && !others.some((other) => overlap(box, other));
+  for (const token of important.sort((a, b) => Number(reportsValue(b)) - Number(reportsValue(a)))) {
+    const { id, label, note } = token.message;
     const old = lastFrame.find(({ message }) => message.id === id)?.label?.place ?? 0;
-    const isBrief = layout.width < NARROW && important.some((other) => other.label?.text === label);
-    for (const count of isBrief ? [1] : [words.length, 2, 1]) {
-      const text = words.slice(0, count).join(" ");
-      const places = placesAround(token, widthOf(text) + 6);
-      const box = [...places.slice(old), ...places.slice(0, old)].find(isFree);
+    const isBrief =
+      layout.width < NARROW && important.some((other) => other.label?.text === label && other.label.note === note);
+    for (const [index, form] of formsOf(token.message)
+      .slice(isBrief ? -1 : 0)
+      .entries()) {
+      const width = Math.max(widthOf(form.text), widthOf(form.note ?? ""));
+      const places = placesAround(token, width + 6, form.note ? 28 : 15);
+      const free = [...places.slice(old), ...places.slice(0, old)].filter(avoids(taken));
+      const box = free.find(avoids(obstacles)) ?? (index === 1 && reportsValue(token) ? free[0] : undefined);
       if (!box) continue;
-      token.label = { ...box, text, place: places.indexOf(box) };
+      token.label = { ...box, ...form, place: places.indexOf(box) };
       taken.push(box);
       break;
     }

@@ -5,24 +5,33 @@ import { useMemo, useRef } from "preact/hooks";
 import { words } from "../shared/words";
 import english from "../words/en/ring.json" with { type: "json" };
 import { useDrag } from "./drag";
-import { BOLD_FONT, textWidth, useSize } from "./measure";
-import { boxAround, clamp, degrees, type Point, segment, translate } from "./plane";
+import { BOLD_FONT, textWidth, useScaledSize } from "./measure";
+import { boxAround, clamp, degrees, overlap, type Point, segment, translate } from "./plane";
 import { dragEffect, releaseToken } from "./ring-drag";
 import { layOutRing, type RingLayout } from "./ring-layout";
 import { cutSigns, RingLinks } from "./ring-links";
+import { Plate, plateBox, RingGroups, RingTimers } from "./ring-marks";
 import type { RingProps, Target } from "./ring-model";
 import { captionLines, captionTexts, RingCaptions, RingNodes } from "./ring-nodes";
 import { canSelect, tabStop, targetAttributes, targetKey, targetOf, useTargets } from "./ring-targets";
 import { isRoutine, labelTokens, placeTokens, type Token } from "./ring-traffic";
-import { Badge, MessageSign } from "./signs";
+import { Badge, lookClass, MessageSign, ValueSign } from "./signs";
 import "./ring.css";
 
 const t = words("ring", english);
 
 function TokenSign({ token: { message, lane } }: { token: Token }) {
-  const { kind, isHeld, isReply } = message;
+  const { kind, isHeld, isReply, look } = message;
   const angle = Math.round(degrees(lane.from, lane.to));
-  return useMemo(() => <MessageSign {...{ kind, isHeld, isReply, angle }} />, [kind, isHeld, isReply, angle]);
+  return useMemo(
+    () => (
+      <>
+        <MessageSign {...{ kind, isHeld, isReply, angle }} />
+        {look !== undefined && <ValueSign look={look} at={{ x: -8, y: 8 }} />}
+      </>
+    ),
+    [kind, isHeld, isReply, look, angle],
+  );
 }
 
 function Messages({ ring, tokens, focused }: { ring: RingProps; tokens: Token[]; focused?: Target }) {
@@ -45,6 +54,11 @@ function Messages({ ring, tokens, focused }: { ring: RingProps; tokens: Token[];
               <text x={3} y={11}>
                 {label.text}
               </text>
+              {label.note && (
+                <text class={`ring-valued ${lookClass(message.look)}`} x={3} y={24}>
+                  {label.note}
+                </text>
+              )}
             </g>
           ),
       )}
@@ -96,19 +110,29 @@ function useScenery(ring: RingProps, layout: RingLayout, focused: Target | undef
       const node = ring.nodes[index];
       return node ? captionLines(node, seat, layout) : [];
     });
+    const plate = ring.plate && plateBox(ring.plate, layout);
+    const signs = cutSigns(ring, layout).map((sign) => ({ at: sign, box: boxAround(sign, 18) }));
+    const covered = signs.filter(({ box }) => plate && overlap(box, plate));
     const scenery = (
       <g>
+        <RingGroups ring={ring} layout={layout} />
         <RingLinks ring={ring} layout={layout} focused={focused} />
+        {ring.plate && plate && <Plate plate={ring.plate} box={plate} />}
+        <g class="ring-marks">
+          {covered.map(({ at }, index) => (
+            <Badge key={index} sign="cross" at={at} />
+          ))}
+        </g>
         <RingCaptions lines={captions} />
         <RingNodes ring={ring} layout={layout} focused={focused} />
       </g>
     );
-    return { obstacles: [...captions, ...cutSigns(ring, layout).map((sign) => boxAround(sign, 18))], scenery };
-  }, [ring.nodes, ring.cuts, layout, ...pointing]);
+    return { obstacles: [...captions, ...signs.map(({ box }) => box), ...(plate ? [plate] : [])], scenery };
+  }, [ring.nodes, ring.cuts, ring.groups, ring.shared, ring.plate, layout, ...pointing]);
 }
 
 export function Ring(ring: RingProps) {
-  const [box, size] = useSize();
+  const [box, size, scale] = useScaledSize(ring.usualSize);
   const lines = Math.max(0, ...ring.nodes.map((node) => captionTexts(node).length));
   const layout = useMemo(() => layOutRing(size, ring.nodes.length, lines), [size, ring.nodes.length, lines]);
   const { focused, listeners } = useTargets(ring);
@@ -136,12 +160,20 @@ export function Ring(ring: RingProps) {
   };
   const token = tokenOf(dragged?.item);
   return (
-    <div ref={box} class={token ? "ring is-dragging" : "ring"} {...frameEvents}>
+    <div ref={box} class={token ? "ring is-dragging" : "ring"} data-scale={scale} {...frameEvents}>
       {size.width > 0 && (
         // biome-ignore lint/a11y/useSemanticElements: SVG has no fieldset.
-        <svg role="group" aria-label={ring.label} tabindex={-1} onPointerDown={grab} {...listeners}>
+        <svg
+          viewBox={`0 0 ${size.width} ${size.height}`}
+          role="group"
+          aria-label={ring.label}
+          tabindex={-1}
+          onPointerDown={grab}
+          {...listeners}
+        >
           {canSelect(ring, "node") && <desc>{t("keys")}</desc>}
           {scenery}
+          <RingTimers ring={ring} layout={layout} />
           <Messages ring={ring} tokens={tokens} focused={focused} />
           {dragged && token && <Dragged ring={ring} layout={layout} token={token} at={dragged.at} />}
         </svg>

@@ -2,7 +2,7 @@
 // The small signs of the pictures. They are paths around the origin, so they do not depend on the reader's fonts.
 
 import { type Point, translate } from "./plane";
-import type { RingMessage } from "./ring-model";
+import type { RingMessage, ValueLook } from "./ring-model";
 import "./signs.css";
 
 export const SIGNS = {
@@ -29,6 +29,35 @@ export function Badge({ sign, at = { x: 0, y: 0 } }: { sign: Sign; at?: Point })
       <circle r={9} />
       <path d={SIGNS[sign]} />
     </g>
+  );
+}
+
+/** The numbers of shapes and colours have no common factor, so 56 values look different. */
+const VALUE_SHAPES = [
+  "M-5 0a5 5 0 0 0 10 0a5 5 0 0 0-10 0",
+  "M-4.5-4.5h9v9h-9z",
+  "M0-5.5l6 10.5h-12z",
+  "M0-6l6 6-6 6-6-6z",
+  "M-2-5.5h4v3.5h3.5v4h-3.5v3.5h-4v-3.5h-3.5v-4h3.5z",
+  "M0 5.5l6-10.5h-12z",
+  "M0-6.5l1.9 4 4.3.5-3.2 3 .8 4.3L0 3.2l-3.8 2.1.8-4.3-3.2-3 4.3-.5z",
+];
+const VALUE_COLOURS = 8;
+
+/** The class that sets the variable --value. */
+export const lookClass = (look: ValueLook | undefined) => `look-${look === undefined ? "none" : look % VALUE_COLOURS}`;
+
+export function ValueSign({ look, at = { x: 0, y: 0 } }: { look: ValueLook; at?: Point }) {
+  const shape = VALUE_SHAPES[look % VALUE_SHAPES.length];
+  return <path class={`sign-value ${lookClass(look)}`} d={shape} transform={translate(at)} />;
+}
+
+/** The same within a line of text. */
+export function ValueIcon({ look }: { look: ValueLook | undefined }) {
+  return look === undefined ? null : (
+    <svg class="value-icon" viewBox="-7 -7 14 14" aria-hidden="true">
+      <ValueSign look={look} />
+    </svg>
   );
 }
 

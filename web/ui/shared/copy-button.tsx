@@ -9,7 +9,15 @@ import { words } from "./words";
 const say = words("shared", english);
 const CONFIRMATION_MS = 2500;
 
-export function CopyButton({ text, label = say("copy") }: { text: string | (() => string); label?: string }) {
+interface Props {
+  text: string | (() => string);
+  label?: string;
+  /** It appears after the copy, and stays until the button loses the focus. */
+  warning?: string;
+}
+
+export function CopyButton({ text, label = say("copy"), warning }: Props) {
+  const [isWarning, setWarning] = useState(false);
   const [isCopied, setCopied] = useState(false);
   useEffect(() => {
     if (!isCopied) return;
@@ -17,21 +25,28 @@ export function CopyButton({ text, label = say("copy") }: { text: string | (() =
     return () => clearTimeout(timer);
   }, [isCopied]);
 
-  async function onClick() {
+  async function onClick(event: MouseEvent) {
+    (event.currentTarget as HTMLElement).focus(); // Safari gives no focus to a clicked button
     const value = typeof text === "string" ? text : text();
     if (await copy(value)) setCopied(true);
     else prompt(say("copy.refused"), value);
+    setWarning(warning !== undefined);
   }
 
   return (
     <span class="copy-button">
-      <button type="button" class="with-icon" onClick={onClick}>
+      <button type="button" class="with-icon" onClick={onClick} onBlur={() => setWarning(false)}>
         <Icon name={isCopied ? "check" : "copy"} />
         <span>{label}</span>
       </button>
       <span class="unseen" aria-live="polite">
         {isCopied && say("copy.done")}
       </span>
+      {isWarning && (
+        <span class="copy-warning card" role="alert">
+          {warning}
+        </span>
+      )}
     </span>
   );
 }

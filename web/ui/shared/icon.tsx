@@ -14,6 +14,7 @@ const PATHS = {
   pause: "M4 3h2v10H4zM10 3h2v10h-2z",
   step: "M3 3.5v9L10 8zM13 3v10",
   back: "M13 3.5v9L6 8zM3 3v10",
+  enlarge: "M2 6V2h4M10 2h4v4M14 10v4h-4M6 14H2v-4",
   undo: "M5.5 2.5L2 6l3.5 3.5M2 6h8a3.75 3.75 0 0 1 0 7.5H7",
 };
 

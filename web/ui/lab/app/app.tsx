@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { CopyButton } from "../../shared/copy-button";
 import { Header } from "../../shared/header";
 import { Home } from "./home";
+import { isLocalHost } from "./link";
 import type { Player } from "./player";
 import type { Page, Router } from "./router";
 import { say } from "./say";
@@ -33,7 +34,11 @@ export function App({ player, router }: { player: Player; router: Router }) {
             <a class="home-link" href="#/">
               {say("home")}
             </a>
-            <CopyButton text={() => router.url()} label={say("share")} />
+            <CopyButton
+              text={() => router.url()}
+              label={say("share")}
+              warning={isLocalHost(location.hostname) ? say("share.local", { host: location.hostname }) : undefined}
+            />
           </>
         )}
       </Header>

@@ -4,11 +4,11 @@
 import { useComputed } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { timeText } from "../views/format";
-import { Legend } from "../views/legend";
 import { actionText } from "../views/story";
+import { Help } from "./help";
 import { LiveDiagram, LiveNarration, LiveRoles, type ViewProps } from "./pictures";
 import { say } from "./say";
-import { SHORTCUTS } from "./shortcuts";
+import { isPresenting } from "./view";
 
 const TABS = ["diagram", "roles", "story", "actions", "help"] as const;
 
@@ -46,7 +46,7 @@ export function Details(props: ViewProps) {
       </div>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the panel. */}
       <div id="details" role="tabpanel" aria-labelledby={`tab-${open}`} tabIndex={0} data-tab={open}>
-        {open === "diagram" && <LiveDiagram {...props} />}
+        {open === "diagram" && !isPresenting.value && <LiveDiagram {...props} />}
         {open === "roles" && <LiveRoles {...props} />}
         {open === "actions" && <Actions {...props} />}
         {open === "help" && <Help />}
@@ -90,26 +90,5 @@ function Actions({ player, run }: ViewProps) {
         </li>
       ))}
     </ol>
-  );
-}
-
-function Help() {
-  const keys = [{ key: "1–7", name: "node" } as const, ...SHORTCUTS];
-  return (
-    <>
-      <p>{say("help.messages")}</p>
-      <p>{say("help.time")}</p>
-      <Legend />
-      <dl class="shortcuts">
-        {keys.map(({ key, name }) => (
-          <div key={key}>
-            <dt>
-              <kbd>{key}</kbd>
-            </dt>
-            <dd>{say(`key.${name}`)}</dd>
-          </div>
-        ))}
-      </dl>
-    </>
   );
 }

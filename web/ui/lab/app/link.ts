@@ -5,7 +5,7 @@
 import type { Action, HandSetup, Setup, Time, TimedAction } from "../run/script";
 import { say } from "./say";
 
-export type Subject = { setup: Setup } | { shelf: "lesson" | "puzzle"; id: string; scene: number };
+export type Subject = { setup: Setup } | { shelf: "lesson" | "puzzle"; id: string; scene: number; step?: number };
 /** The actions of an exercise are those after its scene's preparation. */
 export type Link = Subject & { actions: readonly TimedAction[]; at?: Time };
 
@@ -40,6 +40,7 @@ const ARGUMENTS: Record<Action["do"], readonly string[]> = {
 export function linkToHash(link: Link): string {
   const fields =
     "setup" in link ? setupFields(link.setup) : [`${link.shelf}=${encode(link.id)}`, `scene=${link.scene + 1}`];
+  if ("shelf" in link && link.step !== undefined) fields.push(`step=${link.step + 1}`);
   if (link.actions.length > 0) fields.push(`do=${link.actions.map(actionField).join(",")}`);
   if (link.at !== undefined) fields.push(`at=${link.at}`);
   return `#${fields.join("&")}`;
@@ -87,7 +88,9 @@ function unmangled(text: string): string {
 function readSubject(fields: Fields): Subject {
   for (const shelf of ["lesson", "puzzle"] as const) {
     const id = fields.text(shelf);
-    if (id !== undefined) return { shelf, id, scene: (fields.number("scene") ?? 1) - 1 };
+    if (id === undefined) continue;
+    const step = fields.number("step");
+    return { shelf, id, scene: (fields.number("scene") ?? 1) - 1, ...(step ? { step: step - 1 } : {}) };
   }
   const options = fields.text("sim");
   const setup: Setup =
@@ -171,6 +174,11 @@ function decode(text: string): string {
   } catch {
     throw new Error(say("link.encoding", { text: quoted(text) }));
   }
+}
+
+/** On another computer, such a name means that computer. */
+export function isLocalHost(name: string): boolean {
+  return /^(127(\.\d+){3}|0\.0\.0\.0|\[::1?\]|(.+\.)?localhost\.?)$/.test(name);
 }
 
 export function quoted(text: string): string {

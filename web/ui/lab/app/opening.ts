@@ -21,6 +21,10 @@ export interface Mark {
 export interface Resume {
   actions: readonly TimedAction[];
   at?: Time;
+  /** The step on show, from 0; default: the one that the reader was working on. */
+  step?: number;
+  /** The latest time that the reader had seen. */
+  seen?: Time;
 }
 
 export interface Opening {

@@ -16,6 +16,9 @@ export const HAND_TRIP = 10 * MILLISECOND;
 /** The real time of a trip, and of a wait of any length, at normal speed. */
 const TRIP_MS = 1200;
 const WAIT_MS = 500;
+/** A wait that ends within so many trips of a timeout takes longer, so that the reader sees the timers run out. */
+const TIMEOUT_TRIPS = 6;
+const TIMEOUT_WAIT_MS = 2500;
 /** Longer than any timer of a calm cluster. */
 const QUIET = 5000 * MILLISECOND;
 /** These actions show their effect only when time passes. */
@@ -69,7 +72,9 @@ export async function timeAfter(run: Run, at: Time, elapsedMs: number, pace: Pac
   }
   const next = await nextEvent(run, at, pace);
   if (next === undefined) return at;
-  return Math.min(next, at + Math.max(stride, Math.ceil(((next - settled) * elapsedMs) / WAIT_MS)));
+  const isTimeout = run.moment(next - 1).timers.some(({ at, wait }) => at + wait <= next + TIMEOUT_TRIPS * pace.trip);
+  const share = elapsedMs / (isTimeout ? TIMEOUT_WAIT_MS : WAIT_MS);
+  return Math.min(next, at + Math.max(stride, Math.ceil((next - settled) * share)));
 }
 
 /** The time at which the effect of these actions is visible. No other message arrives until then, if possible. */

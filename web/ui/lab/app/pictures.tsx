@@ -2,10 +2,11 @@
 // Connects the views to the player. Only the ring and the diagram are drawn for each frame.
 
 import type { Target } from "../../pictures/ring-model";
-import type { Run } from "../run/recording";
+import type { Moment, Run } from "../run/recording";
 import type { Action } from "../run/script";
 import { ClusterRing } from "../views/cluster-ring";
 import { Invariant } from "../views/invariant";
+import { LogGrid } from "../views/log-grid";
 import { Narration } from "../views/narration";
 import { Roles } from "../views/roles";
 import { SpaceTime } from "../views/space-time";
@@ -15,10 +16,26 @@ export type ViewProps = { player: Player; run: Run };
 
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
+const NOTHING_CHOSEN: Moment["chosen"] = [];
+
+/** The parts that the reader has not met yet, or that would answer the open question. */
+function hidden({ scene, secret }: Player) {
+  return {
+    hidesPromises: scene.value?.hidesPromises || secret.value === "promises",
+    hidesChosen: secret.value === "chosen",
+  };
+}
+
+function withoutSecret(now: Moment | undefined, player: Player): Moment | undefined {
+  return now && hidden(player).hidesChosen ? { ...now, chosen: NOTHING_CHOSEN } : now;
+}
+
+const stillMoment = (player: Player) => withoutSecret(player.lastEvent.value, player);
+
 /** With reduced motion, the pictures change only at events, and each message rests in the middle of its link. */
 function movingMoment(player: Player) {
-  if (!reducedMotion.matches) return player.now.value;
-  const now = player.lastEvent.value;
+  if (!reducedMotion.matches) return withoutSecret(player.now.value, player);
+  const now = stillMoment(player);
   return now && { ...now, flights: now.flights.map((flight) => ({ ...flight, progress: 0.5 })) };
 }
 
@@ -39,9 +56,12 @@ function pointing({ player, run }: ViewProps) {
 
 export function LiveRing(props: ViewProps) {
   const now = movingMoment(props.player);
-  return (
-    now && <ClusterRing moment={now} hidesPromises={props.player.scene.value?.hidesPromises} {...pointing(props)} />
-  );
+  return now && <ClusterRing moment={now} {...hidden(props.player)} {...pointing(props)} />;
+}
+
+export function LiveLog({ player, run }: ViewProps) {
+  const now = stillMoment(player);
+  return now && <LogGrid moment={now} protocol={run.script.setup.protocol} />;
 }
 
 export function LiveDiagram({ player, run }: ViewProps) {
@@ -57,13 +77,12 @@ export function LiveRoles({ player, run }: ViewProps) {
 }
 
 export function LiveInvariant({ player, run }: ViewProps) {
-  const now = player.lastEvent.value;
-  const hidesPromises = player.scene.value?.hidesPromises;
-  return now && <Invariant moment={now} hidesPromises={hidesPromises} protocol={run.script.setup.protocol} />;
+  const now = stillMoment(player);
+  return now && <Invariant moment={now} {...hidden(player)} protocol={run.script.setup.protocol} />;
 }
 
 export function LiveNarration({ player, run }: ViewProps) {
-  const now = player.lastEvent.value;
+  const now = stillMoment(player);
   return (
     now && (
       <Narration

@@ -4,7 +4,7 @@
 
 import { batch, computed, signal } from "@preact/signals";
 import type { Target } from "../../pictures/ring-model";
-import type { Exercise, Hand, Scene } from "../lessons/exercise";
+import type { Exercise, Hand, Question, Scene } from "../lessons/exercise";
 import { handOver } from "../lessons/hand";
 import type { Run } from "../run/recording";
 import type { Action, Script, Time } from "../run/script";
@@ -37,6 +37,14 @@ export class Player {
   /** The link carries it. It changes together with `run`. */
   readonly place = signal<{ exercise: Exercise; scene: number }>();
   readonly scene = computed(() => this.place.value?.exercise.scenes[this.place.value.scene]);
+  /** The step of the scene that the guide shows. The link carries it. */
+  readonly page = signal<number>();
+  /** It counts the pages that the reader has turned, so that each gets an entry in the browser's history. */
+  readonly turns = signal(0);
+  /** The reader's answers in this exercise. */
+  readonly picks = signal<ReadonlyMap<Question, Question["choices"][number]>>(new Map());
+  /** The pictures leave this out, because it would answer the open question. */
+  readonly secret = signal<Question["hides"]>();
   /** The guide's current goal, which small screens keep above the picture. */
   readonly goal = signal("");
   /** The actions on offer; undefined: all. */
@@ -45,6 +53,8 @@ export class Player {
   readonly floor = signal(START);
   /** The latest time that the reader has seen or can jump to. */
   readonly furthest = signal<Time>(0);
+  /** The latest time that was on show since the last change of the script. */
+  readonly seen = signal<Time>(0);
   readonly mode = signal<Mode>("waiting");
   readonly speed = signal(1);
   readonly showRoutine = signal(false);
@@ -68,6 +78,8 @@ export class Player {
   /** The time that a typical message of this run takes. */
   trip = HAND_TRIP;
   private stop: Stop | undefined;
+  /** The scenes of this exercise as the reader has left them. */
+  private readonly visits = new Map<Scene, Resume>();
   private readonly openRuns = new Set<Run>();
   private readonly operations = new Operations((reason) => {
     this.wait();
@@ -84,7 +96,29 @@ export class Player {
 
   /** Opens and prepares a scene, restricts the tools to its own, and waits. */
   loadScene(exercise: Exercise, scene: number, resume?: Resume): Promise<boolean> {
-    return this.replaceRun((open) => openScene(open, exercise.scenes[scene] as Scene, resume), { exercise, scene });
+    const begin = (open: Open) => openScene(open, exercise.scenes[scene] as Scene, resume);
+    return this.replaceRun(begin, { exercise, scene }, resume);
+  }
+
+  /** Goes to the next or the previous scene. A scene that the reader knows is as the reader has left it. */
+  turnScene(direction: 1 | -1): Promise<boolean> {
+    const place = this.place.peek();
+    const next = place?.exercise.scenes[place.scene + direction];
+    if (!place || !next) return Promise.resolve(false);
+    this.visits.set(this.scene.peek() as Scene, this.resume());
+    return this.loadScene(place.exercise, place.scene + direction, this.visits.get(next));
+  }
+
+  /** The reader's part of the run. */
+  resume(): Resume {
+    const actions = this.script.peek()?.actions.slice(this.floor.peek().kept) ?? [];
+    return { actions, at: this.time.peek(), step: this.page.peek(), seen: this.seen.peek() };
+  }
+
+  /** Lets an exercise begin without the answers and the moves of an earlier visit. */
+  forget(): void {
+    this.visits.clear();
+    this.picks.value = new Map();
   }
 
   close(): void {
@@ -200,6 +234,15 @@ export class Player {
     return this.jump((run) => nextEvent(run, this.time.peek(), this.pace()));
   }
 
+  /** Goes to the next or the previous fault that the slider shows. */
+  seekFault(direction: 1 | -1): Promise<boolean> {
+    return this.jump((run) => {
+      const now = this.time.peek();
+      const faults = run.faults(this.furthest.peek());
+      return (direction > 0 ? faults.find(({ at }) => at > now) : faults.findLast(({ at }) => at < now))?.at ?? now;
+    });
+  }
+
   stepBack(): Promise<boolean> {
     this.pause();
     return this.jump((run) => previousEvent(run, this.time.peek(), this.showRoutine.peek()));
@@ -252,11 +295,13 @@ export class Player {
     this.end.value = this.run.peek()?.end;
     this.time.value = Math.max(0, Math.min(at, this.end.peek() ?? Infinity));
     this.furthest.value = Math.max(this.furthest.peek(), this.time.peek());
+    this.seen.value = Math.max(this.seen.peek(), this.time.peek());
   }
 
   private showChange(run: Run, at: Time): void {
     const { setup, actions } = run.script;
     this.script.value = { setup, actions: [...actions] };
+    this.seen.value = 0;
     this.furthest.value = setup.protocol === "sim" ? (run.end ?? this.furthest.peek()) : (actions.at(-1)?.at ?? 0);
     this.isResting.value = this.isHeld.value = this.isGrabbed.value = false;
     this.error.value = undefined;
@@ -274,7 +319,11 @@ export class Player {
     for (const run of this.openRuns) if (run !== this.run.peek() && this.openRuns.delete(run)) run.close();
   }
 
-  private replaceRun(begin: (open: Open) => Promise<Opening>, place?: Player["place"]["value"]): Promise<boolean> {
+  private replaceRun(
+    begin: (open: Open) => Promise<Opening>,
+    place?: Player["place"]["value"],
+    resume?: Resume,
+  ): Promise<boolean> {
     this.abandon();
     return this.operations.add(async (signal) => {
       const { run, floor, at, trip } = await begin(async (script) => {
@@ -283,7 +332,8 @@ export class Player {
         else this.openRuns.add(opened);
         return opened;
       });
-      await run.reach(at);
+      const seen = resume?.seen ?? at;
+      await run.reach(Math.max(at, seen));
       return () => {
         this.trip = trip;
         this.run.value = run;
@@ -291,7 +341,10 @@ export class Player {
         this.floor.value = floor;
         this.selected.value = undefined;
         this.showRoutine.value = false;
-        this.showChange(run, at);
+        this.page.value = resume?.step;
+        this.secret.value = undefined;
+        this.showChange(run, seen);
+        this.show(at);
         this.closeOtherRuns();
       };
     });

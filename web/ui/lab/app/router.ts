@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Keeps the address bar and the player in step. Each run has one entry in the browser's history.
+// Keeps the address bar and the player in step. Each run, and each step of an exercise, has one entry in the browser's history.
 
 import { effect, signal } from "@preact/signals";
 import { lessons } from "../lessons";
@@ -22,11 +22,12 @@ export class Router {
   constructor(private readonly player: Player) {
     addEventListener("hashchange", () => this.follow());
     this.follow();
-    let last = player.run.peek();
+    let last = { run: player.run.peek(), turns: player.turns.peek() };
     effect(() => {
-      const run = player.run.value;
-      if (player.script.value) this.write(run === last ? "replaceState" : "pushState");
-      last = run;
+      const now = { run: player.run.value, turns: player.turns.value, page: player.page.value };
+      if (player.script.value)
+        this.write(now.run === last.run && now.turns === last.turns ? "replaceState" : "pushState");
+      last = now;
     });
     player.isRunning.subscribe((isRunning) => isRunning || this.write("replaceState"));
     player.time.subscribe(() => this.writeSoon());
@@ -37,12 +38,14 @@ export class Router {
     const script = this.player.script.peek();
     const place = this.player.place.peek();
     if (!script) return location.href;
-    const moment = { actions: script.actions.slice(this.player.floor.peek().kept), at: this.player.time.peek() };
+    const { actions, at, step } = this.player.resume();
+    const moment = { actions, at };
     const link: Link = place
       ? {
           shelf: puzzles.includes(place.exercise) ? "puzzle" : "lesson",
           id: place.exercise.id,
           scene: place.scene,
+          step,
           ...moment,
         }
       : { setup: script.setup, ...moment };
@@ -60,7 +63,8 @@ export class Router {
     if (this.page.peek().name !== "lab" || location.hash !== this.hash) return;
     const url = this.url();
     try {
-      if (url !== location.href) history[method](null, "", url);
+      // With the latest time that the reader has seen, a task stays done after Back or a reload.
+      if (url !== location.href) history[method]({ seen: this.player.seen.peek() }, "", url);
       this.hash = location.hash;
     } catch {
       this.writeSoon();
@@ -89,6 +93,9 @@ export class Router {
     if (!exercise) throw new Error(say(`link.no.${link.shelf}`, { text: quoted(link.id) }));
     if (!exercise.scenes[link.scene])
       throw new Error(say("link.scene", { number: link.scene + 1, count: exercise.scenes.length }));
+    const seen: unknown = history.state?.seen;
+    if (typeof seen === "number") return this.player.loadScene(exercise, link.scene, { ...link, seen });
+    this.player.forget();
     return this.player.loadScene(exercise, link.scene, link);
   }
 }

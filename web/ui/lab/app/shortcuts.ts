@@ -2,33 +2,89 @@
 // Single keys for the commonest controls. They work while the focus is in the workspace, except in a field.
 
 import type { Player } from "./player";
+import { isHelpOpen, isPresenting } from "./view";
 
-const focusOn = (id: string) => document.getElementById(id)?.focus();
+const CONTROLS = "a, button, input, select, summary, [role=button], [role=tabpanel]";
+/** A control with the focus may need these keys itself. */
+const SHARED_KEYS = [" ", "ArrowLeft", "ArrowRight"];
+/** The remote controls of projectors send these. */
+const REMOTE_KEYS: Partial<Record<string, string>> = { PageUp: "ArrowLeft", PageDown: "ArrowRight" };
+
+const press = (selector: string) => document.querySelector<HTMLElement>(selector)?.click();
+
+function focusOn(id: string): void {
+  document.getElementById(id)?.focus();
+}
+
+function togglePresenting(): void {
+  isPresenting.value = !isPresenting.value;
+}
+
+function openHelp(): void {
+  isHelpOpen.value = true;
+}
+
+function clear(player: Player): void {
+  if (!player.selected.peek() && !player.isGrabbed.peek()) isPresenting.value = false;
+  player.select(undefined);
+}
 
 export const SHORTCUTS = [
-  { key: "P", name: "play", run: (player: Player) => player.toggle() },
-  { key: ",", name: "back", run: (player: Player) => player.stepBack() },
-  { key: ".", name: "step", run: (player: Player) => player.step() },
-  { key: "U", name: "undo", run: (player: Player) => player.undo() },
-  { key: "T", name: "tools", run: () => focusOn("tools") },
-  { key: "M", name: "messages", run: () => focusOn("messages") },
-  { key: "G", name: "panel", run: () => focusOn("panel") },
-  { key: "Escape", name: "clear", run: (player: Player) => player.select(undefined) },
+  { keys: [" ", "P"], name: "play", run: (player: Player) => player.toggle() },
+  { keys: ["ArrowLeft", ","], name: "back", run: (player: Player) => player.stepBack() },
+  { keys: ["ArrowRight", "."], name: "step", run: (player: Player) => player.step() },
+  { keys: ["["], name: "faultBefore", run: (player: Player) => player.seekFault(-1) },
+  { keys: ["]"], name: "faultAfter", run: (player: Player) => player.seekFault(1) },
+  { keys: ["U"], name: "undo", run: (player: Player) => player.undo() },
+  { keys: ["D"], name: "deliver", run: () => press(".under-way-head button") },
+  { keys: ["N"], name: "next", run: () => press(".guide-next") },
+  { keys: ["B"], name: "previous", run: () => press(".guide-previous") },
+  { keys: ["F"], name: "present", run: togglePresenting },
+  { keys: ["T"], name: "tools", run: () => focusOn("tools") },
+  { keys: ["M"], name: "messages", run: () => focusOn("messages") },
+  { keys: ["G"], name: "panel", run: () => focusOn("panel") },
+  { keys: ["?"], name: "help", run: openHelp },
+  { keys: ["Escape"], name: "clear", run: clear },
 ] as const;
+
+/** A control keeps Space and the arrows if the keyboard has gone to it. After a click on “Crash”, Space must not restart. */
+function isForControl(key: string, target: Element, clicked: Element | null): boolean {
+  if (target.matches("input:not([type=range], [type=checkbox])")) return true;
+  if (target === clicked) return target.matches("select") && key !== " ";
+  if (target.matches("select") || !(target.closest("main") || target === document.body)) return true;
+  if (!SHARED_KEYS.includes(key)) return false;
+  return target.matches(key === " " ? CONTROLS : "[type=range], [role=tab], [role=button]");
+}
 
 /** Returns the function that ends it. */
 export function listenToKeys(player: Player): () => void {
+  let clicked: Element | null = null;
   function onKey(event: KeyboardEvent): void {
-    const target = event.target as Element;
-    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
-    if (!target.closest("main") || target.matches("select, input:not([type=range], [type=checkbox])")) return;
-    const node = player.now.peek()?.nodes[Number(event.key) - 1];
+    const key = (isPresenting.peek() && REMOTE_KEYS[event.key]) || event.key;
+    // Some keyboards make brackets with AltGr, which counts as Ctrl and Alt.
+    const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
+    if (isChord || isHelpOpen.peek() || isForControl(key, event.target as Element, clicked)) return;
+    const node = /^\d$/.test(key) && player.now.peek()?.nodes[Number(key) - 1];
     if (node) {
       player.select({ kind: "node", id: node.id });
       focusOn("tools");
     }
-    SHORTCUTS.find(({ key }) => key.toLowerCase() === event.key.toLowerCase())?.run(player);
+    if (SHARED_KEYS.includes(key)) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+    SHORTCUTS.find(({ keys }) => keys.some((each) => each.toLowerCase() === key.toLowerCase()))?.run(player);
   }
-  addEventListener("keydown", onKey);
-  return () => removeEventListener("keydown", onKey);
+  function onPointer({ target }: Event): void {
+    clicked = (target as Element).closest(CONTROLS);
+  }
+  function onFocus({ target }: Event): void {
+    if (target !== clicked) clicked = null;
+  }
+  const ending = new AbortController();
+  const options = { signal: ending.signal, capture: true };
+  addEventListener("keydown", onKey, options);
+  addEventListener("pointerdown", onPointer, options);
+  addEventListener("focusin", onFocus, options);
+  return () => ending.abort();
 }

@@ -3,6 +3,7 @@
 
 import type { SimSetup } from "../run/script";
 import { timeText } from "../views/format";
+import { FaultList } from "./faults";
 import { linkToHash, simOptions } from "./link";
 import type { Player } from "./player";
 import { say } from "./say";
@@ -27,6 +28,7 @@ export function Simulation({ player, setup }: { player: Player; setup: SimSetup 
         </>
       )}
       {end !== undefined && !violation && <p>{say("sim.clean", { time: timeText(end) })}</p>}
+      <FaultList player={player} />
     </div>
   );
 }

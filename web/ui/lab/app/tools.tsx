@@ -3,20 +3,19 @@
 
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { lookClass, ValueIcon } from "../../pictures/signs";
 import { Icon } from "../../shared/icon";
 import type { NodeState } from "../run/events";
 import { VALUE_BYTES_MAX } from "../run/limits";
 import type { Moment } from "../run/recording";
 import type { NodeId } from "../run/script";
 import { nodeName } from "../views/format";
+import { DRINKS } from "../views/looks";
 import { MessageCard } from "../views/message-card";
 import { allowed, OfferButtons } from "./offer-buttons";
 import { linkOffers, mendAll, messageOffers, nodeOffers, takesRequests } from "./offers";
 import type { Player } from "./player";
 import { sayTool } from "./say";
-
-/** Values are data that lessons check and links carry, so they are the same in each language. */
-const VALUES = ["tea", "coffee", "water"];
 
 type Props = { player: Player; now: Moment };
 
@@ -124,14 +123,15 @@ function Propose({ player, node }: { player: Player; node: NodeId }) {
     <>
       <div class="tool-row">
         <span aria-hidden="true">{sayTool("propose")}</span>
-        {VALUES.map((value) => (
+        {DRINKS.map((value, look) => (
           <button
             key={value}
             type="button"
-            class="tool-value"
+            class={`tool-value ${lookClass(look)}`}
             aria-label={sayTool("propose.value", { value })}
             onClick={() => propose(value)}
           >
+            <ValueIcon look={look} />
             {value}
           </button>
         ))}

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
-// The controls of time: play and pause, steps, the slider, the speed, and undo.
+// The controls of time: play and pause, steps, the slider, the speed, undo, and the switch for the projector.
 
 import { useComputed } from "@preact/signals";
 import { Icon, type IconName } from "../../shared/icon";
 import { timeText } from "../views/format";
+import { FaultMarks } from "./faults";
 import type { Player } from "./player";
 import { say } from "./say";
+import { isPresenting } from "./view";
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 16, 64];
 
@@ -44,6 +46,19 @@ export function Transport({ player }: { player: Player }) {
         {say("control.undo")}
       </button>
       <Slider player={player} />
+      <button
+        type="button"
+        class="transport-present with-icon"
+        aria-label={say("control.present")}
+        title={say("key.present")}
+        aria-pressed={isPresenting.value}
+        onClick={() => {
+          isPresenting.value = !isPresenting.value;
+        }}
+      >
+        <Icon name="enlarge" />
+        <span>{say("control.present")}</span>
+      </button>
     </section>
   );
 }
@@ -62,16 +77,19 @@ function Slider({ player }: { player: Player }) {
   const time = player.time.value;
   return (
     <div class="transport-time">
-      <input
-        type="range"
-        aria-label={say("time.slider")}
-        aria-valuetext={timeText(time)}
-        min={0}
-        max={player.furthest.value}
-        step="any"
-        value={time}
-        onInput={(event) => player.seek(event.currentTarget.valueAsNumber)}
-      />
+      <div class="transport-track">
+        <input
+          type="range"
+          aria-label={say("time.slider")}
+          aria-valuetext={timeText(time)}
+          min={0}
+          max={player.furthest.value}
+          step="any"
+          value={time}
+          onInput={(event) => player.seek(event.currentTarget.valueAsNumber)}
+        />
+        <FaultMarks player={player} />
+      </div>
       <span aria-hidden="true">{timeText(time)}</span>
     </div>
   );

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The page of a run: its panel, the stage with goal, ring and tools, the invariant, and the details.
+// The page of a run: its panel, the stage with goal, ring, log and tools, the invariant, and the details.
 
 import { useSignalEffect } from "@preact/signals";
 import { Fragment } from "preact";
@@ -7,10 +7,12 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { language } from "../../shared/preferences";
 import { Guide } from "../guide/guide";
 import { Phrase } from "../guide/prose";
+import { hasLog } from "../views/log-model";
 import { catchMessages } from "./catching";
 import { Details } from "./details";
+import { HelpWindow } from "./help";
 import { Messages } from "./messages";
-import { LiveInvariant, LiveRing, type ViewProps } from "./pictures";
+import { LiveInvariant, LiveLog, LiveRing, type ViewProps } from "./pictures";
 import type { Player } from "./player";
 import { Playground } from "./playground";
 import { say } from "./say";
@@ -19,17 +21,24 @@ import { Simulation } from "./simulation";
 import { Status } from "./status";
 import { Tools } from "./tools";
 import { Transport } from "./transport";
+import { isPresenting } from "./view";
 import "./workspace.css";
 import "./tools.css";
 import "./panels.css";
+import "./presenting.css";
 
 export function Workspace({ player }: { player: Player }) {
   const run = player.run.value;
   useLayoutEffect(() => listenToKeys(player), [player]);
   useLayoutEffect(() => catchMessages(document.body, player), [player]);
   if (!run) return null;
+  const start = run.moment(0);
+  const withLog = hasLog(start, run.script.setup.protocol);
   return (
-    <div class="workspace-grid" style={{ "--nodes": run.moment(0).nodes.length }}>
+    <div
+      class={`workspace-grid${withLog ? " with-log" : ""}${isPresenting.value ? " is-presenting" : ""}`}
+      style={{ "--nodes": start.nodes.length }}
+    >
       <div id="panel" class="card run-panel" tabIndex={-1}>
         <Panel player={player} run={run} />
         <button type="button" class="to-stage" onClick={() => goTo("stage", "start")}>
@@ -38,7 +47,7 @@ export function Workspace({ player }: { player: Player }) {
       </div>
       {/* The views remember their texts, so a new language needs new views. */}
       <Fragment key={language.value}>
-        <Stage player={player} run={run} />
+        <Stage player={player} run={run} withLog={withLog} />
         {!player.isViolated.value && (
           <div class="card at-stake">
             <LiveInvariant player={player} run={run} />
@@ -46,6 +55,7 @@ export function Workspace({ player }: { player: Player }) {
         )}
         <Details player={player} run={run} />
       </Fragment>
+      <HelpWindow />
     </div>
   );
 }
@@ -67,7 +77,7 @@ function Panel({ player, run }: ViewProps) {
   );
 }
 
-function Stage({ player, run }: ViewProps) {
+function Stage({ player, run, withLog }: ViewProps & { withLog: boolean }) {
   useSignalEffect(() => {
     // In a small window, the guide's solution would play out of sight.
     if (player.mode.value === "playing" && document.activeElement?.closest("#panel")) goTo("stage", "start");
@@ -79,6 +89,11 @@ function Stage({ player, run }: ViewProps) {
       <div class="stage-ring">
         <LiveRing player={player} run={run} />
       </div>
+      {withLog && (
+        <div class="stage-log">
+          <LiveLog player={player} run={run} />
+        </div>
+      )}
       <Status player={player} />
       <div class="stage-bench">
         {player.isViolated.value && <Alarm player={player} run={run} />}
@@ -104,8 +119,12 @@ function Alarm(props: ViewProps) {
 
 function Goal({ player }: { player: Player }) {
   if (!player.place.value || !player.goal.value) return null;
+  function toGuide() {
+    isPresenting.value = false;
+    requestAnimationFrame(() => goTo("panel", "end"));
+  }
   return (
-    <button type="button" class="stage-goal" title={say("goal.guide")} onClick={() => goTo("panel", "end")}>
+    <button type="button" class="stage-goal" title={say("goal.guide")} onClick={toGuide}>
       <span>
         <Phrase text={player.goal.value} />
       </span>

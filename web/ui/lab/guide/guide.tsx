@@ -88,8 +88,9 @@ function Page({ exercise, player, tour }: Props & { tour: Tour }) {
     };
   }, [player, line]);
 
-  const goOn = async () => {
-    if (!tour.turnPage() && !(await player.loadScene(exercise, scene + 1))) return;
+  const turn = async (direction: 1 | -1) => {
+    const isTurned = direction > 0 ? tour.turnPage() : tour.turnBack();
+    if (!isTurned && !(await player.turnScene(direction))) return;
     root.current?.querySelector("h2")?.focus({ preventScroll: true });
     root.current?.querySelector("h1")?.scrollIntoView({ block: "nearest" });
   };
@@ -99,6 +100,9 @@ function Page({ exercise, player, tour }: Props & { tour: Tour }) {
       <div class="guide-place">
         <h2 tabIndex={-1}>{t("step", { number, count })}</h2>
         <progress aria-label={t("progress")} max={count} value={isDone ? number : number - 1} />
+        <button type="button" class="guide-previous" aria-disabled={number === 1} onClick={() => turn(-1)}>
+          {t("previous")}
+        </button>
       </div>
       {isTask(step) ? (
         <TaskStep key={step} task={step} tour={tour} />
@@ -106,7 +110,7 @@ function Page({ exercise, player, tour }: Props & { tour: Tour }) {
         <QuestionStep key={step} question={step} tour={tour} />
       )}
       {isDone && number < count && (
-        <button type="button" class="guide-next primary" onClick={goOn}>
+        <button type="button" class="guide-next primary" onClick={() => turn(1)}>
           {t("next")}
         </button>
       )}

@@ -51,6 +51,11 @@ export class Referee {
     return { open: task ? this.scene.steps.indexOf(task) : this.scene.steps.length, since: done.at(-1) ?? this.start };
   }
 
+  /** The time at which the tasks up to this step were done. They must be done by the time of the last verdict. */
+  timeAfter(step: number): Time {
+    return this.doneAt[this.scene.steps.slice(0, step + 1).filter(isTask).length - 1] ?? this.start;
+  }
+
   /** Explains why the open task is out of reach, if it is. */
   deadEnd(at: Time): string | undefined {
     const { open, since } = this.verdict(at);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The reader's way through one scene: the step on show, and the guide's operations on the player.
 
-import { computed, type ReadonlySignal, signal } from "@preact/signals";
+import { batch, computed, effect, type ReadonlySignal, signal } from "@preact/signals";
 import { words } from "../../shared/words";
 import english from "../../words/en/guide.json" with { type: "json" };
 import type { Mark, Player } from "../app/player";
@@ -16,26 +16,28 @@ export class Tour {
   private readonly referee: Referee;
   /** The reader has turned the pages up to this step. */
   private readonly reached = signal(0);
-  private readonly picks = signal<Record<number, Question["choices"][number]>>({});
+  /** The last step that the reader has ever been on. */
+  private visited: number;
   private readonly hintCounts = signal<Record<number, number>>({});
-  private readonly open = computed(() => this.referee.verdict(this.time()).open);
+  /** A task stays done while the reader looks back. Only a change of the past opens it again. */
+  private readonly open = computed(() => this.referee.verdict(this.seen()).open);
 
-  /** The step on show. Tasks follow the shown time. A question stays, so the reader can look back for its answer. */
+  /** The step on show. A question stays even if the task before it is undone. */
   readonly index = computed(() => {
     const reached = this.reached.value;
     return isTask(this.scene.steps[reached] as Task | Question) ? Math.min(reached, this.open.value) : reached;
   });
   readonly step = computed(() => this.scene.steps[this.index.value] as Task | Question);
-  readonly picked = computed(() => this.picks.value[this.index.value]);
+  readonly picked = computed(() => this.player.picks.value.get(this.step.value as Question));
   readonly hintCount = computed(() => this.hintCounts.value[this.index.value] ?? 0);
   /** It changes only when the reader picks an answer or asks for a hint. */
-  readonly requests = computed(() => [this.picks.value, this.hintCounts.value]);
+  readonly requests = computed(() => [this.player.picks.value, this.hintCounts.value]);
   readonly isDone = computed(() =>
     isTask(this.step.value) ? this.index.value < this.open.value : this.picked.value?.isRight === true,
   );
   readonly deadEnd: ReadonlySignal<string | undefined> = computed(() => {
-    if (this.index.value !== this.open.value) return undefined;
     const at = this.time();
+    if (this.index.value !== this.open.value || this.index.value !== this.referee.verdict(at).open) return undefined;
     return this.referee.deadEnd(at) ?? (at >= (this.run.end ?? Infinity) ? t("ended") : undefined);
   });
 
@@ -45,7 +47,9 @@ export class Tour {
     private readonly player: Player,
   ) {
     this.referee = new Referee(scene, run, player.floor.peek().at);
-    this.reached.value = this.stepOfLink();
+    const page = player.page.peek();
+    this.visited = page === undefined ? this.stepOfLink() : Math.min(page, this.open.peek(), scene.steps.length - 1);
+    this.reached.value = this.visited;
   }
 
   /** Follows the player, until the returned function is called. */
@@ -55,14 +59,22 @@ export class Tour {
     const unsubscribe = this.player.script.subscribe(() => {
       this.reached.value = Math.min(this.reached.peek(), this.open.peek());
     });
+    const stopTelling = effect(() => {
+      if (this.player.run.value !== this.run) return;
+      const step = this.step.value;
+      this.player.page.value = this.index.value;
+      this.player.secret.value = isTask(step) || this.isDone.value ? undefined : step.hides;
+    });
     return () => {
+      stopTelling();
       unwatch();
       unsubscribe();
     };
   }
 
   pick(choice: Question["choices"][number]): void {
-    if (!this.isDone.value) this.picks.value = { ...this.picks.value, [this.index.value]: choice };
+    if (!this.isDone.value)
+      this.player.picks.value = new Map(this.player.picks.value).set(this.step.value as Question, choice);
   }
 
   showHint(): void {
@@ -75,9 +87,19 @@ export class Tour {
     if (next === this.scene.steps.length) return false;
     // The story of the first task describes the prepared scene, which the reader may have changed during a question.
     const hasActed = this.run.moment(this.time()).actions.length > this.player.floor.peek().kept;
-    if (hasActed && next === this.open.value && next === this.scene.steps.findIndex(isTask)) this.player.rewind();
-    this.player.error.value = undefined;
-    this.reached.value = next;
+    const isFirstTask = next > this.visited && next === this.scene.steps.findIndex(isTask);
+    if (hasActed && isFirstTask && next === this.open.value) this.player.rewind();
+    else if (this.time() < this.timeOf(next)) this.player.seek(this.timeOf(next));
+    this.turnTo(next);
+    return true;
+  }
+
+  /** Shows the step before, with its picture. Returns false if the scene has none. */
+  turnBack(): boolean {
+    const previous = this.index.value - 1;
+    if (previous < 0) return false;
+    this.player.seek(this.timeOf(previous));
+    this.turnTo(previous);
     return true;
   }
 
@@ -108,10 +130,28 @@ export class Tour {
     return this.player.run.value === this.run && this.player.script.value ? this.player.time.value : 0;
   }
 
+  private seen(): Time {
+    return this.player.run.value === this.run && this.player.script.value ? this.player.seen.value : 0;
+  }
+
+  /** The end of a step that is done, or the latest moment of the open one. */
+  private timeOf(index: number): Time {
+    return index < this.open.value ? Math.min(this.referee.timeAfter(index) + 1, this.seen()) : this.seen();
+  }
+
+  private turnTo(index: number): void {
+    this.visited = Math.max(this.visited, index);
+    batch(() => {
+      this.player.error.value = undefined;
+      this.reached.value = this.player.page.value = index;
+      this.player.turns.value++;
+    });
+  }
+
   private taskStart(): Mark {
     const floor = this.player.floor.peek();
     if (!this.scene.steps.slice(0, this.index.value).some(isTask)) return floor;
-    const { since } = this.referee.verdict(this.time());
+    const { since } = this.referee.verdict(this.seen());
     return { at: since + 1, kept: this.run.script.actions.filter((action) => action.at <= since).length };
   }
 

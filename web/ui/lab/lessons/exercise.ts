@@ -39,6 +39,8 @@ export interface Task {
 export interface Question {
   question: Text;
   choices: { text: Text; isRight: boolean; reason: Text }[];
+  /** The pictures leave this out until the reader has found the answer. */
+  hides?: "chosen" | "promises";
   /** The right answer reveals the lines of C that the scene's mutant changes. */
   showsMutation?: boolean;
 }

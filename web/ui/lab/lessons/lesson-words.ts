@@ -24,7 +24,6 @@ function labels(): Parts {
     pause: say("control.pause"),
     undo: say("control.undo"),
     diagram: say("tab.diagram"),
-    roles: say("tab.roles"),
     heartbeats: say("routine"),
   };
 }

@@ -2,10 +2,11 @@
 // Lesson 6: a leader does phase 1 once for all slots, and a node that was away catches up.
 
 import english from "../../words/en/lesson-log.json" with { type: "json" };
+import { MILLISECOND } from "../run/script";
 import type { Scene } from "./exercise";
 import { drinks, isDown, leaders, nodeOf, successes } from "./facts";
 import { lessonWords } from "./lesson-words";
-import { beginWithTea, calm, electFirst, order } from "./moves";
+import { beginWithTea, calm, electFirst, order, propose } from "./moves";
 
 const { lesson, question, say, task } = lessonWords("log", english);
 
@@ -32,8 +33,21 @@ const orders: Scene = {
       isDone: (now) => successes(now, "propose").some(({ node }) => node !== 1),
       solve: (hand) => order(hand, 2, "tea"),
     }),
-    question("gap", "a"),
   ],
+};
+
+const gap: Scene = {
+  setup,
+  tools: [],
+  async prepare(hand) {
+    await electFirst(hand);
+    await propose(hand, 1, "tea");
+    await hand.act({ do: "drop", message: (await hand.message({ type: "p2a", to: 3 })).id });
+    await hand.wait(MILLISECOND);
+    await propose(hand, 1, "coffee");
+    await hand.until((now) => nodeOf(now, 2).replica?.slotOut === 4);
+  },
+  steps: [question("gap", "a")],
 };
 
 const catchingUp: Scene = {
@@ -59,4 +73,4 @@ const catchingUp: Scene = {
   ],
 };
 
-export const log = lesson(election, orders, catchingUp);
+export const log = lesson(election, orders, gap, catchingUp);

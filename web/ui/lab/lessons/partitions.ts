@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Lesson 8: the scenarios chained, quorum_loss and constrained_election of src/sim/sim_scenario.c, by hand.
-// The statements about Raft follow Ng, Haridi and Carbone: "Omni-Paxos", EuroSys 2023.
+// The remark on Raft follows Ng, Haridi and Carbone: "Omni-Paxos", EuroSys 2023.
 
 import english from "../../words/en/lesson-partitions.json" with { type: "json" };
 import type { Moment } from "../run/recording";
@@ -71,7 +71,7 @@ const constrainedElection: Scene = {
     await hand.until((now) => now.nodes.every(({ replica }) => !replica?.leader));
   },
   steps: [
-    question("raft", "c"),
+    question("who", "a"),
     task("behind", {
       isDone: (now) => isRimCut(now) && drinks(now).some(({ at, ballot }) => at === now.at && ballot.endsWith(".n2")),
       deadEnd: (now) => (isRimCut(now) ? undefined : say("behind.other")),

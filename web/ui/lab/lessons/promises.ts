@@ -43,7 +43,7 @@ const witness: Scene = {
     await rest(hand);
   },
   steps: [
-    question("crash", "c"),
+    { ...question("crash", "c"), hides: "chosen" },
     task("coffee", {
       isDone: (now) =>
         proposals(now).some(({ node, value }) => value !== "tea" && nodeOf(now, node).proposer.phase === "phase2"),

@@ -37,7 +37,7 @@ const flexible: Scene = {
     await dropAll(hand);
     await rest(hand);
   },
-  steps: [question("sizes", "b")],
+  steps: [{ ...question("sizes", "b"), hides: "promises" }],
 };
 
 const halves: Scene = {

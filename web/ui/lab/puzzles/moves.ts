@@ -3,6 +3,7 @@
 
 import type { Hand } from "../lessons/exercise";
 import { MILLISECOND, type NodeId } from "../run/script";
+import { typeName } from "../views/message-text";
 import { say } from "./puzzle-words";
 
 export type Move =
@@ -33,7 +34,8 @@ export async function deliverAll(hand: Hand): Promise<void> {
 }
 
 function describeMove(move: Move, index: number): string {
-  return say("ballot" in move ? "move.deliverInBallot" : `move.${move.do}`, { number: index + 1, ...move });
+  const parts = { number: index + 1, ...move, ...("type" in move && { type: typeName(move) }) };
+  return say("ballot" in move ? "move.deliverInBallot" : `move.${move.do}`, parts);
 }
 
 export function describeMoves(moves: readonly Move[]): string {

@@ -130,6 +130,8 @@ export type RunEvent = { at: Time } & (
   | { event: "ended"; id: MessageId; fate: Fate }
   /** At the start, and after each change. */
   | ({ event: "node" } & NodeState)
+  /** Unless its timer changes first, the node times out after this wait; 0: it has no timer, or the timer is held. */
+  | { event: "timer"; node: NodeId; wait: Time }
   | ({ event: "members" } & Members)
   | { event: "link"; from: NodeId; to: NodeId; cut: boolean }
   | ({ event: "note" } & Note)

@@ -3,7 +3,7 @@
 
 import type { Answer, Chosen, Members, NodeState, Note, RunEvent, Violation } from "./events";
 import { Flights } from "./flights";
-import type { Flight, Moment, Recording, Span, Timed } from "./recording";
+import type { Fault, Flight, Moment, Recording, Span, Timed, Timer } from "./recording";
 import type { MessageId, Time, TimedAction } from "./script";
 import { Timeline } from "./timeline";
 
@@ -14,10 +14,19 @@ function keepIfSame<Item>(old: readonly Item[] | undefined, fresh: readonly Item
   return old?.length === fresh.length && old.every((item, index) => item === fresh[index]) ? old : fresh;
 }
 
+function faultOf({ process, disk, member }: NodeState): Fault["kind"] | undefined {
+  if (member === "outside") return undefined;
+  if (disk === "wiped") return disk;
+  if (process !== "up") return process;
+  return disk === "stalled" ? disk : undefined;
+}
+
 export class Recorder implements Recording {
   private readonly flights = new Flights();
   private readonly nodes: Timeline<Timed<NodeState>>[] = [];
+  private readonly timers: Timeline<Timer>[] = [];
   private readonly lines = {
+    faults: new Timeline<Fault>(),
     members: new Timeline<Timed<Members>>(),
     cuts: new Timeline<Timed<Pick<Moment, "cuts">>>(),
     notes: new Timeline<Timed<Note>>(),
@@ -38,6 +47,7 @@ export class Recorder implements Recording {
       nodes: keepIfSame(this.shown?.nodes, this.statesAt(at)),
       members: members.latest(at) ?? NO_MEMBERS,
       cuts: cuts.latest(at)?.cuts ?? NO_CUTS,
+      timers: this.timers.flatMap((timers) => timers.latest(at) ?? []).filter((timer) => timer.at + timer.wait > at),
       flights: keepIfSame(this.shown?.flights, this.flights.between(Math.floor(at) + 1, at)),
       chosen: chosen.upTo(at),
       answers: answers.upTo(at),
@@ -61,6 +71,10 @@ export class Recorder implements Recording {
     return this.flights.one(id, at);
   }
 
+  faults(upTo: Time): readonly Fault[] {
+    return this.lines.faults.upTo(upTo);
+  }
+
   next(at: Time, routine = false): Time | undefined {
     return this.lines[routine ? "allSteps" : "steps"].after(at)?.at;
   }
@@ -71,11 +85,16 @@ export class Recorder implements Recording {
 
   /** Discards all events from this time on, and takes the actions of the new script. */
   protected rewind(at: Time, actions: readonly TimedAction[]): void {
-    for (const part of [this.flights, ...this.nodes, ...Object.values(this.lines)]) part.discardFrom(at);
+    for (const part of [this.flights, ...this.nodes, ...this.timers, ...Object.values(this.lines)])
+      part.discardFrom(at);
     for (const action of actions) if (action.at >= at) this.lines.actions.add(action);
   }
 
   protected record(event: RunEvent): void {
+    if (event.event === "timer") {
+      this.fileTimer(event); // it is no step, because nothing happens until it expires
+      return;
+    }
     this.file(event);
     const { allSteps, steps } = this.lines;
     const isRoutine = event.event !== "node" && "id" in event && this.flights.isRoutine(event.id);
@@ -98,12 +117,23 @@ export class Recorder implements Recording {
 
   private fileState(state: Timed<NodeState>): void {
     while (this.nodes.length < state.id) this.nodes.push(new Timeline());
+    const before = this.nodes[state.id - 1]?.last;
+    const kind = faultOf(state);
+    if (kind && before && before.member !== "outside" && kind !== faultOf(before))
+      this.lines.faults.add({ at: state.at, kind, node: state.id });
     this.nodes[state.id - 1]?.add(state);
+  }
+
+  private fileTimer(timer: Timer): void {
+    while (this.timers.length < timer.node) this.timers.push(new Timeline());
+    this.timers[timer.node - 1]?.add(timer);
   }
 
   private fileLink({ at, from, to, cut }: Extract<RunEvent, { event: "link" }>): void {
     const others = (this.lines.cuts.last?.cuts ?? []).filter((link) => link.from !== from || link.to !== to);
     this.lines.cuts.add({ at, cuts: cut ? [...others, { from, to }] : others });
+    const { faults } = this.lines;
+    if (cut && !(faults.last?.at === at && faults.last.kind === "cut")) faults.add({ at, kind: "cut", node: from, to });
   }
 
   private statesAt(at: Time): Timed<NodeState>[] {

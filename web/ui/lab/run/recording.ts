@@ -17,6 +17,12 @@ export interface Flight extends Message {
   ended?: { at: Time; fate: Fate };
 }
 
+/** It was set at the time `at`. */
+export type Timer = Timed<{ node: NodeId; wait: Time }>;
+
+/** The beginning of a fault, whether the player or the simulator has caused it. */
+export type Fault = Timed<{ kind: "down" | "frozen" | "stalled" | "wiped" | "cut"; node: NodeId; to?: NodeId }>;
+
 /** The cluster at one time. Its parts keep their identity while they do not change. */
 export interface Moment {
   at: Time;
@@ -24,6 +30,8 @@ export interface Moment {
   nodes: readonly NodeState[];
   members: Members;
   cuts: readonly { from: NodeId; to: NodeId }[];
+  /** The timers that run. */
+  timers: readonly Timer[];
   /** The messages that are under way. */
   flights: readonly Flight[];
   /** These three lists reach from the start to this time. */
@@ -47,6 +55,8 @@ export interface Recording {
   /** Routine messages are left out if `routine` is false: a long silence has thousands of them. */
   span(from: Time, to: Time, routine?: boolean): Span;
   flight(id: MessageId, at: Time): Flight | undefined;
+  /** Links that are cut together are one fault. */
+  faults(upTo: Time): readonly Fault[];
   /** The time of the nearest recorded event after or before `at`. Routine messages count only if `routine` is set. */
   next(at: Time, routine?: boolean): Time | undefined;
   previous(at: Time, routine?: boolean): Time | undefined;

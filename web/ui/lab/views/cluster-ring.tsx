@@ -4,30 +4,91 @@
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Point } from "../../pictures/plane";
 import { Ring } from "../../pictures/ring";
-import type { RingMessage, Target } from "../../pictures/ring-model";
-import type { Flight } from "../run/recording";
+import type { RingGroup, RingMessage, RingPlate, Target } from "../../pictures/ring-model";
+import type { Flight, Moment } from "../run/recording";
+import { instanceText, type Protocol, valueText } from "./format";
+import { hasLog } from "./log-model";
+import { type Looks, looksOf } from "./looks";
 import { MessageTooltip } from "./message-card";
-import { isReply, messageLabel, messageName } from "./message-text";
+import { carriedVote, isReply, labelLines, messageName } from "./message-text";
 import { ringNode } from "./node-text";
 import { isShown, mayDo, type Pointing, USUAL_TRIP } from "./pointing";
+import { QuorumKey } from "./quorum-key";
+import { lastChoices, type Quorums, quorumsOf } from "./quorums";
 import { say, sayOfMessage } from "./say";
 import "./views.css";
 
-function ringMessage(flight: Flight): RingMessage {
+/** A larger ring is magnified. Beside the log, its captions are shorter. */
+const USUAL_SIZE = { width: 470, height: 300 };
+const USUAL_SIZE_WITH_LOG = { width: 390, height: 290 };
+
+type Props = Pointing & { hidesPromises?: boolean; hidesChosen?: boolean };
+
+function ringMessage(flight: Flight, { nodes }: Moment, looks: Looks): RingMessage {
   const { id, from, to, progress, kind } = flight;
   const isHeld = flight.due === null;
   const description = isHeld ? sayOfMessage("name.held", { name: messageName(flight) }) : messageName(flight);
-  return { id, from, to, progress, kind, isHeld, isReply: isReply(flight), label: messageLabel(flight), description };
+  const { label, note } = labelLines(flight);
+  const isIgnored = flight.type === "p2b" && kind === "phase2" && nodes[from - 1]?.member === "learner";
+  const texts = { label, note: isIgnored ? sayOfMessage("label.learner") : note, description };
+  return { id, from, to, progress, kind, isHeld, isReply: isReply(flight), look: looks(carriedVote(flight)), ...texts };
 }
 
-export function ClusterRing(props: Pointing & { hidesPromises?: boolean }) {
-  const { moment, protocol, hidesPromises, selected, trip = USUAL_TRIP } = props;
+function plateOf(moment: Moment, protocol: Protocol, looks: Looks): RingPlate | undefined {
+  const choices = lastChoices(moment);
+  const [first] = choices;
+  return (
+    first && {
+      title: protocol === "synod" ? say("plate") : say("plate.instance", { instance: instanceText(first, protocol) }),
+      values: choices.map((vote) => ({ text: valueText(vote, 10), look: looks(vote) })),
+      isAlarm: choices.length > 1,
+    }
+  );
+}
+
+/** The parts that change only at events. */
+function stillParts({ moment, protocol, hidesPromises, hidesChosen }: Props) {
+  const { members } = moment;
+  const looks = looksOf(moment.actions);
+  const found: Quorums = hidesChosen ? { tallies: [], shared: [] } : quorumsOf(moment);
+  const quorums: Quorums = hidesPromises ? { tallies: found.tallies, shared: [] } : found;
+  const groups = quorums.tallies.map(
+    ({ vote, nodes, isChosen }): RingGroup => ({ kind: "votes", nodes, look: looks(vote), isQuorum: isChosen }),
+  );
+  const promisers = quorums.promises?.nodes;
+  if (promisers)
+    groups.push({ kind: "promises", nodes: promisers, isQuorum: promisers.length >= members.prepareQuorum });
+  const options = { hidesPromises, hasLog: hasLog(moment, protocol), looks };
+  return {
+    looks,
+    key: <QuorumKey {...{ quorums, members, protocol, looks }} />,
+    ring: {
+      nodes: moment.nodes.map((node) => ringNode(node, members, protocol, options)),
+      groups,
+      shared: quorums.shared,
+      plate: plateOf(moment, protocol, looks),
+      usualSize: options.hasLog ? USUAL_SIZE_WITH_LOG : USUAL_SIZE,
+    },
+  };
+}
+
+export function ClusterRing(props: Props) {
+  const { moment, protocol, hidesPromises, hidesChosen, selected, trip = USUAL_TRIP } = props;
   const box = useRef<HTMLDivElement>(null);
   const [hover, setHover] = useState<{ id: number; near: Point }>();
   const [isGrabbed, setGrabbed] = useState(false);
-  const nodes = useMemo(
-    () => moment.nodes.map((node) => ringNode(node, moment.members, protocol, hidesPromises)),
-    [moment.nodes, moment.members, protocol, hidesPromises],
+  const still = useMemo(
+    () => stillParts(props),
+    [
+      moment.nodes,
+      moment.members,
+      moment.chosen,
+      moment.actions,
+      moment.violation,
+      protocol,
+      hidesPromises,
+      hidesChosen,
+    ],
   );
   const flights = moment.flights.filter((flight) => isShown(flight, props.showRoutine));
   const drags = (["deliver", "drop", "delay"] as const).filter((action) => mayDo(props, action));
@@ -59,9 +120,10 @@ export function ClusterRing(props: Pointing & { hidesPromises?: boolean }) {
     <div ref={box} class="cluster-ring">
       <Ring
         label={say("ring")}
-        nodes={nodes}
+        {...still.ring}
+        timers={moment.timers.map(({ node, at, wait }) => ({ node, left: 1 - (moment.at - at) / wait }))}
         cuts={moment.cuts}
-        messages={flights.map(ringMessage)}
+        messages={flights.map((flight) => ringMessage(flight, moment, still.looks))}
         selected={selected}
         drags={drags}
         onSelect={props.onSelect}
@@ -69,6 +131,7 @@ export function ClusterRing(props: Pointing & { hidesPromises?: boolean }) {
         onGrab={onGrab}
         onDrag={drags.length ? onDrag : undefined}
       />
+      {still.key}
       {hover && hovered && !isGrabbed && <MessageTooltip flight={hovered} near={hover.near} />}
     </div>
   );

@@ -29,10 +29,13 @@ export function valueText({ value, special }: Pick<Vote, "value" | "special">, l
   if (special === "noop") return say("value.noop");
   if (special === "members")
     return value && lettersMax >= 64 ? say("value.theseMembers", { value }) : say("value.members");
+  return say("value.text", { value: bareValue(value, lettersMax) });
+}
+
+/** Without quotes. */
+export function bareValue(value: string, lettersMax: number): string {
   const letters = [...value];
-  return say("value.text", {
-    value: isolated(letters.length > lettersMax ? `${letters.slice(0, lettersMax - 1).join("")}…` : value),
-  });
+  return isolated(letters.length > lettersMax ? `${letters.slice(0, lettersMax - 1).join("")}…` : value);
 }
 
 export function instanceText({ slot, key }: Instance, protocol: string): string {

@@ -15,6 +15,7 @@ interface InvariantProps {
   moment: Moment;
   protocol: Protocol;
   hidesPromises?: boolean;
+  hidesChosen?: boolean;
 }
 
 function Shout({ moment, protocol, violation }: InvariantProps & { violation: Violation }) {
@@ -47,8 +48,9 @@ function Shout({ moment, protocol, violation }: InvariantProps & { violation: Vi
   );
 }
 
-function Stake({ moment, protocol, hidesPromises }: InvariantProps) {
+function Stake({ moment, protocol, hidesPromises, hidesChosen }: InvariantProps) {
   const { chosen } = moment;
+  const title = chosen.length > CHOSEN_SHOWN ? "chosen.last" : chosen.length ? "chosen" : "chosen.none";
   const texts = chosen
     .slice(-CHOSEN_SHOWN)
     .map((each) =>
@@ -59,7 +61,7 @@ function Stake({ moment, protocol, hidesPromises }: InvariantProps) {
   return (
     <div class={chosen.length ? "invariant-view has-chosen" : "invariant-view"}>
       <p class="invariant-values">
-        <strong>{say(chosen.length > CHOSEN_SHOWN ? "chosen.last" : chosen.length ? "chosen" : "chosen.none")} </strong>
+        <strong>{say(hidesChosen ? "chosen.hidden" : title)} </strong>
         {texts.map((text) => (
           <span key={text}>{text} </span>
         ))}
@@ -73,6 +75,6 @@ export function Invariant(props: InvariantProps) {
   const { nodes, members, chosen, violation } = props.moment;
   return useMemo(
     () => (violation ? <Shout {...props} violation={violation} /> : <Stake {...props} />),
-    [nodes, members, chosen, violation, props.protocol, props.hidesPromises],
+    [nodes, members, chosen, violation, props.protocol, props.hidesPromises, props.hidesChosen],
   );
 }

@@ -2,12 +2,18 @@
 // The meaning of the signs in the ring and in the space-time diagram.
 
 import type { ComponentChildren } from "preact";
-import { Badge, MessageSign } from "../../pictures/signs";
+import { Badge, MessageSign, ValueSign } from "../../pictures/signs";
 import { say } from "./say";
 import "./views.css";
 
 const KINDS = ["phase1", "phase2", "decision", "refusal", "other", "routine"] as const;
 const BADGES = ["flag", "crown", "tick", "cross", "snow", "disk", "hourglass", "empty"] as const;
+const LOOPS = {
+  promises: "ring-group ring-promises is-quorum",
+  votes: "ring-group look-0 is-quorum",
+  few: "ring-group look-none",
+  shared: "ring-shared",
+} as const;
 const STROKES = {
   sync: "M-6 0H6",
   lead: "M-14 0h28",
@@ -48,6 +54,19 @@ export function Legend() {
         {BADGES.map((sign) => (
           <Entry key={sign} text={say(`legend.${sign}`)}>
             <Badge sign={sign} />
+          </Entry>
+        ))}
+        <Entry text={say("legend.timer")}>
+          <path class="ring-timer" d="M0-9A9 9 0 1 1-9 0" />
+        </Entry>
+        <Entry text={say("legend.value")}>
+          {[0, 1, 2].map((look) => (
+            <ValueSign key={look} look={look} at={{ x: 10 * look - 9, y: look % 2 ? 6 : -4 }} />
+          ))}
+        </Entry>
+        {(Object.keys(LOOPS) as (keyof typeof LOOPS)[]).map((name) => (
+          <Entry key={name} text={say(`legend.${name}`)}>
+            <circle class={LOOPS[name]} r={10} />
           </Entry>
         ))}
       </ul>

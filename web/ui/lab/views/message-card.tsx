@@ -6,7 +6,7 @@ import { clamp, type Point } from "../../pictures/plane";
 import { MessageSign } from "../../pictures/signs";
 import type { Flight } from "../run/recording";
 import { nodeName } from "./format";
-import { fateText, isReply, messageFields, messageSentence } from "./message-text";
+import { fateText, isReply, messageFields, messageSentence, typeName } from "./message-text";
 import { sayOfMessage } from "./say";
 import "./message-card.css";
 
@@ -19,7 +19,7 @@ function Card({ flight }: { flight: Flight }) {
         <svg viewBox="-11 -11 28 22" aria-hidden="true">
           <MessageSign kind={flight.kind} isReply={isReply(flight)} />
         </svg>
-        <strong class={`kind-${flight.kind}`}>{flight.type}</strong>{" "}
+        <strong class={`kind-${flight.kind}`}>{typeName(flight)}</strong>{" "}
         {sayOfMessage(flight.copyOf ? "route.copy" : "route", { from: nodeName(flight.from), to: nodeName(flight.to) })}
       </p>
       <p class="message-says">{messageSentence(flight)}</p>
@@ -33,7 +33,9 @@ function Card({ flight }: { flight: Flight }) {
           </div>
         ))}
       </dl>
-      <p class="muted">{fateText(flight)}</p>
+      <p class="muted">
+        {fateText(flight)} {typeName(flight) !== flight.type && sayOfMessage("codeName", { type: flight.type })}
+      </p>
     </div>
   );
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // A message in words: its label, a sentence that its sender might say, and its fields.
 
-import type { Message } from "../run/events";
+import type { Message, Vote } from "../run/events";
 import type { Flight } from "../run/recording";
 import { ballotText, inInstance, nodeName, timeText, valueText, voteText } from "./format";
 import { messageKey, sayOfMessage } from "./say";
@@ -19,16 +19,55 @@ const REPLIES = new Set([
   "survey",
   "checkpoint",
 ]);
-const LABELS_WITH_VALUE = new Set(["promise", "accept", "decided", "state", "p1b", "p2a", "propose"]);
+const ASKS_FOR_VALUE = new Set(["accept", "decided", "p2a", "propose"]);
+const REPORTS_VOTE = new Set(["promise", "state", "p1b"]);
+/** The log's code has the names of its paper. The lab calls equal messages the same in all protocols. */
+const COMMON_NAMES: Partial<Record<string, string>> = {
+  p1a: "prepare",
+  p1b: "promise",
+  p2a: "accept",
+  p2b: "accepted",
+  decision: "decided",
+  catch_up: "catch-up",
+};
 
 export const isReply = (message: Message) => REPLIES.has(message.type);
 
-export function messageLabel({ type, kind, ballot, votes }: Message): string {
+export function typeName({ type, kind }: Pick<Message, "type"> & Partial<Pick<Message, "kind">>): string {
+  return kind === "refusal" ? "refused" : (COMMON_NAMES[type] ?? type);
+}
+
+/** The vote that a message asks for, or reports. */
+export function carriedVote({ type, votes }: Message): Vote | undefined {
+  return ASKS_FOR_VALUE.has(type) || REPORTS_VOTE.has(type) || type === "decision" ? votes[0] : undefined;
+}
+
+/** A reported vote has a line of its own, because its ballot differs from that of the message. */
+export function labelLines(message: Message): { label: string; note?: string } {
+  const { protocol, type, kind, ballot, votes } = message;
   // The ballot of a refusal is the one in the way, but a reader would take it for the refused one.
-  if (kind === "refusal") return type === "refused" ? type : sayOfMessage("label.refusal", { type });
+  if (kind === "refusal") return { label: typeName(message) };
   const hasBallot = kind === "phase1" || kind === "phase2";
-  const value = votes[0] && LABELS_WITH_VALUE.has(type) && valueText(votes[0], 8);
-  return [type, hasBallot && ballot, value].filter(Boolean).join(" ");
+  const [vote] = votes;
+  const value = vote && ASKS_FOR_VALUE.has(type) && valueText(vote, 8);
+  const label = [typeName(message), hasBallot && ballot, value].filter(Boolean).join(" ");
+  if (!REPORTS_VOTE.has(type)) return { label };
+  if (vote)
+    return { label, note: sayOfMessage(votes.length > 1 ? "label.votes" : "label.vote", { vote: voteText(vote, 8) }) };
+  return { label, note: protocol === "synod" ? sayOfMessage("label.noVote") : undefined };
+}
+
+export function messageLabel(message: Message): string {
+  const { label, note } = labelLines(message);
+  return note ? sayOfMessage("label.noted", { label, note }) : label;
+}
+
+/** Of a message that reports a vote, the vote matters most. */
+export function briefLabel(message: Message): string {
+  const [vote] = message.votes;
+  return vote && REPORTS_VOTE.has(message.type)
+    ? `${typeName(message)}: ${voteText(vote, 8)}`
+    : labelLines(message).label;
 }
 
 export function messageName(message: Message): string {
@@ -75,7 +114,7 @@ export function messageFields({ protocol, type, ballot, votes, fields }: Message
   const voteTexts = votes.map((vote) => inInstance(voteText(vote), vote, protocol));
   const valueField =
     protocol === "log"
-      ? field("pvalues", voteTexts)
+      ? field("votes", voteTexts)
       : field(
           "value",
           votes.map((vote) => valueText(vote)),

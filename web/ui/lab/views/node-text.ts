@@ -3,7 +3,8 @@
 
 import type { RingNode } from "../../pictures/ring-model";
 import type { Members, NodeState } from "../run/events";
-import { ballotText, inInstance, nodeName, type Protocol, valueText, voteText } from "./format";
+import { ballotText, bareValue, inInstance, nodeName, type Protocol, valueText, voteText } from "./format";
+import type { Looks } from "./looks";
 import { say } from "./say";
 
 export const isProposing = (node: NodeState) => node.process !== "down" && node.proposer.phase !== "idle";
@@ -54,7 +55,15 @@ function roleOf(node: NodeState): RingNode["role"] {
   return node.member === "emptied" ? "outside" : node.member;
 }
 
-export function ringNode(node: NodeState, members: Members, protocol: Protocol, hidesPromises = false): RingNode {
+interface NodeOptions {
+  hidesPromises?: boolean;
+  hasLog: boolean;
+  looks: Looks;
+}
+
+/** The ring has no line for the vote if the log is drawn beside it. */
+export function ringNode(node: NodeState, members: Members, protocol: Protocol, options: NodeOptions): RingNode {
+  const { hidesPromises, hasLog, looks } = options;
   const promised = hidesPromises ? "" : node.acceptor.promised;
   const vote = node.acceptor.votes.at(-1);
   const activity = proposerText(node, members);
@@ -64,9 +73,10 @@ export function ringNode(node: NodeState, members: Members, protocol: Protocol, 
     promised: ballotText(promised),
     vote: vote ? inInstance(voteText(vote), vote, protocol) : say("none"),
   });
+  const shown = hasLog ? undefined : vote;
   const voteLine = (last: NonNullable<typeof vote>) =>
     protocol === "synod"
-      ? say(last.decided ? "node.decided" : "node.voted", { value: valueText(last, 12) })
+      ? say(last.decided ? "node.decided" : "node.voted", { value: valueText(last, 12), vote: voteText(last, 12) })
       : inInstance(valueText(last, 12), last, protocol);
   return {
     id: node.id,
@@ -74,8 +84,9 @@ export function ringNode(node: NodeState, members: Members, protocol: Protocol, 
     state: isSpare(node) ? "up" : node.process,
     role: roleOf(node),
     disk: isSpare(node) ? "idle" : node.disk,
-    hasDecided: vote?.decided,
-    briefs: [briefActivity(node, members), promised, vote ? valueText(vote) : ""],
+    hasDecided: shown?.decided && node.process !== "down",
+    look: looks(shown),
+    briefs: [briefActivity(node, members), promised, shown ? `${bareValue(shown.value, 6)} ${shown.ballot}` : ""],
     tones: [
       node.member === "outside" || node.member === "learner"
         ? "other"
@@ -88,7 +99,7 @@ export function ringNode(node: NodeState, members: Members, protocol: Protocol, 
     lines: [
       conditions(node)[0] ?? activity,
       promised && say("node.promised", { ballot: promised }),
-      vote ? voteLine(vote) : "",
+      ...(hasLog ? [] : [shown ? voteLine(shown) : ""]),
     ],
     description,
   };

@@ -1,20 +1,14 @@
 // SPDX-License-Identifier: MIT
-// The state of each role at each node, and the nodes' last slots side by side.
+// The state of each role at each node.
 
 import type { ComponentChildren } from "preact";
-import { useMemo } from "preact/hooks";
-import { useSize } from "../../pictures/measure";
-import { clamp } from "../../pictures/plane";
-import type { Instance, NodeState } from "../run/events";
+import type { NodeState } from "../run/events";
 import type { Moment } from "../run/recording";
-import { instanceText, isSameInstance, nodeName, type Protocol, valueText } from "./format";
+import { nodeName, type Protocol, valueText } from "./format";
+import { hasLog } from "./log-model";
 import { conditions, isLeader, isProposing, proposerText } from "./node-text";
 import { say } from "./say";
 import "./roles.css";
-
-const SLOT_WIDTH = 84;
-/** The slots stand beside the roles if three of them fit, else below. */
-const ROLES_WIDTH = 290;
 
 interface RolesProps {
   moment: Moment;
@@ -71,19 +65,9 @@ interface Column {
   cell(node: NodeState): ComponentChildren;
 }
 
-function NodeTable({
-  label,
-  nodes,
-  columns,
-  isEven,
-}: {
-  label: string;
-  nodes: Moment["nodes"];
-  columns: Column[];
-  isEven?: boolean;
-}) {
+function NodeTable({ nodes, columns }: { nodes: Moment["nodes"]; columns: Column[] }) {
   return (
-    <table aria-label={label} class={isEven ? "is-even" : undefined}>
+    <table aria-label={say("roles")}>
       <thead>
         <tr>
           <th scope="col">
@@ -115,15 +99,7 @@ function replicaCell({ replica, process }: NodeState) {
   return replica && process !== "down" ? `${replica.slotIn} / ${replica.slotOut}` : <Nothing />;
 }
 
-function lastInstances(nodes: Moment["nodes"], count: number): Instance[] {
-  return nodes
-    .flatMap((node) => node.acceptor.votes)
-    .filter((vote, index, votes) => votes.findIndex((other) => isSameInstance(vote, other)) === index)
-    .sort((a, b) => a.slot - b.slot || (a.key ?? "").localeCompare(b.key ?? ""))
-    .slice(-count);
-}
-
-function Tables({ moment, protocol, width }: RolesProps & { width: number }) {
+export function Roles({ moment, protocol }: RolesProps) {
   const { nodes } = moment;
   const columns: Column[] = [
     {
@@ -133,38 +109,13 @@ function Tables({ moment, protocol, width }: RolesProps & { width: number }) {
     },
     { role: say("roles.acceptor"), head: say("roles.promised"), cell: (node) => node.acceptor.promised || <Nothing /> },
   ];
-  if (protocol === "synod")
-    columns.push({ head: say("roles.accepted"), cell: (node) => <VoteChip vote={node.acceptor.votes[0]} /> });
-  const replica = nodes.some((node) => node.replica)
-    ? [{ role: say("roles.replica"), head: say("roles.slotInOut"), cell: replicaCell }]
-    : [];
-  const isBeside = protocol !== "synod" && width >= ROLES_WIDTH + 3 * SLOT_WIDTH;
-  const slots = lastInstances(nodes, clamp(Math.floor((width - (isBeside ? ROLES_WIDTH : 30)) / SLOT_WIDTH), 2, 6)).map(
-    (instance): Column => ({
-      head: instanceText(instance, protocol),
-      cell: (node) => <VoteChip vote={node.acceptor.votes.find((vote) => isSameInstance(vote, instance))} />,
-    }),
-  );
+  if (!hasLog(moment, protocol))
+    columns.push({ head: say("roles.vote"), cell: (node) => <VoteChip vote={node.acceptor.votes.at(-1)} /> });
+  if (nodes.some((node) => node.replica))
+    columns.push({ role: say("roles.replica"), head: say("roles.slotInOut"), cell: replicaCell });
   return (
-    <>
-      <NodeTable label={say("roles")} nodes={nodes} columns={[...columns, ...(isBeside ? slots : []), ...replica]} />
-      {protocol !== "synod" && !isBeside && slots.length > 0 && (
-        <NodeTable label={say("roles.slots")} nodes={nodes} columns={slots} isEven />
-      )}
-      {slots.length > 0 && <p class="muted">{say("roles.key")}</p>}
-    </>
-  );
-}
-
-export function Roles({ moment, protocol }: RolesProps) {
-  const [box, { width }] = useSize();
-  const tables = useMemo(
-    () => <Tables moment={moment} protocol={protocol} width={width} />,
-    [moment.nodes, moment.members, protocol, width],
-  );
-  return (
-    <div ref={box} class="roles-view">
-      {tables}
+    <div class="roles-view">
+      <NodeTable nodes={nodes} columns={columns} />
     </div>
   );
 }

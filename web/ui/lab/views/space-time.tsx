@@ -2,7 +2,7 @@
 // The space-time diagram of a run, up to the present. It fills its box. Its parts are in diagram/.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { textWidth, useSize } from "../../pictures/measure";
+import { textWidth, useScaledSize } from "../../pictures/measure";
 import { clamp, type Size } from "../../pictures/plane";
 import type { Recording } from "../run/recording";
 import type { Time } from "../run/script";
@@ -21,13 +21,16 @@ import { say } from "./say";
 import "./space-time.css";
 
 const ZOOM_STEP = 1.5;
+/** A larger diagram is magnified. */
+const USUAL_WIDTH = 480;
+const usualHeight = (nodes: number) => 100 + 20 * nodes;
 
 interface SpaceTimeProps extends Pointing {
   recording: Recording;
   onSeek(at: Time): void;
 }
 
-function Diagram(props: SpaceTimeProps & { size: Size }) {
+function Diagram(props: SpaceTimeProps & { size: Size; scale: number }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const palette = usePalette();
   const [zoom, setZoom] = useState(props.protocol === "sim" ? 1 / ZOOM_STEP : 1);
@@ -41,7 +44,7 @@ function Diagram(props: SpaceTimeProps & { size: Size }) {
   useLayoutEffect(() => {
     const context = canvas.current?.getContext("2d");
     if (!context) return;
-    const pen = new Pen(context, palette);
+    const pen = new Pen(context, palette, props.scale);
     paintScene(pen, scene, labels, [selected, hover?.arrow?.flight.id]);
     if (pull) paintPull(pen, scene, pull.arrow, pull.x, pull.text);
     if (hover?.time === undefined) return;
@@ -79,10 +82,10 @@ function Diagram(props: SpaceTimeProps & { size: Size }) {
 }
 
 export function SpaceTime(props: SpaceTimeProps) {
-  const [box, size] = useSize();
+  const [box, size, scale] = useScaledSize({ width: USUAL_WIDTH, height: usualHeight(props.moment.nodes.length) });
   return (
-    <div ref={box} class="space-time">
-      {size.width > 0 && <Diagram {...props} size={size} />}
+    <div ref={box} class="space-time" data-scale={scale} style={{ "--unit": `${scale}px` }}>
+      {size.width > 0 && <Diagram {...props} size={size} scale={scale} />}
     </div>
   );
 }

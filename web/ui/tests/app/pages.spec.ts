@@ -37,7 +37,7 @@ test("reload, Back and Forward return to the moment, and a bad link says why", a
   await node(3).click();
   await tool("Propose water").click();
   await expectLastAction({ value: "water" });
-  expect(page.url()).toMatch(/#puzzle=[\w-]+&scene=1&do=\d+:propose:3:water&at=\d+$/);
+  expect(page.url()).toMatch(/#puzzle=[\w-]+&scene=1&step=1&do=\d+:propose:3:water&at=\d+$/);
   await page.goBack();
   await page.goForward();
   await page.getByRole("tab", { name: "Actions" }).click();
@@ -69,6 +69,7 @@ test("the lab works without storage, and copies its link without the clipboard's
   await button("Switch to the dark theme").click();
   await expect(page.locator("html")).toHaveCSS("color-scheme", "dark");
   await button("Copy link").click();
+  await expect(page.getByRole("alert")).toContainText("127.0.0.1 means “this computer”");
   await button("n1").click();
   await page.getByLabel("Your own value").press("Control+v");
   await expect(page.getByLabel("Your own value")).toHaveValue(`${labUrl}#play=synod&nodes=3&seed=1&at=5`);

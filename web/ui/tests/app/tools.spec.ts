@@ -1,12 +1,50 @@
 // SPDX-License-Identifier: MIT
 // Each tool of the lab in Chromium: by mouse, by keyboard alone, and by touch in the smallest window.
-import type { Locator } from "@playwright/test";
+import type { Locator, Page } from "@playwright/test";
 import { lessons } from "../../lab/lessons";
 import { expect, expectAccessible, expectNoSidewaysScroll, test } from "../fixtures";
 import { partsOf } from "./page";
 
 const PREPARES_UNDER_WAY = "#play=synod&holdTimers=1&do=0:propose:1:tea&at=7000000";
 const MARKUP = "<img src=x onerror=alert(1)>";
+
+/** n3 is down while two values are chosen. */
+const MISSED_SLOTS =
+  "#play=log&do=600000000:crash:3,1200000000:propose:1:tea,1300000000:propose:1:coffee&at=1800000000";
+
+async function lecture(page: Page, labUrl: string): Promise<void> {
+  const { button, tool, node, status, slider } = partsOf(page);
+  const { keyboard } = page;
+  const row = page.locator('.log-grid [data-row="3"]');
+  const captionHeight = async () => (await page.locator(".ring-captions text").first().boundingBox())?.height ?? 0;
+  await page.goto(labUrl + MISSED_SLOTS);
+  await expect(row).toContainText(/down.*missing.*missing/);
+  await expect(page.locator(".ring-plate")).toHaveText("slot 3 chosen“coffee”");
+  await expect(page.locator(".ring-timer")).toHaveCount(1);
+  await expect(node(3).locator(".sign-tick")).toHaveCount(0);
+  const usual = await captionHeight();
+  await keyboard.press("f");
+  await expect(page.locator(".page-header")).toBeHidden();
+  await expect.poll(captionHeight).toBeGreaterThan(1.25 * usual);
+
+  await page.locator(".fault-marks button").click();
+  await expect(slider).toHaveValue("600000000");
+  await keyboard.press("ArrowLeft");
+  await expect(row).not.toContainText("down");
+  await slider.press("End");
+  await node(3).click();
+  await tool("Restart").click();
+  await expect(status).toHaveAttribute("data-state", "paused");
+  await keyboard.press(" "); // it plays, and does not press the clicked button, which is now "Crash"
+  await expect(status).toHaveAttribute("data-state", "resting");
+  await expect(row).toContainText(/tea.*coffee/);
+  await keyboard.press("?");
+  await expect(page.getByRole("dialog")).toContainText("Play or pause");
+  await button("Close").click();
+  await expect(page.getByRole("dialog")).toHaveCount(0);
+  for (const _ of ["selection", "view"]) await keyboard.press("Escape");
+  await expect(page.locator(".page-header")).toBeVisible();
+}
 
 test("the mouse uses each tool of messages, links, nodes and members", async ({ page, labUrl }) => {
   const { button, tool, node, message, link, rows, status, hurry, expectLastAction } = partsOf(page);
@@ -55,6 +93,7 @@ test("the mouse uses each tool of messages, links, nodes and members", async ({ 
     await use(name, { do: action, node: id });
   }
   await expectAccessible(page);
+  await test.step("a lecture", () => lecture(page, labUrl));
 });
 
 test("the keyboard alone proposes markup, which stays text, and never loses the focus", async ({ page, labUrl }) => {

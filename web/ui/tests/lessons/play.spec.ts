@@ -38,7 +38,7 @@ const STEPS: Record<string, string[]> = {
     "crash 3, propose 1 coffee, see coffee, propose 1 water, see water, restart 3",
   ],
   "fail-over": ["propose 2 coffee", "freeze 1", "answer higher ballot", "thaw 1, propose 1 water"],
-  partitions: ["cut 1 3, propose 3 coffee", "cut 1 3", "answer None", "reconnect 2, propose 2 water"],
+  partitions: ["cut 1 3, propose 3 coffee", "cut 1 3", "answer although", "reconnect 2, propose 2 water"],
   members: ["answer Two orders", "add 4", "add 5, voter 5, crash 2, crash 3, propose 1 water"],
 };
 
@@ -57,7 +57,10 @@ async function playLesson(page: Page, reader: Reader, id: string): Promise<void>
     await page
       .locator(".guide:not(:has(.guide-next)) h2", { hasText: `Step ${index + 1} of ${steps.length}` })
       .waitFor();
+    const hasSecret = moves === "answer Yes";
+    if (hasSecret) await expect(page.locator(".ring-plate, .ring-group, .has-chosen")).toHaveCount(0);
     await reader.play(moves);
+    if (hasSecret) await expect(page.locator(".ring-plate")).toContainText("tea");
     if (id === "one-phase") {
       await next.waitFor();
       expect(await page.locator("#stage, .at-stake").allTextContents()).not.toContainEqual(
@@ -96,6 +99,25 @@ async function goWrong(page: Page, reader: Reader): Promise<void> {
   await expect(guide).toContainText("Step 2 of 4");
 }
 
+/** It begins at the second step of the duels. The third is in the same scene. */
+async function goBack(page: Page, reader: Reader): Promise<void> {
+  const expectStep = (number: number, label: string) =>
+    expect(reader.guide).toContainText(new RegExp(`Step ${number} of 4.*${label}`));
+  await reader.play("press Show me, press Next, answer random time, press Next");
+  await expectStep(4, "Your task");
+  await page.goBack();
+  await expectStep(3, "Right");
+  await page.goBack();
+  await expectStep(2, "Done");
+  await page.getByRole("slider").press("Home");
+  await expect(page).toHaveURL(/at=0$/);
+  await expectStep(2, "Done");
+  await reader.press("Previous step");
+  await expectStep(1, "Done");
+  await page.keyboard.press("n");
+  await expectStep(2, "Done");
+}
+
 test.use({ hasTouch: true, colorScheme: "dark", contextOptions: { reducedMotion: "reduce" } });
 
 // One page serves the whole story, because a new page costs as much as a lesson.
@@ -111,4 +133,5 @@ test("a reader plays all lessons, and then goes wrong in one", async ({ page, la
   await expect(page.getByRole("link", { name: /Done|Completed/i })).toHaveCount(lessons.length);
   await reader.open(`${labUrl}#lesson=duels`);
   await test.step("the guide helps, and keeps the focus", () => goWrong(page, reader));
+  await test.step("Back and the previous step stay in the lesson", () => goBack(page, reader));
 });

@@ -6,6 +6,7 @@ import { drinks, knowsDecision, leaders, nodeOf, successes } from "../../lab/les
 import { handOver } from "../../lab/lessons/hand";
 import type { Moment } from "../../lab/run/recording";
 import { MILLISECOND } from "../../lab/run/script";
+import { logTable } from "../../lab/views/log-model";
 import { expect, test } from "../fixtures";
 import { sitDown } from "./sitting";
 
@@ -18,6 +19,11 @@ const leading = (now: Moment) =>
     .map(({ id }) => id)
     .join();
 const votes = (now: Moment) => now.nodes.map(({ acceptor }) => acceptor.votes.at(-1)?.value ?? "-").join(" ");
+const gapOfThird = (now: Moment) =>
+  logTable(now, 4)
+    .rows[2]?.cells.slice(0, 3)
+    .map(({ state }) => state)
+    .join(" ");
 
 /** For a scene: a view of the cluster, as the story describes it, and as the outcome does. */
 const CLAIMS: Record<string, [(now: Moment) => unknown, unknown, unknown]> = {
@@ -30,7 +36,8 @@ const CLAIMS: Record<string, [(now: Moment) => unknown, unknown, unknown]> = {
   "register 1": [(now) => now.answers.map(({ rounds }) => rounds), [], [2, 1]],
   "register 2": [(now) => successes(now, "read")[0]?.value, undefined, "water"],
   "log 2": [(now) => now.chosen.map(({ special, value }) => special ?? value), ["members"], ["members", "tea"]],
-  "log 3": [slots, "2 tea", "2 tea, 3 coffee, 4 water"],
+  "log 3": [gapOfThird, "decided missing voted", "decided missing voted"],
+  "log 4": [slots, "2 tea", "2 tea, 3 coffee, 4 water"],
   "fail-over 1": [slots, "2 tea", "2 tea, 3 coffee"],
   "fail-over 3": [(now) => [slots(now), leaders(now).length], ["2 tea, 3 coffee", 2], ["2 tea, 3 coffee, 4 water", 1]],
   "partitions 1": [leading, "1", "1"],
@@ -80,6 +87,7 @@ test("all texts exist, are short, and name real controls", () => {
       ? [step.story, step.goal, step.outcome, ...step.hints]
       : [step.question, ...step.choices.flatMap(({ text, reason }) => [text, reason])],
   );
-  const isFaulty = (text: string) => /[{}]|^\w+\.\w/.test(text) || text.split(/\s+/).length > 60;
+  const isFaulty = (text: string) =>
+    /[{}]|^\w+\.\w|\bp[12][ab]\b|scout|PreVote/.test(text) || text.split(/\s+/).length > 60;
   expect(texts.map((text) => text()).filter(isFaulty)).toEqual([]);
 });

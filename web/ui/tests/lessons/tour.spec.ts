@@ -31,8 +31,8 @@ async function visit(exercise: Exercise, scene: number, resume?: Resume) {
   return { player, tour, now, own, settle, play, page };
 }
 
-test("the step follows time travel, undo and a changed past", async () => {
-  const { player, tour, play, page } = await visit(lessonOf("promises"), 0);
+test("a step stays done during a look back, and follows undo and a changed past", async () => {
+  const { player, tour, play, page, now } = await visit(lessonOf("promises"), 0);
   await play("prepare 1 2");
   const early = player.time.value;
   await play("promise 2 1");
@@ -41,8 +41,12 @@ test("the step follows time travel, undo and a changed past", async () => {
   await play("accept 1 3", "accepted 3 1");
   const late = player.time.value;
   await player.seek(early - 1);
-  expect(page()).toBe("1 open");
-  await player.seek(late);
+  expect(page()).toBe("2 done");
+  expect([tour.turnBack(), tour.turnBack(), page()]).toEqual([true, false, "1 done"]);
+  await expect.poll(() => now().nodes[0]?.proposer.phase, { intervals: [1] }).toBe("phase2");
+  expect(now().chosen).toEqual([]);
+  tour.turnPage();
+  await expect.poll(() => now().chosen.length, { intervals: [1] }).toBe(1);
   expect(page()).toBe("2 done");
   await player.undo();
   await player.seek(late);
@@ -64,6 +68,8 @@ test("a link opens at the step of its moment", async () => {
   }
   expect(pages).toEqual(["1 open", "1 done", "2 open", "2 done"]);
   expect((await visit(lesson, 0, { actions: own(), at: 0 })).page()).toBe("1 open");
+  expect((await visit(lesson, 0, { actions: own(), at: player.time.value, step: 0 })).page()).toBe("1 done");
+  expect((await visit(lesson, 0, { actions: [], step: 99 })).page(), "a link skips no task").toBe("1 open");
 });
 
 test("Start again takes back the task, and then the scene", async () => {

@@ -40,6 +40,7 @@ for (const protocol of ["synod", "register", "log"]) {
     expect(await story(run)).toBe(await story(await openRun(run.script)));
     expect(run.moment(1500 * MS).flights[0]?.id).toBe(message);
     expect(run.moment(1500 * MS).cuts).toEqual([{ from: 1, to: 3 }]);
+    expect(run.faults(1500 * MS)).toEqual([{ at: 405 * MS, kind: "cut", node: 1, to: 3 }]);
     await run.keep(1);
     expect(await story(run)).toBe(original);
   });

@@ -4,7 +4,7 @@
 import { type Box, between, boxAround, distanceToSegment, overlap } from "../../../pictures/plane";
 import type { TimedAction } from "../../run/script";
 import { inInstance, nodeName, type Protocol, timeDigits, timeText, valueText } from "../format";
-import { messageLabel } from "../message-text";
+import { briefLabel, messageLabel, typeName } from "../message-text";
 import { say } from "../say";
 import type { Colour } from "./palette";
 import { type Arrow, FOOT_HEIGHT, HEAD_SIZE, NAMES_WIDTH, type Scene } from "./scene";
@@ -98,7 +98,7 @@ function labelArrows(scene: Scene, lastFrame: Label[], place: Place): void {
     else rounds.push({ text, middle, arrows: [arrow] });
   }
   const placeOn = (arrow: Arrow, part: number, whole: string) =>
-    [whole, arrow.flight.type].some((text) =>
+    [whole, briefLabel(arrow.flight), typeName(arrow.flight)].some((text) =>
       place({ text, colour: arrow.flight.kind, arrow, part }, (width) => [
         boxAround(between(arrow.tail, arrow.head, part), width, HEIGHT),
       ]),

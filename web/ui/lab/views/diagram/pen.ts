@@ -11,11 +11,13 @@ export class Pen {
   constructor(
     private readonly context: CanvasRenderingContext2D,
     private readonly palette: Palette,
+    private readonly scale: number,
   ) {}
 
   clear({ width, height }: Size): void {
     const { canvas } = this.context;
-    const [columns, rows] = [Math.round(width * devicePixelRatio), Math.round(height * devicePixelRatio)];
+    const dots = this.scale * devicePixelRatio;
+    const [columns, rows] = [Math.round(width * dots), Math.round(height * dots)];
     if (canvas.width !== columns || canvas.height !== rows) Object.assign(canvas, { width: columns, height: rows });
     this.context.setTransform(columns / width, 0, 0, rows / height, 0, 0);
     this.context.textAlign = "center";

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MIT
+// The logs of all nodes, one below the other, above the values that are chosen. It fills its box, and grows with it.
+
+import { useSize } from "../../pictures/measure";
+import { clamp } from "../../pictures/plane";
+import { lookClass, ValueIcon } from "../../pictures/signs";
+import type { Vote } from "../run/events";
+import type { Moment } from "../run/recording";
+import { bareValue, nodeName, type Protocol, valueText, voteText } from "./format";
+import { type LogCell, type LogTable, logTable, SLOTS_MAX } from "./log-model";
+import { type Looks, looksOf } from "./looks";
+import { conditions, isLeader } from "./node-text";
+import { say } from "./say";
+import "./log-grid.css";
+
+/** These sizes are multiples of the font's size. */
+const NAMES_WIDTH = 5.6;
+const SLOT_WIDTH = 5.3;
+const ROW_HEIGHT = 2.9;
+const ROW_HEIGHT_MAX = 3.9;
+/** The numbers of the slots, and the key. */
+const MARGINS_HEIGHT = 3.8;
+const USUAL_WIDTH = 39;
+const FONT_PIXELS_MIN = 11;
+
+function Entry({
+  vote,
+  state,
+  looks,
+}: {
+  vote: Vote;
+  state: Exclude<LogCell["state"], "empty"> | "chosen";
+  looks: Looks;
+}) {
+  return (
+    <div class={`log-entry is-${state} ${lookClass(looks(vote))}`} title={voteText(vote)}>
+      <bdi>{vote.special ? valueText(vote, 12) : bareValue(vote.value, 12)}</bdi>{" "}
+      <small>
+        <ValueIcon look={looks(vote)} />
+        {vote.ballot}
+      </small>
+      <span class="unseen"> {say(`log.${state}`)}</span>
+    </div>
+  );
+}
+
+function Cell({ cell: { state, vote, isApplied }, looks }: { cell: LogCell; looks: Looks }) {
+  return (
+    <td class={isApplied ? "is-applied" : undefined} data-state={state}>
+      {vote && state !== "empty" ? (
+        <Entry vote={vote} state={state} looks={looks} />
+      ) : (
+        <div class={`log-entry is-${state} look-none`}>{state !== "empty" && say(`log.${state}`)}</div>
+      )}
+    </td>
+  );
+}
+
+function Row({ row: { node, cells, behind }, looks }: { row: LogTable["rows"][number]; looks: Looks }) {
+  const condition = node.member === "outside" ? say("brief.outside") : conditions(node)[0];
+  // A follower is always one slot behind until it hears of the decision.
+  const lag = behind > 1 && say("log.behind", { count: behind });
+  return (
+    <tr class={node.process === "down" ? "is-down" : undefined} data-row={node.id}>
+      <th scope="row" class={isLeader(node) ? "is-leader" : undefined}>
+        {nodeName(node.id)} <small>{condition || (isLeader(node) && say("brief.leads")) || lag}</small>
+      </th>
+      {cells.map((cell, index) => (
+        <Cell key={index} cell={cell} looks={looks} />
+      ))}
+    </tr>
+  );
+}
+
+function Key({ isLog }: { isLog: boolean }) {
+  const names = ["voted", "decided", "missing", ...(isLog ? (["applied"] as const) : [])] as const;
+  return (
+    <p class="log-key" aria-hidden="true">
+      {names.map((name) => (
+        <span key={name}>
+          <i class={`log-entry look-none is-${name}`} />
+          {say(`log.${name}`)}
+        </span>
+      ))}
+    </p>
+  );
+}
+
+export function LogGrid({ moment, protocol }: { moment: Moment; protocol: Protocol }) {
+  const [box, { width, height }] = useSize();
+  const font = Math.max(
+    FONT_PIXELS_MIN,
+    Math.min(width / USUAL_WIDTH, height / ((moment.nodes.length + 2.3) * ROW_HEIGHT)),
+  );
+  const { slots, chosen, rows } = logTable(
+    moment,
+    clamp(Math.floor((width / font - NAMES_WIDTH) / SLOT_WIDTH), 3, SLOTS_MAX),
+  );
+  const rowHeight = Math.min(ROW_HEIGHT_MAX * font, (height - MARGINS_HEIGHT * font) / (rows.length + 1));
+  const looks = looksOf(moment.actions);
+  const unit = protocol === "register" ? "version" : "slot";
+  return (
+    <div ref={box} class="log-grid" style={{ fontSize: `${font.toFixed(1)}px`, "--row": `${Math.floor(rowHeight)}px` }}>
+      <table aria-label={say(`log.${unit}s`)}>
+        <thead>
+          <tr>
+            <th scope="col">{say(`log.${unit}`)}</th>
+            {slots.map((slot) => (
+              <th key={slot} scope="col">
+                {slot}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <Row key={row.node.id} row={row} looks={looks} />
+          ))}
+        </tbody>
+        <tfoot>
+          <tr>
+            <th scope="row">{say("log.chosen")}</th>
+            {chosen.map((vote, index) => (
+              <td key={index}>{vote && <Entry vote={vote} state="chosen" looks={looks} />}</td>
+            ))}
+          </tr>
+        </tfoot>
+      </table>
+      <Key isLog={unit === "slot"} />
+    </div>
+  );
+}

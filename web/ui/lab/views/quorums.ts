@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: MIT
+// Finds the groups of promises and votes that matter at a moment, and the nodes in which they overlap.
+
+import { compareBallots } from "../run/ballots";
+import type { Ballot, Vote } from "../run/events";
+import type { Moment } from "../run/recording";
+import type { NodeId } from "../run/script";
+import { isSameInstance } from "./format";
+import { isProposing } from "./node-text";
+
+export interface Tally {
+  vote: Vote;
+  nodes: NodeId[];
+  isChosen: boolean;
+}
+
+export interface Quorums {
+  /** Those that the proposer of the highest ballot has heard of. */
+  promises?: { ballot: Ballot; nodes: NodeId[] };
+  /** There are two only if two values are chosen. */
+  tallies: Tally[];
+  /** These nodes have voted, and then promised a higher ballot. So they carry the value into that ballot. */
+  shared: NodeId[];
+}
+
+/** The choice of the latest instance, with its rival if it has one. */
+export function lastChoices({ chosen, violation }: Moment): Moment["chosen"] {
+  const instance = violation?.conflict?.[0] ?? chosen.at(-1);
+  return instance ? chosen.filter((each) => isSameInstance(each, instance)) : [];
+}
+
+/** The votes of the highest ballot, in the last instance that is still open. */
+function openTally({ nodes, members, chosen }: Moment): Tally | undefined {
+  const cast = nodes
+    .filter(({ id }) => members.voters.includes(id))
+    .flatMap(({ id, acceptor }) => acceptor.votes.map((vote) => ({ id, vote })))
+    .filter(({ vote }) => !vote.decided && !chosen.findLast((each) => isSameInstance(each, vote)));
+  const [best] = cast.sort((a, b) => compareBallots(b.vote.ballot, a.vote.ballot) || b.vote.slot - a.vote.slot);
+  if (!best) return undefined;
+  const alike = cast.filter(({ vote }) => isSameInstance(vote, best.vote) && vote.ballot === best.vote.ballot);
+  return { vote: best.vote, nodes: alike.map(({ id }) => id), isChosen: false };
+}
+
+export function quorumsOf(moment: Moment): Quorums {
+  const open = moment.violation ? undefined : openTally(moment);
+  const tallies = open ? [open] : lastChoices(moment).map((vote) => ({ vote, nodes: vote.voters, isChosen: true }));
+  const [highest] = moment.nodes
+    .filter(isProposing)
+    .map(({ proposer }) => proposer)
+    .sort((a, b) => compareBallots(b.ballot, a.ballot));
+  const [tally] = tallies;
+  // Once a ballot has votes, its promises have done their work.
+  const isAhead = highest && (!tally || compareBallots(highest.ballot, tally.vote.ballot) > 0);
+  if (!isAhead || highest.promises.length === 0 || moment.violation) return { tallies, shared: [] };
+  const shared = highest.promises.filter((id) => tally?.nodes.includes(id));
+  return { promises: { ballot: highest.ballot, nodes: highest.promises }, tallies, shared };
+}
