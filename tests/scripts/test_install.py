@@ -61,7 +61,8 @@ class InstallTest(unittest.TestCase):
         return calls.read_text(), "\n".join(done.stdout.splitlines()[-3:])
 
     def test_the_pages_are_included(self):
-        for target, given in (("install", f"-Dpages={self.tree}/build-release/web/ui"), ("deb", f"pages {self.tree}/build-deb/ui")):
+        options = {"install": f"-Dpages={self.tree}/build-release/web/ui", "deb": f"pages {self.tree}/build-deb/ui"}
+        for target, given in options.items():
             self.make(target, fails="npm")
             calls, end = self.make(target)
             self.assertIn(given + "\n", calls)
