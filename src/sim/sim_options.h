@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #define SIM_CLIENTS_MAX 16u
-#define SIM_KNOBS_MAX 96u
+#define SIM_KNOBS_MAX 112u
 
 /* X(name, unit, text). Chances are kept per million, durations in nanoseconds, sizes in bytes. */
 #define SIM_KNOB_TABLE(X)                                                                         \
@@ -58,6 +58,7 @@
     X(checkpoint_crash, CHANCE, "share of checkpoints at which power fails or the disk is full")  \
     X(leader_loss, CHANCE, "share of new leaders that soon crash or are cut off")                 \
     X(hand_over, DURATION, "mean time between requests to hand over the lead")                    \
+    X(ranks, COUNT, "1: the first node should lead, and the last one should not; with a roster")  \
     X(members, DURATION, "mean time between changes of the voters in the core; no roster")        \
     X(roster, COUNT, "1: nodes have a roster, as in decree serve; 0: their members are fixed")    \
     X(founders, COUNT, "number of nodes in the first roster; 0: all")                             \
@@ -97,6 +98,7 @@
     X(checkpoint_bytes, BYTES, "size of a journal that is replaced by a checkpoint; 0: never")    \
     X(tail_bytes, BYTES, "size of the replaced part of the journal that is kept for peers")       \
     X(spare_bytes, BYTES, "size of further segments that are kept for reuse; 0: none is reused")  \
+    X(exchange, CHANCE, "share of starts with local checkpoints and streams; with a roster")      \
     X(watchers, COUNT, "number of clients that watch keys; with --etcd")                          \
     X(sessions, COUNT, "number of clients with leases and locks; with --etcd")                    \
     X(lease_time, DURATION, "longest time to live of a lease; with --etcd")                       \

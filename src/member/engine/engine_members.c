@@ -356,12 +356,15 @@ static struct greeting members_describe(const struct engine *engine)
 
     return (struct greeting){.level = FEATURES_OWN,
                              .can_load = view->can_load,
+                             .can_exchange = view->can_exchange,
                              .has_registers = engine->registers.core != NULL,
                              .is_fresh = view->standing.fresh,
                              .is_volatile = view->is_volatile,
                              .lacks_base = view->lacks_base,
                              .wants_renewal = view->is_repairing &&
                                               repair_wants_renewal(&engine->repair),
+                             .leads_first = engine->config.rank == ENGINE_RANK_FIRST,
+                             .leads_last = engine->config.rank == ENGINE_RANK_LAST,
                              .identity = view->standing.roster.identity,
                              .former = view->standing.roster.former,
                              .epoch = view->standing.roster.epoch,
@@ -394,7 +397,7 @@ static void members_step_parts(struct engine *engine)
     engine_carry_out(engine);
     if (engine->registers.core != NULL)
         members_send_lists(engine, engine->registers.core);
-    if (!transfer_is_moving(&engine->transfer))
+    if (!engine_gets_state(engine))
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     steward_turn(&engine->steward, &own);
@@ -421,6 +424,8 @@ void members_turn(struct engine *engine)
         peers_tick(&engine->peers);
         peers_hear(&engine->peers);
         members_raise_start_bound(engine);
+        preference_tick(&engine->preference);
+        engine_carry_out(engine);
     }
     if ((engine->out.wants & WANT_PEERS) != 0)
         members_report_peers(engine);
@@ -440,6 +445,7 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     engine->config = *config;
     engine->tick_ns = 0;
     prng_init(&engine->prng, ~core->seed ^ config->folder);
+    engine->preference.rank = config->rank;
     engine->steward.saves_slots = config->saves_slots;
     engine->steward.may_promote = config->may_promote;
     engine->steward.context = config->context;
