@@ -8,7 +8,7 @@
  *
  * Each is a process, and the messages are bytes over loopback TCP. The members run for half of the time
  * with each way of waiting, asleep and polling, and the faster half counts. The client always sleeps,
- * as h2load does.
+ * as bench/kube_load does.
  */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* load.c -- puts distinct keys over gRPC, many at a time: what h2load cannot do, since its body is
- * fixed.
+/* load.c -- puts distinct keys over gRPC, many at a time, or sets registers. Its keys are short and
+ * numbered, for stores of millions of keys; bench/kube_load has the other loads.
  *
  *     load [OPTION...] HOST PORT CONNECTIONS STREAMS COUNT [VALUE_BYTES [KEYS [PATH [RATE]]]]
  *
