@@ -20,7 +20,7 @@ import sys
 import time
 
 from harness.bench import Bench, Figure, Options, Turn
-from harness.cluster import Cluster, Decree, Etcd, Place, running
+from harness.cluster import Cluster, Decree, Place, running, systems
 from harness.loads import GET_CALL, PUT_CALL, Call, call_turn
 from harness.messages import PUT, put_request
 from harness.results import Result
@@ -135,7 +135,7 @@ def measure(bench: Bench) -> None:
             for call in (PUT_CALL, GET_CALL):
                 turns = {cluster.name: turn_in_round_trips(cluster, call, leader, member, round_trip_us) for cluster in clusters}
                 bench.compare(f"{scene}, {call.name}", turns, 1)
-    with running(bench, (TwoSites, Etcd), [Place(NEAR), far, third]) as clusters:
+    with running(bench, [TwoSites, *systems(bench)[1:]], [Place(NEAR), far, third]) as clusters:
         bench.compare("two sites, after an outage of the first",
                       {cluster.name: turn_after_outage(cluster, round_trip_us) for cluster in clusters}, 1)
 

@@ -29,9 +29,10 @@ def etcd_version(program: str) -> str:
 @functools.cache
 def newest_etcd() -> str | None:
     """From the folder that DECREE_TEST_ETCD names, or else from all folders of PATH."""
-    folders = (os.environ.get("DECREE_TEST_ETCD") or os.environ.get("PATH", "")).split(os.pathsep)
-    programs = [os.path.abspath(path) for folder in folders if (path := shutil.which("etcd", path=folder))]
-    return max(programs, key=lambda program: [int(part) for part in re.findall(r"\d+", etcd_version(program))[:3]], default=None)
+    folders = os.environ.get("DECREE_TEST_ETCD", "") or os.environ.get("PATH", "")
+    programs = [os.path.abspath(path) for folder in folders.split(os.pathsep) if (path := shutil.which("etcd", path=folder))]
+    versions = {program: [int(part) for part in re.findall(r"\d+", etcd_version(program))[:3]] for program in programs}
+    return max(programs, key=versions.__getitem__) if programs else None
 
 
 def search_file(path: str, pattern: str) -> str:

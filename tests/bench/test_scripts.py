@@ -144,7 +144,7 @@ class Scripts(unittest.TestCase):
         self.assertEqual(self.csv.read_text(), "earlier")
 
     def test_an_unknown_case_is_refused(self):
-        self.assertIn("there is no case 'putz'; the cases are puts, ", self.finish(self.start_run("putz"), 2))
+        self.assertIn("there is no case 'putz'; the cases are headline, ", self.finish(self.start_run("putz"), 2))
 
 
 if __name__ == "__main__":

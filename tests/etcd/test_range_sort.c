@@ -243,28 +243,26 @@ static unsigned read_page(struct page_counts *counts, uint64_t store, char *key,
 static void test_a_page_takes_its_count_from_an_earlier_one(void **state)
 {
     static struct page_counts members[2];
-    char key[32];
+    char key[32] = "k", name[16];
     int64_t revision;
 
     (void)teardown(state);
     (void)setup(state);
     for (int i = 0; i < 5000; i++) {
-        (void)snprintf(key, sizeof(key), "k%05d", 2 * i);
-        put(key, "");
+        (void)snprintf(name, sizeof(name), "k%05d", 2 * i);
+        put(name, "");
     }
     revision = kv_revision(kv);
-    strcpy(key, "k");
     for (unsigned page = 0; page < 50; page++) {
         unsigned steps = read_page(&members[page % 2], 0, key, revision, 5000 - 100 * page);
-        char other[16];
 
         assert_true(page == 1 ? steps > 1 : steps == 1);
-        (void)snprintf(other, sizeof(other), "k%05u", 9999 - 194 * page);
-        put(other, "");
+        (void)snprintf(name, sizeof(name), "k%05u", 9999 - 194 * page);
+        put(name, "");
     }
-    assert_true(read_page(&members[0], 0, strcpy(key, "k"), revision + 1, 5001) > 1);
-    assert_true(read_page(&members[0], 0, strcpy(key, "k"), revision + 1, 5001) == 1);
-    assert_true(read_page(&members[0], 1, strcpy(key, "k"), revision + 1, 5001) > 1);
+    assert_true(read_page(&members[0], 0, (char[32]){"k"}, revision + 1, 5001) > 1);
+    assert_true(read_page(&members[0], 0, (char[32]){"k"}, revision + 1, 5001) == 1);
+    assert_true(read_page(&members[0], 1, (char[32]){"k"}, revision + 1, 5001) > 1);
 }
 
 int main(void)

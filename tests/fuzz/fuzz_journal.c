@@ -9,11 +9,14 @@
 
 #include "checkpoint.h"
 #include "fake_disk.h"
+#include "format.h"
+#include "fs_util.h"
 #include "fuzz.h"
 #include "identity.h"
 #include "members_file.h"
 #include "salvage.h"
 #include "sample_node.h"
+#include "segment.h"
 #include "standing.h"
 
 enum part { BYTES, NAME, PARTS }; /* BYTES: varint offset, and the bytes */
@@ -249,7 +252,27 @@ static void seed_disk(const struct fake_disk *disk)
     byte_buffer_release(&input);
 }
 
-/* In frames of three records. With is_padded, values that nobody reads fill the first segment. */
+/* Makes the next segment from a file that has old bytes. */
+static void reuse_a_file(struct bed *bed)
+{
+    struct segment_maker maker = {.is_open = false};
+    struct fs *fs = &bed->disk->fs;
+    uint8_t old[2 * FS_SECTOR_BYTES];
+    int file;
+
+    memset(old, 'o', sizeof(old));
+    assert(disk_journal_order_segment(bed->journal, &maker.order));
+    assert(fs->ops->open(fs, FOLDER "/" SEGMENT_NEW_NAME, FS_OPEN_CREATE, &file) == 0);
+    assert(fs_write_all(fs, file, old, sizeof(old), maker.order.bytes - sizeof(old)) == 0);
+    fs->ops->close(fs, file);
+    maker.order.reuses = true;
+    while (!maker.is_complete)
+        assert(segment_step(&maker, SEGMENT_STEP_BYTES, false, &bed->error) == 0);
+    disk_journal_order_done(bed->journal, true);
+}
+
+/* In frames of three records. With is_padded, values that nobody reads fill the first segment, and
+ * the second is a reused one. */
 static void write_records(struct bed *bed, const struct record_list *list, bool is_padded)
 {
     static const uint8_t zeros[1000];
@@ -261,6 +284,8 @@ static void write_records(struct bed *bed, const struct record_list *list, bool 
         batch[0] = (struct decree_record){disk_journal_written_lsn(bed->journal) + 1,
                                           DECREE_RECORD_FOREIGN, .pvalue.command.value = padding};
         assert(disk_journal_append(bed->journal, batch, 1, &bed->error) == 0);
+        if (i == 0)
+            reuse_a_file(bed);
     }
     for (size_t i = 0; i < list->count; i++) {
         batch[count] = list->records[i];
