@@ -206,6 +206,22 @@ struct decree_node;
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text) DECREE_SYMBOL("decree_node_open_v4");
 
+/* Further options of a node. Like every struct that begins with struct_size, it grows at its end in later
+ * releases, and old programs keep working:
+ *
+ *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .listen = "0.0.0.0:7001"};
+ */
+struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean the default */
+    size_t struct_size;
+    /* "host:port" on which the node listens, such as "0.0.0.0:7001" in a container or behind NAT. The others still
+     * call the address in cluster, which is the default. */
+    const char *listen;
+};
+
+/* decree_node_open() with further options; extras may be NULL. */
+int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
+                          const struct decree_node_extras *extras, char **ret_error_text);
+
 /* Called once, on the loop thread. error is 0, or LOST if the node was closed before the outcome
  * was known. result is the pointer that apply returned; for a read it is NULL. */
 typedef void decree_done(void *argument, int error, decree_slot slot, void *result);

@@ -22,6 +22,7 @@
 #include "node_failure.h"
 #include "node_members.h"
 #include "peer_certificates.h"
+#include "sized.h"
 #include "spinner.h"
 #include "user_transport.h"
 
@@ -37,8 +38,10 @@ struct decree_node {
     struct host *host;
     decree_node_id self;
     struct node_members members;
-    struct host_options options;   /* pointers in it: while opening */
-    struct decree_tls_options tls; /* likewise */
+    struct host_options options;      /* pointers in it: while opening */
+    struct decree_tls_options tls;    /* likewise */
+    struct decree_node_extras extras; /* likewise */
+    char listen_host[CLUSTER_HOST_BYTES];
     struct peer_certificates certificates;
     bool lacks_memory; /* its machine does */
     int error;
@@ -241,6 +244,22 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
     return 0;
 }
 
+static int read_extras(struct decree_node *node, const struct decree_node_extras *given)
+{
+    struct decree_node_extras *extras = &node->extras;
+    struct host_options *host = &node->options;
+
+    if (sized_copy_in(extras, sizeof(*extras), given, "decree_node_extras", node->sentence) != 0)
+        return DECREE_INVALID;
+    if (extras->listen != NULL) {
+        if (cluster_address_parse(node->listen_host, &host->listen_port, extras->listen, false,
+                                  node->sentence) != 0)
+            return DECREE_INVALID;
+        host->listen_host = node->listen_host;
+    }
+    return 0;
+}
+
 static int init_loop(struct decree_node *node)
 {
     int error = uv_loop_init(&node->loop);
@@ -278,6 +297,12 @@ static int start(struct decree_node *node)
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text)
 {
+    return decree_node_open_with(ret_node, options, NULL, ret_error_text);
+}
+
+int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
+                          const struct decree_node_extras *extras, char **ret_error_text)
+{
     struct decree_node *node = calloc(1, sizeof(*node));
     int error;
 
@@ -289,7 +314,9 @@ int decree_node_open(struct decree_node **ret_node, const struct decree_node_opt
             *ret_error_text = NULL;
         return DECREE_NOMEM;
     }
-    error = read_options(node, options);
+    error = read_extras(node, extras);
+    if (error == 0)
+        error = read_options(node, options);
     if (error == 0)
         error = init_loop(node);
     if (error == 0)

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* sized.h -- copies the public structs that begin with their size.
+ *
+ * Such a struct has `size_t struct_size` as its first field, which the program sets to sizeof. It grows only at its
+ * end, and 0 in a new field means the earlier behaviour. So program and library may be of different releases:
+ *
+ *     the program's is shorter    | fields of both | the library takes zeros            |
+ *     the program's is longer     | fields of both | must be zeros, or it is refused    |
+ *
+ * A released struct must not end with padding, because a later field there would get undefined bytes. So its last
+ * field is a pointer or a size_t, or a uint64_t in a struct of nothing else.
+ */
+#ifndef DECREE_BASE_SIZED_H
+#define DECREE_BASE_SIZED_H
+
+#include <stddef.h>
+
+/* Fills all own_size bytes of ret_own from the program's struct; given NULL counts as all zeros. name is that of
+ * the struct, for the sentence of SENTENCE_BYTES, which may be NULL. Errors: INVALID. */
+int sized_copy_in(void *ret_own, size_t own_size, const void *given, const char *name,
+                  char *sentence);
+
+/* Fills the program's struct, whose struct_size stays as it is. Fields that the library lacks become 0. Errors:
+ * INVALID, if struct_size is not set. */
+int sized_copy_out(void *ret_given, const void *own, size_t own_size);
+
+#endif
