@@ -33,29 +33,31 @@ double three_now(void)
     return (double)time.tv_sec + 1e-9 * (double)time.tv_nsec;
 }
 
-bool three_finished(struct three_load *load, double started_at)
+void three_report(struct three_load *load, double now)
 {
-    double now = three_now();
-    struct result result;
+    struct result result = {load->finished, now - load->begin, load->latency_sum};
 
-    load->finished++;
-    load->latency_sum += now - started_at;
-    if (now - load->begin < (load->is_warm ? load->seconds : WARM_UP_SECONDS))
-        return true;
-    if (load->result < 0)
-        return false;
-    result = (struct result){load->finished, now - load->begin, load->latency_sum};
     if (write(load->result, &result, sizeof(result)) != (ssize_t)sizeof(result))
         exit(1);
     if (load->is_warm) {
         load->result = -1;
-        return false;
+        return;
     }
     load->is_warm = true;
     load->begin = now;
     load->finished = 0;
     load->latency_sum = 0;
-    return true;
+}
+
+bool three_finished(struct three_load *load, double started_at)
+{
+    double now = three_now();
+
+    load->finished++;
+    load->latency_sum += now - started_at;
+    if (load->result >= 0 && now - load->begin >= (load->is_warm ? load->seconds : WARM_UP_SECONDS))
+        three_report(load, now);
+    return load->result >= 0;
 }
 
 static void free_ports(int ports[3])

@@ -32,6 +32,9 @@ double three_now(void); /* seconds */
  * the load. */
 bool three_finished(struct three_load *load, double started_at);
 
+/* For a load that counts by itself: reports the end of the warm-up, and the next time that of the load. */
+void three_report(struct three_load *load, double now);
+
 /* child(index, folder, ports, load) does not return. */
 int three_run(int argc, char **argv,
               void (*child)(int index, const char *folder, const int ports[3],

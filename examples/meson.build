@@ -14,5 +14,9 @@ example_own_transport = executable('own_transport', 'own_transport.c', include_d
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_consensus = executable('consensus', 'consensus.c', include_directories: public_inc,
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+example_poll_loop = executable('poll_loop', 'poll_loop.c', include_directories: public_inc,
+  dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+example_own_storage = executable('own_storage', 'own_storage.c', include_directories: public_inc,
+  dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
   dependencies: sim_dep.partial_dependency(link_args: true, links: true))

@@ -30,9 +30,9 @@ def record_line(name: str, data: bytes) -> str:
     return f"{name},sha256={base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip('=')},{len(data)}\n"
 
 
-def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+def write_wheel(wheel_directory: str, contents: dict[str, bytes]) -> str:
     info, path = f"{NAME}.dist-info", Path(wheel_directory, f"{NAME}-py3-none-any.whl")
-    files = {**read_files(), f"{info}/METADATA": metadata(), f"{info}/WHEEL": WHEEL}
+    files = {**contents, f"{info}/METADATA": metadata(), f"{info}/WHEEL": WHEEL}
     files[f"{info}/RECORD"] = ("".join(record_line(*file) for file in files.items()) + f"{info}/RECORD,,\n").encode()
     with zipfile.ZipFile(path, "w") as wheel:
         for name, data in files.items():
@@ -40,6 +40,15 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
             entry.external_attr = 0o100644 << 16
             wheel.writestr(entry, data)
     return path.name
+
+
+def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+    return write_wheel(wheel_directory, read_files())
+
+
+def build_editable(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+    """For `pip install -e` (PEP 660): the wheel only adds this folder to the interpreter's path."""
+    return write_wheel(wheel_directory, {"decree.pth": bytes(Path.cwd()) + b"\n"})
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:

@@ -21,6 +21,19 @@ def library(bench: Bench) -> None:
                           {"decree": program_turn(bench, "node_bench_polling", 1, 1), "libraft": turns["libraft"]})
 
 
+def library_rate(bench: Bench) -> None:
+    """Tries all rates, because a stall of the disk can spoil a low one."""
+    highest = 0
+    for thousands in (10, 100, 250, 500, 750, 1000, 1250, 1500):
+        got = values_of(bench.workspace.output(bench.built("bench/rate_bench"), thousands, bench.options.seconds,
+                                               bench.workspace.new_folder()))
+        figures = [Figure(name, got[f"{name}_us"], "us") for name in ("p50", "p99", "p999")]
+        bench.record(f"library, 64 bytes at {thousands * 1000:,}/s", "decree", [*figures, Figure(CPU, got["cpu_us"], "us")])
+        if got["p99_us"] <= 5000:
+            highest = thousands * 1000
+    bench.record("library, 64 bytes", "decree", [Figure("highest rate with a p99 of 5 ms", highest, "/s")])
+
+
 class LogMembers(Cluster):
     """Members that run `decree log`, which has a protocol of lines."""
     name = "decree log"

@@ -78,6 +78,11 @@ int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text)
     DECREE_SYMBOL("decree_broadcast_open_v4");
 
+/* The same with further options of the node; extras may be NULL. */
+int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
+                               const struct decree_broadcast_options *options,
+                               const struct decree_node_extras *extras, char **ret_error_text);
+
 /* Broadcasts a message, which it copies. delivered may be NULL. Any thread may call this; messages
  * of one thread keep their order. After an error, delivered is not called:
  *   FULL       8192 messages or 64 MiB are under way; wait for a delivery

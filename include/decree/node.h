@@ -9,9 +9,11 @@
  *     };
  *     decree_node_open(&node, &options, NULL);
  *     decree_node_propose(node, "+1", 2, done, NULL);
+ *     decree_node_propose_wait(node, "+1", 2, 5000, NULL, NULL);       the same, blocking
  *
  * A node runs a loop thread and threads for its disk. Any thread may call decree_node_propose() and
  * decree_node_read(). apply and the completions are called on the loop thread and must not block.
+ * member.h opens the same node without threads.
  *
  * The option cluster names the first members, the founders. decree_node_change() changes the members
  * while the cluster runs; the data directories remember them, so the options of a member stay as they
@@ -87,6 +89,41 @@ struct decree_machine {
     uint64_t (*save_size)(void *context);
 };
 
+/* A state that fits into one buffer needs only these two functions. save returns the whole state in memory from
+ * malloc(), which the node frees; after an error, the node tries again later. load replaces the whole state. It
+ * returns an error, such as CORRUPT, only if it has changed nothing. Both return 0 otherwise. They run on the loop
+ * thread, which suits states of up to some MiB. */
+typedef int decree_save(void *context, void **ret_data, size_t *ret_size);
+typedef int decree_load(void *context, const void *data, size_t size);
+
+/* Defines the function `static struct decree_machine name(void *context)` from apply and these two:
+ *
+ *     DECREE_MACHINE(counter_machine, apply, save, load)
+ *     ...
+ *     options.machine = counter_machine(&counter);
+ */
+#define DECREE_MACHINE(name, apply, save, load)                                           \
+    static void *name##_save_begin(void *context)                                         \
+    {                                                                                     \
+        return decree_buffer_save(context, save);                                         \
+    }                                                                                     \
+    static int name##_load_end(void *context, void *buffer, bool accept)                  \
+    {                                                                                     \
+        return decree_buffer_load(context, buffer, accept, load);                         \
+    }                                                                                     \
+    static struct decree_machine name(void *context)                                      \
+    {                                                                                     \
+        return decree_buffer_machine(context, apply, name##_save_begin, name##_load_end); \
+    }
+
+/* The parts of DECREE_MACHINE(), for languages without macros. */
+void *decree_buffer_save(void *context, decree_save *save);
+int decree_buffer_load(void *context, void *buffer, bool accept, decree_load *load);
+struct decree_machine decree_buffer_machine(
+    void *context,
+    void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size),
+    void *(*save_begin)(void *context), int (*load_end)(void *context, void *buffer, bool accept));
+
 enum decree_log_level { DECREE_LOG_DEBUG = 1, DECREE_LOG_INFO, DECREE_LOG_WARN, DECREE_LOG_ERROR };
 
 /* A network in memory for nodes of one process: pass the same hub to each. */
@@ -94,6 +131,9 @@ struct decree_hub;
 
 /* A network of your own, see transport.h. */
 struct decree_transport;
+
+/* A storage of your own, see storage.h. */
+struct decree_storage;
 
 enum decree_role {
     DECREE_ROLE_VOTER = 1,
@@ -216,6 +256,17 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
     /* "host:port" on which the node listens, such as "0.0.0.0:7001" in a container or behind NAT. The others still
      * call the address in cluster, which is the default. */
     const char *listen;
+    /* A new cluster gives its ids in the order of the names, so founders may list each other in any order. Set it at
+     * all founders. Without it, a new founder takes the order of one that runs already, or else its own. Not for a hub
+     * or your own transport. */
+    bool ids_by_name;
+    bool disk_threads; /* for decree_member_open(), see there */
+    /* Called on the loop thread when the node learns of another leader, possibly before the open has returned. leader
+     * is 0 while none is known, and decree_node_self(node) while this node leads. It is a hint: for a moment, two nodes
+     * may both believe that they lead. */
+    void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
+    void *context;
+    const struct decree_storage *storage; /* instead of the files in data_dir */
 };
 
 /* decree_node_open() with further options; extras may be NULL. */
@@ -236,8 +287,25 @@ int decree_node_propose(struct decree_node *node, const void *data, size_t size,
  * those of decree_node_propose(). */
 int decree_node_read(struct decree_node *node, decree_done *done, void *argument);
 
-/* Returns this node's id. That of a founder is its place in the cluster, from 1. Later members have
- * ids from 33 to 2^31 - 1, and no id is used twice. Any thread may call this. */
+/* Copies what the caller of a blocking function needs. It runs on the loop thread between two commands, so it may read
+ * the state. It is called only while the caller still waits, so argument may point to the caller's stack. */
+typedef void decree_take(void *argument, void *result);
+
+#define DECREE_FOREVER UINT64_MAX
+
+/* Proposes a command, and blocks until this node has applied it, but at most for timeout_ms. Returns 0 exactly if it
+ * has called take, unless that is NULL, with the pointer that apply returned. Errors: LOST, also after the timeout: the
+ * command may still be applied; FULL: the node had no room until the timeout; TOO_LARGE, CLOSED, NOMEM; MISUSE on the
+ * loop thread. */
+int decree_node_propose_wait(struct decree_node *node, const void *data, size_t size,
+                             uint64_t timeout_ms, decree_take *take, void *argument);
+
+/* The same for a linearizable read. take receives the machine's context as result. */
+int decree_node_read_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
+                          void *argument);
+
+/* Returns this node's id. That of a founder is its place in the cluster, from 1, but see ids_by_name. Later
+ * members have ids from 33 to 2^31 - 1, and no id is used twice. Any thread may call this. */
 decree_node_id decree_node_self(const struct decree_node *node);
 
 /* Called once, on the loop thread. answer is valid during the call. */
@@ -254,6 +322,25 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 /* Copies the core's status after the last turn of the loop. Any thread may call this. */
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status);
 
+struct decree_metrics { /* counts since the node was opened, unless they say "now" */
+    size_t struct_size;
+    uint64_t leader;                    /* now; 0: none is known */
+    uint64_t members, members_heard;    /* now; heard within an election timeout, with this node */
+    uint64_t applied;                   /* now: every slot up to this one */
+    uint64_t leader_changes, elections; /* new leaders that it has seen; its own attempts to lead */
+    uint64_t proposals, reads, register_requests; /* of this node's program */
+    uint64_t messages_sent, messages_received;    /* of the log */
+    uint64_t bytes_sent, bytes_received;          /* over sockets, with the present members */
+    uint64_t syncs, sync_ns;                      /* of the journal, and their total time */
+    uint64_t journal_bytes, checkpoint_bytes;     /* now */
+    uint64_t checkpoints, transfers;              /* saved states: written; received from a peer */
+    uint64_t turns, turn_ns; /* of the loop, and their total time, which includes that of apply */
+};
+
+/* Fills in the metrics; set their struct_size first. Any thread may call this. It waits for the loop thread, but at most
+ * for 100 ms, and then returns the earlier values. Errors: INVALID. */
+int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics);
+
 /* Returns why the node has ended, or 0 while it takes part; it is set before members.ended is called. After
  * DECREE_FATE_FAILED, *ret_errno is the errno of the failure; else 0. *ret_text is the text that members.ended
  * gets, or empty, and is valid until the node closes. Both may be NULL. Any thread may call this. */
@@ -261,7 +348,8 @@ enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, cons
 
 /* Lets the loop thread poll for up to spin_us microseconds before it sleeps, while events come that often
  * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or
- * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000. */
+ * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000;
+ * MISUSE for a node of member.h. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
 
 typedef uint64_t decree_digest(void *context);
@@ -315,6 +403,17 @@ typedef void decree_change_done(void *argument, int error, decree_node_id added,
  * this. After an error, done is not called: FULL, CLOSED, NOMEM. */
 int decree_node_change(struct decree_node *node, const struct decree_change *change,
                        decree_change_done *done, void *argument);
+
+/* Makes the voter with the id to the leader. Ask at the leader, or at that voter. With to 0, this node only gives up
+ * the lead, if it has it, to the voter that has come furthest: do that before a planned stop, and the cluster needs no
+ * election timeout. done is called once, on the loop thread, with the new leader in the place of added. Its errors:
+ * REFUSED, with the reason; LOST after timeout_ms. Any thread may call this. After an error, done is not called: FULL
+ * while another hand-over is under way, CLOSED. */
+int decree_node_hand_over(struct decree_node *node, decree_node_id to, uint64_t timeout_ms,
+                          decree_change_done *done, void *argument);
+
+/* The same, blocking. Errors: all of these; MISUSE on the loop thread. */
+int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint64_t timeout_ms);
 
 struct decree_recovery {
     decree_slot decided; /* the member knew all slots up to this one as decided */

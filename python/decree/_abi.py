@@ -79,6 +79,18 @@ class decree_node_options(Structure):
                 ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options)]
 
 
+class decree_node_extras(Structure):
+    _fields_ = [("struct_size", c_size_t), ("listen", c_char_p), ("ids_by_name", c_bool), ("disk_threads", c_bool),
+                ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p), ("storage", c_void_p)]
+
+
+class decree_metrics(Structure):
+    _fields_ = [("struct_size", c_size_t), *((name, c_uint64) for name in (
+        "leader", "members", "members_heard", "applied", "leader_changes", "elections", "proposals", "reads", "register_requests",
+        "messages_sent", "messages_received", "bytes_sent", "bytes_received", "syncs", "sync_ns", "journal_bytes",
+        "checkpoint_bytes", "checkpoints", "transfers", "turns", "turn_ns"))]
+
+
 class decree_change(Structure):
     _fields_ = [("kind", c_enum), ("member", c_uint32), ("to", c_char_p), ("prepare_quorum", c_uint32),
                 ("vote_quorum", c_uint32), ("timeout_ms", c_uint32), ("force", c_bool)]
@@ -171,7 +183,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_error_text": (c_char_p, c_int),
     "decree_hub_new": (c_int, POINTER(c_void_p)),
     "decree_hub_free": (None, c_void_p),
-    "decree_node_open_v4": (c_int, POINTER(c_void_p), POINTER(decree_node_options), POINTER(c_char_p)),
+    "decree_node_open_with": (c_int, POINTER(c_void_p), POINTER(decree_node_options), POINTER(decree_node_extras),
+                              POINTER(c_char_p)),
     "decree_node_close": (None, c_void_p),
     "decree_node_propose": (c_int, c_void_p, c_void_p, c_size_t, decree_done, c_void_p),
     "decree_node_read": (c_int, c_void_p, decree_done, c_void_p),
@@ -183,8 +196,11 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_compare_states": (None, c_void_p, decree_digest, c_uint32),
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),
+    "decree_node_hand_over": (c_int, c_void_p, c_uint32, c_uint64, decree_change_done, c_void_p),
+    "decree_node_metrics": (c_int, c_void_p, POINTER(decree_metrics)),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),
-    "decree_log_open_v4": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(c_char_p)),
+    "decree_log_open_with": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(decree_node_extras),
+                             POINTER(c_char_p)),
     "decree_log_close": (None, c_void_p),
     "decree_log_node": (c_void_p, c_void_p),
     "decree_log_multi_propose": (c_int, c_void_p, c_uint64, POINTER(decree_log_value), c_uint32, decree_log_done, c_void_p),
@@ -195,7 +211,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_log_last": (c_uint64, c_void_p),
     "decree_log_find": (c_uint64, c_void_p, c_uint64),
     "decree_log_wait": (c_int, c_void_p, c_uint64, c_uint64),
-    "decree_broadcast_open_v4": (c_int, POINTER(c_void_p), POINTER(decree_broadcast_options), POINTER(c_char_p)),
+    "decree_broadcast_open_with": (c_int, POINTER(c_void_p), POINTER(decree_broadcast_options), POINTER(decree_node_extras),
+                                   POINTER(c_char_p)),
     "decree_broadcast_close": (None, c_void_p),
     "decree_broadcast_node": (c_void_p, c_void_p),
     "decree_broadcast_send": (c_int, c_void_p, c_void_p, c_size_t, decree_delivered, c_void_p),

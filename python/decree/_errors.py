@@ -34,6 +34,10 @@ class TimedOutError(Error, TimeoutError):
     """The timeout has passed. A request that changes something may still take effect."""
 
 
+class LockLostError(Error):
+    """Another holder has taken the lock over, because this one was silent for its ttl."""
+
+
 class FullError(Error):
     """Too many requests are under way, and this one was not sent. Wait for earlier ones, then send it again."""
 

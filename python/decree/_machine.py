@@ -24,6 +24,10 @@ FAILED = InvalidError.code  # not CORRUPT, because the data directory needs no r
 claims: dict[int, object] = {}
 
 
+class NotSaved(Exception):
+    """Raised by the save of the package's own machines: the state is sound, and the node tries again later."""
+
+
 class Machine(Protocol[R_co]):
     """A deterministic state machine. Any object with apply is one; it need not inherit from this class.
 
@@ -78,14 +82,15 @@ class Adapter:
     @contextlib.contextmanager
     def claim(self) -> Iterator[None]:
         """Refuses the machine of another node, which would apply commands twice."""
-        if claims.setdefault(id(self.machine), self) is not self:
+        owner = getattr(self.machine, "decree_target", self.machine)  # The machine of Replicated is always new.
+        if claims.setdefault(id(owner), self) is not self:
             raise MisuseError("another node has used this machine; a node needs a new one, to which it applies all commands")
         yield
-        key, forget = id(self.machine), claims.pop
+        key, forget = id(owner), claims.pop
         del claims[key]
         if self._is_changed:
             with contextlib.suppress(TypeError):  # A class with __slots__ may have no weak references.
-                claims[key] = weakref.ref(self.machine, lambda _: forget(key, None))
+                claims[key] = weakref.ref(owner, lambda _: forget(key, None))
 
     # ---- commands ----
 
@@ -180,7 +185,10 @@ class Adapter:
     def _save_begin(self, _context: int) -> int | None:
         if self._callbacks.failure is not None:
             return None
-        return self._new_stream(self.save())
+        try:
+            return self._new_stream(self.save())
+        except NotSaved:
+            return None
 
     def _save_next(self, _context: int, token: int, data: int, size: int, ret_size: Any) -> int:
         piece = self._streams[token].read(size)

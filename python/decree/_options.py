@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The keyword options of Node, Log and Broadcast."""
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,7 +10,7 @@ from ._convert import (U32_MAX, Cluster, Path, to_cluster, to_flag, to_list, to_
                        wrong_type)
 from ._errors import EndedError, Fate, InvalidError
 from ._hub import Hub
-from ._library import decode
+from ._library import decode, library
 from ._machine import check_function
 from ._members import Members, members_of
 from ._session import Session
@@ -62,6 +62,9 @@ class Options:
     without_registers: bool = False
     register_versions: int | None = None
     logger: logging.Logger | None = None
+    listen: str | None = None
+    ids_by_name: bool | None = None
+    on_leader: Callable[[int | None, bool], object] | None = None
 
 
 def tls_struct(tls: TLS) -> _abi.decree_tls_options:
@@ -102,6 +105,21 @@ def attach_events(struct: _abi.decree_node_options, session: Session, on_members
     session.callbacks.attach(struct.members, "ended", on_ended)
 
 
+def fill_extras(options: Options, session: Session) -> None:
+    def on_leader_changed(_context: int, node: int, leader: int) -> None:
+        if on_leader is not None:
+            on_leader(leader or None, leader == library().decree_node_self(node))
+
+    on_leader = options.on_leader  # The callback must not keep the node alive.
+    if on_leader is not None:
+        check_function("on_leader", on_leader, 2)
+        session.callbacks.attach(session.extras, "leader_changed", on_leader_changed)
+    if options.listen is not None:
+        session.extras.listen = to_text("listen", options.listen)
+    is_by_name = isinstance(options.cluster, Mapping) and options.hub is None
+    session.extras.ids_by_name = is_by_name if options.ids_by_name is None else to_flag("ids_by_name", options.ids_by_name)
+
+
 def options_struct(options: Options, session: Session) -> _abi.decree_node_options:
     struct = _abi.decree_node_options(
         name=None if options.name is None else to_text("name", options.name),
@@ -130,4 +148,5 @@ def options_struct(options: Options, session: Session) -> _abi.decree_node_optio
     elif options.data_dir is None and b"=" in (struct.cluster or b""):
         raise InvalidError("a member with an address needs a data_dir, since it must remember its votes after a restart")
     attach_events(struct, session, options.on_members)
+    fill_extras(options, session)
     return struct

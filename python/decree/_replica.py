@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
 from . import _abi
-from ._convert import U32_MAX, to_integer, wrong_type
+from ._convert import U32_MAX, to_integer, to_optional, wrong_type
 from ._errors import MisuseError
 from ._library import check, library
 from ._members import Change, Members, Status, change_struct, members_of, status_of
@@ -34,7 +34,7 @@ class Replica(Options):
     """A running member of a cluster: the base of Node, Log and Broadcast, which take these keyword options.
 
     name                this member's name in cluster; default: the first
-    cluster             the founders, the same on all: "n1=host:port,...", a list, or a dict; default: this member alone
+    cluster             the founders, on all: "n1=host:port,...", a list, or a dict; default: this member alone
     data_dir            created if missing; optional on a hub or alone, but then the member cannot come back
     cluster_token       members with another token are refused
     network             "tcp", "http" or "grpc"
@@ -43,6 +43,9 @@ class Replica(Options):
     join                a change has added this member; cluster lists it and at least one running member
     join_as             the same on a hub: the id that change() returned; cluster lists the founders
     on_members          a callback that receives the Members at the start and after each change
+    on_leader           a callback that receives the leader's id or None, and whether this member leads, at each change
+    listen              "host:port" to listen on, such as "0.0.0.0:7101"; default: this member's address in cluster
+    ids_by_name         a new cluster orders its founders by name, so their lists may differ in order; default: for a dict
     prepare_quorum, vote_quorum     default: majorities
     heartbeat, election_timeout     in seconds
     value_bytes_max     of one command; at most 40 MiB; default: 2 MiB
@@ -76,7 +79,7 @@ class Replica(Options):
 
     @property
     def id(self) -> int:
-        """This member's id. That of a founder is its place in cluster, from 1."""
+        """This member's id. That of a founder is its place in cluster, from 1, but see ids_by_name."""
         return self._session.id
 
     @property
@@ -96,6 +99,33 @@ class Replica(Options):
         status = _abi.decree_status()
         self._session.call(library().decree_node_status, self._session.node, status)
         return status_of(status)
+
+    def metrics(self) -> dict[str, int]:
+        """Returns counts since the node was opened, and some present values; decree/node.h explains each."""
+        metrics = _abi.decree_metrics(struct_size=ctypes.sizeof(_abi.decree_metrics))
+        check(self._session.call(library().decree_node_metrics, self._session.node, metrics))
+        return {field[0]: getattr(metrics, field[0]) for field in metrics._fields_[1:]}
+
+    def _hand_over(self, to: int | None, timeout: float | None) -> Request[int | None]:
+        def finish(code: int, leader: int, text: bytes) -> int | None:
+            check_expiry(code, deadline)
+            check(code, text)
+            return leader or None
+
+        deadline = Deadline(timeout)
+        timeout_ms = math.ceil(min(deadline.timeout * 1000, U32_MAX)) + 1
+        return Request(library().decree_node_hand_over, (self._session.node, to_optional("to", to, U32_MAX), timeout_ms), finish)
+
+    def hand_over(self, to: int | None = None, *, timeout: float | None = 30) -> int | None:
+        """Makes the voter with the id to the leader; ask at the leader or at that voter. Returns the new leader.
+
+        Without to, this member only gives up the lead if it has it, as before a planned stop. Raises RefusedError.
+        """
+        return self._session.perform(self._hand_over(to, timeout), timeout)
+
+    def hand_over_async(self, to: int | None = None, *, timeout: float | None = 30) -> Future[int | None]:
+        """Works as hand_over(), without blocking."""
+        return self._session.submit(self._hand_over(to, timeout))
 
     def spin(self, microseconds: int) -> None:
         """Lets a busy node poll for so long before it sleeps, which trades CPU time for latency. The default is 0."""

@@ -10,6 +10,7 @@
 Only the keeper opens and closes. So Ctrl-C can interrupt both waits, and finalizers and callbacks can stop a node.
 No lock is held around a call, since a signal handler or finalizer may enter the package again at any point.
 """
+import _queue
 import atexit
 import contextlib
 import copy
@@ -17,7 +18,6 @@ import ctypes
 import itertools
 import logging
 import os
-import queue
 import signal
 import threading
 import time
@@ -29,6 +29,7 @@ from . import _abi
 from ._callbacks import Callbacks, describe
 from ._errors import ClosedError, EndedError, Error, FullError, LostError, MachineError
 from ._library import call_explained, error_of, library
+from ._threads import pause, real, start_thread
 from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_process
 
 T = TypeVar("T")
@@ -60,15 +61,16 @@ class Session:
         self.id = 0
         self.handle = ctypes.c_void_p()  # for call() only, as node is
         self.node = ctypes.c_void_p()
+        self.extras = _abi.decree_node_extras(struct_size=ctypes.sizeof(_abi.decree_node_extras))
         self.callbacks = Callbacks(self._on_failure)
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()  # held from open to close
         self.cleanups = contextlib.ExitStack()  # run after the close
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
-        self._ending = threading.Lock()
+        self._ending = real.allocate_lock()
         self.is_stopping = False
         self.closed = Latch()
-        self.bell: queue.SimpleQueue[None] = queue.SimpleQueue()  # put() is safe in finalizers and signal handlers.
+        self.bell: Any = _queue.SimpleQueue()  # put() is safe in finalizers and signal handlers.
         self._is_failure_raised = False
         self._tokens = itertools.count(1)
         self._calls: dict[int, int] = {}  # the thread of each running call
@@ -98,7 +100,7 @@ class Session:
         if exiting.is_set():
             raise ClosedError("a node cannot be opened while the interpreter exits")
         self.cleanups.enter_context(self.claim)
-        call_explained(getattr(library(), f"decree_{self.kind}_open_v4"), ctypes.byref(self.handle), options)
+        call_explained(getattr(library(), f"decree_{self.kind}_open_with"), ctypes.byref(self.handle), options, self.extras)
         is_node = self.kind == "node"
         self.node.value = self.handle.value if is_node else getattr(library(), f"decree_{self.kind}_node")(self.handle)
         self.id = library().decree_node_self(self.node)
@@ -122,7 +124,7 @@ class Session:
     def _close_handle(self) -> None:
         self.is_stopping = True
         while self._calls:
-            time.sleep(RETRY_SECONDS)
+            pause(RETRY_SECONDS)
         try:
             getattr(library(), f"decree_{self.kind}_close")(self.handle)
             self.cleanups.close()
@@ -137,7 +139,7 @@ class Session:
         """Opens the node. The keeper calls on_bell whenever the bell rings."""
         opened: Outcome[None] = Outcome()
         try:
-            threading.Thread(target=self._keep, args=(options, on_bell, opened), name="decree-keeper", daemon=True).start()
+            start_thread("decree-keeper", self._keep, options, on_bell, opened)
             opened.wait()
         except BaseException:
             self.stop()
@@ -158,7 +160,7 @@ class Session:
         if not self.closed.is_set:
             check_may_block()
             self.stop()
-            if threading.get_ident() in self._calls.copy().values():
+            if real.get_ident() in self._calls.copy().values():
                 return  # This is a signal handler or finalizer, and the keeper waits for the call that it has interrupted.
             self.closed.wait()
         if self.failure is not None and not self._is_failure_raised:
@@ -189,7 +191,7 @@ class Session:
     def call(self, function: Any, *arguments: object) -> Any:
         """Calls a function that takes handle or node. The keeper does not free them meanwhile."""
         check_process(self.pid)
-        token, thread = next(self._tokens), threading.get_ident()
+        token, thread = next(self._tokens), real.get_ident()
         try:
             self._calls[token] = thread
             if self.is_stopping or self.id == 0:
@@ -258,7 +260,6 @@ def check_expiry(code: int, deadline: Deadline) -> None:
         deadline.check(UNANSWERED)
 
 
-@atexit.register
 def close_all() -> None:
     """A callback into an interpreter that has ended would crash, so all nodes close first."""
     try:
@@ -272,4 +273,18 @@ def close_all() -> None:
         os._exit(128 + signal.SIGINT)
 
 
+class LastHandler:
+    """atexit frees its handlers when it has run all of them. So the nodes stay open for each, whenever it was registered."""
+
+    has_run = False
+
+    def __call__(self) -> None:
+        self.has_run = True
+
+    def __del__(self) -> None:
+        if self.has_run:
+            close_all()
+
+
+atexit.register(LastHandler())
 os.register_at_fork(after_in_child=sessions.clear)

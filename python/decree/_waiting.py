@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: MIT
 """The ways to wait for an outcome: a blocked thread, or a future."""
+import _socket
 import concurrent.futures
+import contextlib
 import math
 import os
+import socket
 import threading
 import time
 from collections.abc import Generator
@@ -10,6 +13,7 @@ from typing import Any, Generic, TypeVar
 
 from ._convert import to_seconds
 from ._errors import MisuseError, TimedOutError
+from ._threads import is_patched, real
 
 T = TypeVar("T")
 
@@ -53,14 +57,39 @@ class Latch:
 
     def __init__(self) -> None:
         self.is_set = False
-        self._lock = threading.Lock()
+        self._lock = real.allocate_lock()
         self._lock.acquire()
+        self._bells: dict[int, Any] = {}  # of green threads; the side that removes a socket closes it
 
     def set(self) -> None:
         self.is_set = True
         self._lock.release()
+        for number in self._bells.copy():
+            self._ring(number)
+
+    def _ring(self, number: int) -> None:
+        if (bell := self._bells.pop(number, None)) is not None:
+            with contextlib.suppress(OSError):
+                bell.shutdown(socket.SHUT_WR)
+            bell.close()
+
+    def _wait_green(self, deadline: Deadline, state: str) -> None:
+        """The patched socket lets the other green threads run meanwhile."""
+        bell, ear = _socket.socketpair()
+        self._bells[id(bell)] = bell
+        with socket.socket(fileno=ear.detach()) as patched:
+            try:
+                while not self.is_set:
+                    deadline.check(state)
+                    patched.settimeout(min(deadline.left(), SIGNAL_CHECK_SECONDS) + 0.001)
+                    with contextlib.suppress(socket.timeout):
+                        patched.recv(1)
+            finally:
+                self._ring(id(bell))
 
     def wait(self, deadline: Deadline = Deadline(None), state: str = "") -> None:
+        if not self.is_set and is_patched():
+            self._wait_green(deadline, state)
         while not self.is_set:
             deadline.check(state)
             if self._lock.acquire(timeout=min(deadline.left(), SIGNAL_CHECK_SECONDS)):
@@ -98,22 +127,29 @@ class Future(concurrent.futures.Future[T]):
 
     def __init__(self) -> None:
         super().__init__()
+        if is_patched():
+            self._condition = threading.Condition(real.RLock())
         self._pid = os.getpid()
         self.set_running_or_notify_cancel()
 
-    def _check_may_wait(self) -> None:
+    def _begin_wait(self, timeout: float | None) -> None:
         check_process(self._pid)
-        if not self.done():
-            check_may_block()
+        if self.done():
+            return
+        check_may_block()
+        if is_patched():
+            done = Latch()
+            self.add_done_callback(lambda _: done.set())
+            done.wait(Deadline(timeout), "the request is not complete")
 
     def result(self, timeout: float | None = None) -> T:
         """Waits for the outcome, and returns or raises it."""
-        self._check_may_wait()
+        self._begin_wait(timeout)
         return super().result(timeout)
 
     def exception(self, timeout: float | None = None) -> BaseException | None:
         """Waits for the outcome, and returns its exception or None."""
-        self._check_may_wait()
+        self._begin_wait(timeout)
         return super().exception(timeout)
 
     def __await__(self) -> Generator[Any, None, T]:

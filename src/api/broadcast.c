@@ -366,6 +366,13 @@ static void release(struct decree_broadcast *broadcast)
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text)
 {
+    return decree_broadcast_open_with(ret_broadcast, options, NULL, ret_error_text);
+}
+
+int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
+                               const struct decree_broadcast_options *options,
+                               const struct decree_node_extras *extras, char **ret_error_text)
+{
     struct decree_broadcast *broadcast;
     struct decree_node_options node;
     int error;
@@ -396,7 +403,7 @@ int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
         return DECREE_INVALID;
     }
     node.machine = machines_all(&broadcast->machines);
-    error = decree_node_open(&broadcast->node, &node, ret_error_text);
+    error = decree_node_open_with(&broadcast->node, &node, extras, ret_error_text);
     if (error != 0) {
         release(broadcast);
         return error;

@@ -495,6 +495,12 @@ static int propose_limits(struct decree_log *log, const struct decree_log_option
 int decree_log_open(struct decree_log **ret_log, const struct decree_log_options *options,
                     char **ret_error_text)
 {
+    return decree_log_open_with(ret_log, options, NULL, ret_error_text);
+}
+
+int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_options *options,
+                         const struct decree_node_extras *extras, char **ret_error_text)
+{
     struct decree_log *log;
     struct decree_node_options node;
     int error;
@@ -524,7 +530,7 @@ int decree_log_open(struct decree_log **ret_log, const struct decree_log_options
     node.members.changed = log_on_changed;
     node.members.ended = log_on_ended;
     node.members.context = log;
-    error = decree_node_open(&log->node, &node, ret_error_text);
+    error = decree_node_open_with(&log->node, &node, extras, ret_error_text);
     if (error != 0) {
         release(log);
         return error;

@@ -7,6 +7,8 @@
  *                                     uv_run ...
  *     decree_node_close: stop   --->  host_close, uv_run returns
  *              join      <----------  ends
+ *
+ * A node of decree/member.h has the same loop, but its owner's thread takes these steps, and runs one iteration at a time.
  */
 #include <assert.h>
 #include <errno.h>
@@ -15,19 +17,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <decree/member.h>
+
+#include "fork_guard.h"
 #include "host.h"
 #include "logger_stderr.h"
+#include "loop_part.h"
 #include "machines.h"
 #include "member_forms.h"
 #include "node_failure.h"
+#include "node_files.h"
+#include "node_inside.h"
 #include "node_members.h"
+#include "node_watch.h"
 #include "peer_certificates.h"
+#include "pipe_signal.h"
 #include "sized.h"
 #include "spinner.h"
 #include "user_transport.h"
 
 #define CLUSTER_OF_ONE "n1"
 #define JOURNAL_BYTES_MIN (1u << 20)
+#define RUN_AGAIN_MS_MAX 1000
 
 struct decree_node {
     uv_loop_t loop;
@@ -38,9 +49,14 @@ struct decree_node {
     struct host *host;
     decree_node_id self;
     struct node_members members;
-    struct host_options options;      /* pointers in it: while opening */
-    struct decree_tls_options tls;    /* likewise */
-    struct decree_node_extras extras; /* likewise */
+    struct node_watch watch;
+    struct fs *files;
+    bool is_driven; /* by its owner's thread */
+    bool has_sockets;
+    _Atomic(const void *) loop_thread; /* the address of its node_of_thread */
+    struct host_options options;       /* pointers in it: while opening */
+    struct decree_tls_options tls;     /* likewise */
+    struct decree_node_extras extras;  /* likewise */
     char listen_host[CLUSTER_HOST_BYTES];
     struct peer_certificates certificates;
     bool lacks_memory; /* its machine does */
@@ -99,7 +115,8 @@ static void host_closed(void *context)
 
     node->host = NULL;
     peer_certificates_stop(&node->certificates);
-    spinner_close(&node->spinner);
+    if (!node->is_driven)
+        spinner_close(&node->spinner);
     uv_close((uv_handle_t *)&node->stop, NULL);
 }
 
@@ -107,6 +124,7 @@ static void on_stop(uv_async_t *stop)
 {
     struct decree_node *node = stop->data;
 
+    node_watch_stop(&node->watch);
     node_members_stop(&node->members);
     host_close(node->host, host_closed, node);
 }
@@ -119,13 +137,18 @@ static void block_signals(void)
     pthread_sigmask(SIG_SETMASK, &all, NULL);
 }
 
-static void run(void *argument)
+static void after_turn(void *context)
 {
-    struct decree_node *node = argument;
+    struct decree_node *node = context;
 
-    node_of_thread = node;
-    block_signals();
-    spinner_start(&node->spinner, &node->loop);
+    node_members_turn(&node->members);
+    node_watch_turn(&node->watch);
+}
+
+static void open_on_loop(struct decree_node *node)
+{
+    node->options.after_turn = after_turn;
+    node->options.after_turn_context = node;
     node->error = peer_certificates_open(&node->certificates, &node->loop, &node->tls,
                                          node->options.logger, node->sentence);
     node->options.tls = node->certificates.policy;
@@ -133,15 +156,93 @@ static void run(void *argument)
         node->error = host_open(&node->host, &node->loop, &node->options, node->sentence);
     if (node->error == 0) {
         node->self = host_self(node->host);
+        node_watch_start(&node->watch, &node->loop, node->host, &node->options, &node->extras);
         node_members_start(&node->members, &node->loop, node->host);
         if (node->lacks_memory)
             node_fail_for_memory();
     } else {
         host_closed(node);
     }
-    uv_sem_post(&node->opened);
+}
+
+static void run_until_closed(struct decree_node *node)
+{
     uv_run(&node->loop, UV_RUN_DEFAULT);
     peer_certificates_release(&node->certificates);
+}
+
+static void run(void *argument)
+{
+    struct decree_node *node = argument;
+
+    node_of_thread = node;
+    node->loop_thread = &node_of_thread;
+    block_signals();
+    spinner_start(&node->spinner, &node->loop);
+    open_on_loop(node);
+    uv_sem_post(&node->opened);
+    run_until_closed(node);
+}
+
+bool node_is_loop_thread(const struct decree_node *node)
+{
+    return node->loop_thread == &node_of_thread;
+}
+
+void *node_machine_context(const struct decree_node *node)
+{
+    return node->options.machine.context;
+}
+
+/* ---- the owner's thread as the loop thread ---- */
+
+static void drive(struct decree_node *node, void (*step)(struct decree_node *node))
+{
+    struct decree_node *outer = node_of_thread;
+    bool holds_signal = node->has_sockets && pipe_signal_hold();
+
+    node_of_thread = node;
+    node->loop_thread = &node_of_thread;
+    step(node);
+    node_of_thread = outer;
+    if (holds_signal)
+        pipe_signal_drop();
+}
+
+static void run_once(struct decree_node *node)
+{
+    uv_run(&node->loop, UV_RUN_NOWAIT);
+    loop_part_turn_all(&node->loop);
+}
+
+/* libuv's descriptor knows the loop's events only after an iteration. The wake then asks for the owner's first run. */
+static void open_driven(struct decree_node *node)
+{
+    open_on_loop(node);
+    if (node->error != 0) {
+        run_until_closed(node);
+        uv_loop_close(&node->loop);
+        return;
+    }
+    run_once(node);
+    uv_async_send(&node->watch.wake);
+}
+
+int decree_member_fd(const struct decree_node *node)
+{
+    return node->is_driven ? uv_backend_fd(&node->loop) : DECREE_MISUSE;
+}
+
+int decree_member_run(struct decree_node *node)
+{
+    int timeout_ms;
+
+    if (!node->is_driven || node_of_thread == node)
+        return DECREE_MISUSE;
+    drive(node, run_once);
+    uv_update_time(&node->loop);
+    timeout_ms = uv_backend_timeout(&node->loop);
+    return timeout_ms < 0 || timeout_ms > RUN_AGAIN_MS_MAX ? RUN_AGAIN_MS_MAX : timeout_ms;
 }
 
 /* ---- open and close ---- */
@@ -260,6 +361,28 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
     return 0;
 }
 
+/* After both readers. */
+static int choose_disk_and_network(struct decree_node *node)
+{
+    const struct decree_node_extras *extras = &node->extras;
+    struct host_options *host = &node->options;
+    bool has_own_network = host->hub != NULL || host->transport != NULL;
+
+    if (has_own_network && (extras->listen != NULL || extras->ids_by_name))
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "listen and ids_by_name are not for a hub or your own transport");
+    if (extras->listen != NULL && host->cluster.members[0].port == 0)
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "listen needs a cluster with addresses; write name=host:port");
+    node->has_sockets = !has_own_network;
+    host->members.adopts_order = host->waits_for_name = node->has_sockets;
+    host->members.sorts_founders = extras->ids_by_name;
+    host->writes_on_loop = node->is_driven && !extras->disk_threads;
+    if (extras->storage != NULL && host->data_dir == NULL)
+        host->data_dir = NODE_FILES_STORAGE_NAME;
+    return node_files_open(&node->files, extras->storage, node->sentence);
+}
+
 static int init_loop(struct decree_node *node)
 {
     int error = uv_loop_init(&node->loop);
@@ -276,6 +399,12 @@ static int init_loop(struct decree_node *node)
 /* Starts the thread and waits for its word. */
 static int start(struct decree_node *node)
 {
+    node->options.fs = node->files;
+    fork_guard_start();
+    if (node->is_driven) {
+        drive(node, open_driven);
+        return node->error;
+    }
     if (uv_sem_init(&node->opened, 0) != 0)
         return DECREE_NOMEM;
     if (uv_thread_create(&node->thread, run, node) != 0) {
@@ -294,29 +423,47 @@ static int start(struct decree_node *node)
     return node->error;
 }
 
-int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                     char **ret_error_text)
-{
-    return decree_node_open_with(ret_node, options, NULL, ret_error_text);
-}
-
-int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
-                          const struct decree_node_extras *extras, char **ret_error_text)
+static struct decree_node *node_new(const struct decree_node_options *options)
 {
     struct decree_node *node = calloc(1, sizeof(*node));
+
+    if (node != NULL && node_members_init(&node->members, options, &node->options) == 0) {
+        if (node_watch_init(&node->watch, node) == 0)
+            return node;
+        node_members_release(&node->members);
+    }
+    free(node);
+    return NULL;
+}
+
+static void node_free(struct decree_node *node)
+{
+    node_files_close(node->files);
+    node_watch_release(&node->watch);
+    node_members_release(&node->members);
+    free(node);
+}
+
+static int open_node(struct decree_node **ret_node, const struct decree_node_options *options,
+                     const struct decree_node_extras *extras, bool is_driven, char **ret_error_text)
+{
+    struct decree_node *node;
     int error;
 
     assert(ret_node != NULL);
     assert(options != NULL);
-    if (node == NULL || node_members_init(&node->members, options, &node->options) != 0) {
-        free(node);
+    node = node_new(options);
+    if (node == NULL) {
         if (ret_error_text != NULL)
             *ret_error_text = NULL;
         return DECREE_NOMEM;
     }
+    node->is_driven = is_driven;
     error = read_extras(node, extras);
     if (error == 0)
         error = read_options(node, options);
+    if (error == 0)
+        error = choose_disk_and_network(node);
     if (error == 0)
         error = init_loop(node);
     if (error == 0)
@@ -328,9 +475,26 @@ int decree_node_open_with(struct decree_node **ret_node, const struct decree_nod
     if (ret_error_text != NULL)
         *ret_error_text = strdup(node->sentence[0] != '\0' ? node->sentence
                                                            : decree_error_text(error));
-    node_members_release(&node->members);
-    free(node);
+    node_free(node);
     return error;
+}
+
+int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
+                     char **ret_error_text)
+{
+    return open_node(ret_node, options, NULL, false, ret_error_text);
+}
+
+int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
+                          const struct decree_node_extras *extras, char **ret_error_text)
+{
+    return open_node(ret_node, options, extras, false, ret_error_text);
+}
+
+int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
+                       const struct decree_node_extras *extras, char **ret_error_text)
+{
+    return open_node(ret_node, options, extras, true, ret_error_text);
 }
 
 void decree_node_close(struct decree_node *node)
@@ -340,21 +504,27 @@ void decree_node_close(struct decree_node *node)
     if (node == NULL)
         return;
     uv_async_send(&node->stop);
-    uv_thread_join(&node->thread);
+    if (node->is_driven)
+        drive(node, run_until_closed);
+    else
+        uv_thread_join(&node->thread);
     error = uv_loop_close(&node->loop);
     assert(error == 0);
     (void)error;
-    node_members_release(&node->members);
-    free(node);
+    node_free(node);
 }
 
 /* ---- requests ---- */
 
 static int submit(struct decree_node *node, struct request *request)
 {
-    int error = request == NULL ? DECREE_NOMEM : host_submit(node->host, request);
+    int error;
 
-    if (error != 0 && request != NULL)
+    if (request == NULL)
+        return DECREE_NOMEM;
+    error = node_of_thread == node ? host_submit(node->host, request)
+                                   : host_submit_waking(node->host, request);
+    if (error != 0)
         request_drop(request);
     return error;
 }
@@ -397,6 +567,11 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
     host_status(node->host, ret_status);
 }
 
+int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
+{
+    return node_watch_metrics(&node->watch, node_is_loop_thread(node), ret_metrics);
+}
+
 enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text)
 {
     const struct node_members *members = &node->members;
@@ -413,6 +588,8 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
 {
     if (spin_us > SPIN_US_MAX)
         return DECREE_INVALID;
+    if (node->is_driven)
+        return DECREE_MISUSE;
     spinner_set_limit(&node->spinner, spin_us * UINT64_C(1000));
     return 0;
 }
@@ -435,23 +612,10 @@ int decree_node_change(struct decree_node *node, const struct decree_change *cha
     return node_members_change(&node->members, change, done, argument);
 }
 
-int decree_node_recover(const char *data_dir, struct decree_recovery *ret_recovery,
-                        char **ret_error_text)
+int decree_node_hand_over(struct decree_node *node, decree_node_id to, uint64_t timeout_ms,
+                          decree_change_done *done, void *argument)
 {
-    struct host_recovery *recovery = malloc(sizeof(*recovery));
-    char text[SENTENCE_BYTES] = "";
-    int error = DECREE_NOMEM;
-
-    assert(data_dir != NULL);
-    if (recovery != NULL)
-        error = host_recover(data_dir, NULL, NULL, recovery, text);
-    if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(text[0] != '\0' ? text : decree_error_text(error));
-    if (error == 0 && ret_recovery != NULL)
-        *ret_recovery = (struct decree_recovery){.decided = recovery->log.decided,
-                                                 .kept = recovery->log.kept,
-                                                 .missing = recovery->log.missing,
-                                                 .damaged = recovery->log.damaged};
-    free(recovery);
-    return error;
+    return node->members.has_ended
+               ? DECREE_CLOSED
+               : node_watch_hand_over(&node->watch, to, timeout_ms, done, argument);
 }

@@ -56,10 +56,8 @@ static void node_members_publish(void *context)
         members->options.changed(members->options.context, &list);
 }
 
-static void node_members_after_turn(void *context)
+void node_members_turn(struct node_members *members)
 {
-    struct node_members *members = context;
-
     if (members->host == NULL)
         return;
     uv_mutex_lock(&members->lock);
@@ -239,8 +237,6 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
     host_options->members.on_roster = node_members_publish;
     host_options->members.on_fate = node_members_on_fate;
     host_options->members.context = members;
-    host_options->after_turn = node_members_after_turn;
-    host_options->after_turn_context = members;
     return uv_mutex_init(&members->lock) == 0 ? 0 : DECREE_NOMEM;
 }
 

@@ -34,8 +34,9 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
                       struct host_options *host_options);
 void node_members_release(struct node_members *members);
 
-/* On the loop thread: after host_open(), and before host_close(). The loop has an async handle already. */
+/* On the loop thread: after host_open(), after each turn, and before host_close(). The loop has an async handle already. */
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
+void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);
 
 /* As decree_node_compare_states(), decree_node_members() and decree_node_change(). */

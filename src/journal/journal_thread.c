@@ -9,6 +9,8 @@
 #include "thread_util.h"
 
 #define SECOND_NS UINT64_C(1000000000)
+#define WRITER_JOBS_MAX \
+    8u /* at a time, without threads; the other workers have longer jobs, and do one */
 
 struct worker_thread {
     struct journal_thread *journal;
@@ -68,10 +70,32 @@ static void *thread_run(void *argument)
     return NULL;
 }
 
+uint64_t journal_thread_work(struct journal_thread *thread)
+{
+    struct journal_schedule *schedule = &thread->driver.schedule;
+    uint64_t now_ns = thread_now_ns(), due_ns = SCHEDULE_NEVER;
+
+    assert(thread->driver.jobs.options.has_no_threads);
+    pthread_mutex_lock(&thread->mutex);
+    for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)
+        for (unsigned left = worker == WORKER_WRITER ? WRITER_JOBS_MAX : 1;
+             left > 0 && schedule->workers[worker].asleep_until_ns <= now_ns &&
+             schedule_next(schedule, worker, now_ns) != NULL;
+             left--)
+            now_ns = driver_work(&thread->driver, worker);
+    for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)
+        if (schedule->workers[worker].asleep_until_ns < due_ns)
+            due_ns = schedule->workers[worker].asleep_until_ns;
+    pthread_mutex_unlock(&thread->mutex);
+    return due_ns;
+}
+
 /* The disk stays open. */
 static void thread_free(struct journal_thread *thread)
 {
     driver_stop(&thread->driver);
+    while (thread->driver.jobs.options.has_no_threads && journal_thread_work(thread) == 0)
+        continue; /* a worker is awake */
     for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)
         if (thread->workers[worker].runs)
             (void)pthread_join(thread->workers[worker].thread, NULL);
@@ -123,6 +147,8 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
     for (enum worker worker = WORKER_CHECKPOINTS; worker >= WORKER_WRITER; worker--) {
         struct worker_thread *own = &thread->workers[worker];
 
+        if (options->has_no_threads)
+            break;
         own->journal = thread;
         own->runs = thread_start(&own->thread, names[worker], thread_run, own) == 0;
         if (!own->runs) {

@@ -39,6 +39,7 @@ struct journal_thread_options {
     /* How much journal a restart may read before a checkpoint is due. 0: it depends on the size of the
      * last one. */
     uint64_t checkpoint_bytes;
+    bool has_no_threads; /* the owner does their work, with journal_thread_work() */
 };
 
 /* Starts the threads. disk is open and recovered, and belongs to the journal from here on; on
@@ -71,6 +72,10 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
 /* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
  * thread; cheap when there is nothing. May be called without a wake. */
 void journal_thread_poll(struct journal_thread *thread);
+
+/* With has_no_threads: does some of the work that is due, and waits for the disk. Returns the time at which more is due,
+ * unless the port is used before that. */
+uint64_t journal_thread_work(struct journal_thread *thread);
 
 /* Returns why the journal has failed, once a poll has found that; else NULL. On the owner's thread. */
 const struct store_error *journal_thread_failure(const struct journal_thread *thread);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 test('examples', import('python').find_installation(), suite: ['examples', 'processes', 'threads'], timeout: 120,
-  args: [files('test_examples.py'), example_counter, example_cluster_in_memory])
+  args: [files('test_examples.py'), example_counter, example_cluster_in_memory, example_poll_loop, example_own_storage])
 test('example-log_tail', import('python').find_installation(), suite: ['examples', 'processes', 'threads'], timeout: 120,
   args: [files('test_log_tail.py'), example_log_tail])
 test('broadcast-examples', import('python').find_installation(), suite: ['examples', 'processes', 'threads'], timeout: 120,

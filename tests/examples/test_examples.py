@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_examples.py COUNTER CLUSTER_IN_MEMORY -- runs the examples and reads what they print."""
+"""test_examples.py COUNTER CLUSTER_IN_MEMORY POLL_LOOP OWN_STORAGE -- runs the examples and reads what they print."""
 import os
 import re
 import subprocess
@@ -10,7 +10,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
 from ports import free_ports
 
-COUNTER, CLUSTER_IN_MEMORY = map(os.path.abspath, sys.argv[1:3])  # tests run in folders of their own
+COUNTER, CLUSTER_IN_MEMORY, POLL_LOOP, OWN_STORAGE = map(os.path.abspath, sys.argv[1:5])  # tests run in folders of their own
 TIMEOUT = 60
 
 
@@ -34,14 +34,21 @@ class ExamplesTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, "n9")
 
+    def test_the_storage_passes_unless_it_is_lazy(self):
+        for arguments, status, words in (([], 0, "keeps all rules"), (["lazy"], 1, "the last calls")):
+            done = subprocess.run([OWN_STORAGE, *arguments], capture_output=True, text=True, timeout=TIMEOUT)
+            self.assertEqual(done.returncode, status, done.stdout)
+            self.assertIn(words, done.stdout)
+
     def test_three_counters_agree(self):
+        """The last one runs in a poll() loop."""
         ports = free_ports(3)
         cluster = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(ports))
         with tempfile.TemporaryDirectory() as folder:
             counters = [
-                subprocess.Popen([COUNTER, f"n{i + 1}", cluster], cwd=folder, stdin=subprocess.PIPE,
+                subprocess.Popen([program, f"n{i + 1}", cluster], cwd=folder, stdin=subprocess.PIPE,
                                  stdout=subprocess.PIPE, text=True, bufsize=1)
-                for i in range(3)]
+                for i, program in enumerate((COUNTER, COUNTER, POLL_LOOP))]
             try:
                 total = 0
                 for amount, counter in enumerate(counters, start=1):
@@ -51,6 +58,7 @@ class ExamplesTest(unittest.TestCase):
                 for counter in counters:
                     counter.stdin.write("\n")
                     self.assertEqual(sums(counter.stdout.readline()), [total])
+                self.assertEqual(len(os.listdir(f"/proc/{counters[2].pid}/task")), 1)
             finally:
                 for counter in counters:
                     counter.stdin.close()

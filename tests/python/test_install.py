@@ -49,3 +49,10 @@ def test_a_missing_or_old_library(path, words, monkeypatch):
     monkeypatch.setenv("DECREE_LIBRARY", path)
     with pytest.raises(decree.LibraryError, match=words + ".*install libdecree0"):
         decree._library.library.__wrapped__()
+
+
+def test_an_editable_wheel_names_the_source(tmp_path, monkeypatch):
+    monkeypatch.chdir(f"{SOURCE}/python")
+    shutil.unpack_archive(tmp_path / pip_backend.build_editable(tmp_path), tmp_path, "zip")
+    found = run_python(f"import site; site.addsitedir('{tmp_path}'); import decree; print(decree.__file__)", PYTHONPATH="")
+    assert os.path.samefile(found.strip(), decree.__file__)

@@ -103,10 +103,7 @@ def test_exit_with_busy_nodes():
 
         @atexit.register
         def after_decree():
-            try:
-                decree.Log()
-            except (decree.ClosedError, RuntimeError):
-                print(broadcast.closed)
+            print(log.append(b"") == 2)
 
         import decree
 

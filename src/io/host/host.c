@@ -55,10 +55,12 @@ void host_lose_requests(struct host *host)
 
 /* Sets the timer for the engine's next deadline, unless it fires earlier anyway: a needless turn
  * costs less than setting the timer in every turn. */
-static void set_timer(struct host *host)
+static void set_timer(struct host *host, uint64_t journal_at_ns)
 {
     uint64_t wake_at_ns = engine_wake_at(host->engine);
 
+    if (journal_at_ns < wake_at_ns)
+        wake_at_ns = journal_at_ns;
     if (wake_at_ns >= host->timer_at_ns)
         return;
     host->timer_at_ns = wake_at_ns;
@@ -89,10 +91,33 @@ static void poll_journal(struct host *host)
         host_fail(host, failure->system_errno, failure->text);
 }
 
+/* Returns true if the engine had something to do. */
+static bool run_rounds(struct host *host)
+{
+    uint32_t rounds = 0;
+
+    host->is_feeding = true;
+    request_queue_collect(&host->requests);
+    while (rounds < ROUNDS_PER_TURN_MAX) {
+        bool moved = feed(host);
+
+        if (!engine_turn(host->engine) && !moved)
+            break;
+        rounds++;
+        request_queue_collect(&host->requests);
+        if (request_queue_first(&host->requests) == NULL)
+            break;
+    }
+    host->is_feeding = false;
+    if (rounds == ROUNDS_PER_TURN_MAX)
+        loop_part_stay_awake(&host->common.part, true);
+    return rounds > 0;
+}
+
 void host_turn(struct host *host)
 {
-    uint64_t began_ns = uv_hrtime();
-    bool turned = false;
+    uint64_t began_ns = uv_hrtime(), journal_at_ns = UINT64_MAX;
+    bool turned;
 
     assert(host->common.is_running);
     loop_part_stay_awake(&host->common.part, false);
@@ -111,17 +136,7 @@ void host_turn(struct host *host)
         (void)host->poll_transport(host->common.transport);
     if (host->links_due)
         host_update_links(host);
-    request_queue_collect(&host->requests);
-    for (uint32_t rounds = 0; rounds < ROUNDS_PER_TURN_MAX; rounds++) {
-        bool moved = feed(host);
-
-        if (!engine_turn(host->engine) && !moved)
-            break;
-        turned = true;
-        request_queue_collect(&host->requests);
-        if (request_queue_first(&host->requests) == NULL)
-            break;
-    }
+    turned = run_rounds(host);
     journal_port_flush(host->common.journal);
     if (turned) {
         publish_status(host);
@@ -130,14 +145,18 @@ void host_turn(struct host *host)
     }
     if (turned)
         histogram_add(&host->turn_ns, uv_hrtime() - began_ns);
-    set_timer(
-        host); /* even if nothing was due: the loop's clock is coarse, so a timer may fire early */
+    if (host->writes_on_loop)
+        journal_at_ns = journal_thread_work(host->common.journal_thread);
+    /* Even if nothing was due: the loop's clock is coarse, so a timer may fire early. */
+    set_timer(host, journal_at_ns);
 }
 
 static int check(const struct host *host, const struct request *request)
 {
     uint32_t key_bytes = request->of_register.key.size;
 
+    if (atomic_load_explicit(&host->closing, memory_order_acquire))
+        return DECREE_CLOSED;
     if (request->kind != REQUEST_REGISTER)
         return request->value.size > host->value_bytes_max ? DECREE_TOO_LARGE : 0;
     if (host->register_value_bytes_max == 0)
@@ -147,22 +166,29 @@ static int check(const struct host *host, const struct request *request)
     return request->value.size > host->register_value_bytes_max ? DECREE_TOO_LARGE : 0;
 }
 
+int host_submit_waking(struct host *host, struct request *request)
+{
+    bool wake = false;
+    int error = check(host, request);
+
+    if (error == 0)
+        error = request_queue_push(&host->requests, request, &wake);
+    if (wake)
+        host_common_wake(&host->common);
+    return error;
+}
+
 int host_submit(struct host *host, struct request *request)
 {
-    uv_thread_t self = uv_thread_self();
-    bool wake = false;
     int error;
 
-    if (atomic_load_explicit(&host->closing, memory_order_acquire))
-        return DECREE_CLOSED;
+    if (!pthread_equal(pthread_self(), host->thread))
+        return host_submit_waking(host, request);
     error = check(host, request);
-    if (error != 0)
-        return error;
-    if (uv_thread_equal(&self, &host->thread))
-        return request_queue_append(&host->requests, request);
-    error = request_queue_push(&host->requests, request, &wake);
-    if (error == 0 && wake)
-        host_common_wake(&host->common);
+    if (error == 0)
+        error = request_queue_append(&host->requests, request);
+    if (!host->is_feeding)
+        loop_part_stay_awake(&host->common.part, true);
     return error;
 }
 

@@ -50,6 +50,9 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     uint16_t listen_port;
     const struct peer_address *more_listen; /* as in peer_links.h */
     uint32_t more_listen_count;
+    /* While the name to listen on is no address of this machine, the host runs without a network and looks it up again.
+     * Not with more_listen. */
+    bool waits_for_name;
     struct tls_policy tls;  /* between the members; the owner keeps the context current */
     struct decree_hub *hub; /* talk through memory instead */
     struct decree_transport *transport; /* talk over this instead */
@@ -63,8 +66,9 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
-    bool cached_writes; /* the journal uses the page cache, and only its thread writes */
-    bool is_offline;    /* for host_recover(): the node uses no network */
+    bool cached_writes;  /* the journal uses the page cache, and only its thread writes */
+    bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
+    bool is_offline;     /* for host_recover(): the node uses no network */
     struct host_memory memory;
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
@@ -92,6 +96,9 @@ int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options
  * register, with its answer. Errors, and the request is still the caller's: FULL, TOO_LARGE,
  * INVALID, MISUSE, CLOSED. */
 int host_submit(struct host *host, struct request *request);
+
+/* The same for the loop's thread while the loop does not run: this wakes it. */
+int host_submit_waking(struct host *host, struct request *request);
 
 /* The engine, its clock set, for engine_propose() and engine_read() outside of completions: what is
  * asked of it is handed out when this iteration of the loop ends. NULL: the host is closing, or

@@ -5,7 +5,7 @@
  *     host_members.c     the roster, and the fate          host_start.c       its side of start.h
  *     host_transport.c   the transport and its links       host_engine.c      the settings of the engine
  *     host_observe.c     log lines of the core             host_recover.c     a new cluster of one node
- *     host_events.c      log lines about members
+ *     host_events.c      log lines about members           host_order.c       the order of the founders
  */
 #ifndef DECREE_NODE_HOST_INSIDE_H
 #define DECREE_NODE_HOST_INSIDE_H
@@ -26,6 +26,7 @@ struct host_start {              /* needed only while the host opens */
     uint64_t began_ns;             /* the present step */
     uint64_t done, reported_ns;    /* bytes or records of that step; when they were last reported */
     struct roster answer;          /* of a peer */
+    struct roster other_order;     /* an answer with the founders in another order; count 0: none */
     char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
@@ -34,6 +35,9 @@ struct host {
     struct host_common common;
     uint64_t timer_at_ns; /* when the timer will fire; UINT64_MAX: not set */
     uv_thread_t thread;   /* the loop's */
+
+    bool is_feeding; /* the turn will still look for requests */
+    bool writes_on_loop;
 
     struct engine *engine;
     struct transport *peers; /* the transport over a network, without failpoints; else NULL */
@@ -98,6 +102,12 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
+
+/* These reorder the founders in the options and in the host; see adopts_order. The first comes before all other steps.
+ * The second returns true if the roster has the same founders in another order, and the third takes that order. */
+int host_choose_order(struct host *host, struct host_options *options);
+bool host_has_other_order(const struct host_options *options, const struct roster *roster);
+void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
 
 /* Takes over id and roster of the standing, and sets start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);

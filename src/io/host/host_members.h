@@ -8,6 +8,7 @@
 #include "logger.h"
 #include "start_refusal.h"
 
+struct fs;
 struct host;
 
 struct host_member_options { /* copied; all zero: the members of host_options.cluster for ever */
@@ -30,6 +31,9 @@ struct host_member_options { /* copied; all zero: the members of host_options.cl
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX]; /* of cluster and founders; 0: their ids */
     bool saves_slots;                                   /* see engine_members_config */
     enum refusal_wording wording;
+    /* The order of host_options.cluster gives the founders their ids. With adopts_order, that of the folder or of a
+     * running founder counts instead. sorts_founders orders a cluster by name if neither exists. Not with public_ids. */
+    bool adopts_order, sorts_founders;
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);
@@ -70,5 +74,9 @@ struct host_recovery {
  * SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. */
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text);
+
+/* The same on other files, with no public ids and no log. */
+int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
+                    char *error_text);
 
 #endif

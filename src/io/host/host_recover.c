@@ -22,6 +22,8 @@ int host_await_recovery(struct host *host, char *error_text)
         uint64_t now_ns = uv_hrtime();
 
         engine_set_now(host->engine, now_ns);
+        if (host->writes_on_loop)
+            (void)journal_thread_work(host->common.journal_thread);
         journal_thread_poll(host->common.journal_thread);
         if (host->trouble[0] != '\0' || now_ns - progress_ns > STALL_NS)
             return sentence_fail(
@@ -64,7 +66,8 @@ static int ignore_load_end(void *context, void *load, bool accept)
 
 /* ---- of a stopped member ---- */
 
-static int read_former_roster(const char *data_dir, struct roster *roster, char *error_text)
+static int read_former_roster(struct fs *fs, const char *data_dir, struct roster *roster,
+                              char *error_text)
 {
     struct standing *standing = calloc(1, sizeof(*standing));
     struct store_error failure;
@@ -72,7 +75,7 @@ static int read_former_roster(const char *data_dir, struct roster *roster, char 
 
     if (standing == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
-    error = start_read_standing(fs_system(), data_dir, standing, &failure);
+    error = start_read_standing(fs, data_dir, standing, &failure);
     memset(roster, 0, sizeof(*roster));
     if (error == 0 && !start_roster_is_guess(&standing->roster))
         roster_copy(roster, &standing->roster);
@@ -101,7 +104,7 @@ static int describe_survivor(struct host_options *options,
                              char *error_text)
 {
     struct store_error store_error = {0};
-    struct directory directory = {fs_system(), options->data_dir, &store_error};
+    struct directory directory = {options->fs, options->data_dir, &store_error};
     char token[CLUSTER_IDENTITY_BYTES];
     struct identity identity;
     int error = identity_read(directory.fs, directory.path, &identity, &store_error);
@@ -147,8 +150,9 @@ static int run_survivor(const struct host_options *options, struct host_recovery
     return error;
 }
 
-int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
-                 const struct logger *logger, struct host_recovery *recovery, char *error_text)
+static int recover(struct fs *fs, const char *data_dir,
+                   uint64_t (*public_id)(const char *token, const char *name),
+                   const struct logger *logger, struct host_recovery *recovery, char *error_text)
 {
     struct host_options options = {
         .cluster = {.count = 1},
@@ -161,9 +165,10 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
                     .load_next = ignore_load_next,
                     .load_end = ignore_load_end},
         .is_offline = true,
+        .fs = fs,
         .logger = logger,
     };
-    int error = read_former_roster(data_dir, &recovery->before, error_text);
+    int error = read_former_roster(fs, data_dir, &recovery->before, error_text);
 
     if (error == 0)
         error = describe_survivor(&options, public_id, error_text);
@@ -172,4 +177,16 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
     if (recovery->before.count != 0)
         options.members.has_base = (recovery->before.flags & ROSTER_HAS_BASE) != 0;
     return run_survivor(&options, recovery, error_text);
+}
+
+int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
+                 const struct logger *logger, struct host_recovery *recovery, char *error_text)
+{
+    return recover(fs_system(), data_dir, public_id, logger, recovery, error_text);
+}
+
+int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
+                    char *error_text)
+{
+    return recover(fs, data_dir, NULL, NULL, recovery, error_text);
 }

@@ -28,8 +28,22 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
 {
     struct host_start *start = context;
 
-    if (roster_decode(data, size, &start->answer))
-        start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
+    if (!roster_decode(data, size, &start->answer))
+        return;
+    if (host_has_other_order(&start->options, &start->answer))
+        roster_copy(&start->other_order, &start->answer);
+    start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
+}
+
+/* A peer with this member's own order comes first, unless only the other one's cluster has begun. */
+static void follow_other_order(struct host_start *start, struct start_peers *peers)
+{
+    if (start->other_order.count == 0 || start->options.members.join ||
+        (peers->latest.count != 0 && peers->latest.epoch >= start->other_order.epoch))
+        return;
+    host_adopt_order(start->host, &start->options, &start->other_order);
+    start->run.settings.self = start->options.self;
+    roster_copy(&peers->latest, &start->other_order);
 }
 
 static void on_peer_tls_failure(void *context, decree_node_id peer, const char *reason)
@@ -83,6 +97,7 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
     peers->tls_peer = peers->etcd_peer = peers->takeover_peer = 0;
     peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;
     peers->error = count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
+    follow_other_order(start, peers);
     return true;
 }
 
@@ -254,6 +269,7 @@ static int start_journal(struct host *host, const struct host_start *start, char
         .checkpoint_bytes = options->journal_bytes,
         .logger = host->logger,
         .is_flushed = !options->is_offline,
+        .has_no_threads = options->writes_on_loop,
     };
 
     if (host->common.disk == NULL)
@@ -266,8 +282,10 @@ static int start_journal(struct host *host, const struct host_start *start, char
 int host_start_parts(struct host *host, struct host_start *start, char *error_text)
 {
     const struct start_refusal *refusal = &start->run.plan.refusal;
-    int error;
+    int error = host_choose_order(host, &start->options);
 
+    if (error != 0)
+        return sentence_explain(error_text, error);
     describe_start(host, start);
     error = start_find(&start->run);
     host->erases_folder = start->run.facts.is_made;

@@ -3,7 +3,10 @@
 #include <assert.h>
 #include <string.h>
 
+#include "address_list.h"
 #include "host_inside.h"
+#include "late_network.h"
+#include "listen_address.h"
 #include "memory_hub.h"
 #include "user_transport.h"
 
@@ -122,6 +125,39 @@ static const struct transport_ops solo_ops = {solo_send, solo_flush, solo_close}
 
 /* ---- opening ---- */
 
+/* Debian gives the name of a machine the address 127.0.1.1. */
+static void check_own_address(const struct host *host, const char *name, const char *address)
+{
+    const struct roster *roster = host_roster(host);
+
+    if (listen_address_is_loopback(name) || !listen_address_is_loopback(address))
+        return;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_contact *other = &roster->members[i].contact;
+
+        if (roster->members[i].id == host->self || other->port == 0 ||
+            listen_address_is_loopback(other->host) || strcmp(other->host, name) == 0)
+            continue;
+        log_warn(
+            host->logger, "listens_on_loopback",
+            "node=%s host=%s address=%s reason=\"the name stands for an address that other "
+            "machines cannot reach\" hint=\"correct /etc/hosts, or set the address to listen on\"",
+            host->name, name, address);
+        return;
+    }
+}
+
+static void on_late_network(void *context, struct transport *network, const char *name,
+                            const char *address)
+{
+    struct host *host = context;
+
+    log_info(host->logger, "listening", "node=%s host=%s address=%s", host->name, name, address);
+    check_own_address(host, name, address);
+    host->peers = network;
+    host_update_links(host);
+}
+
 static int open_network(struct host *host, const struct host_start *start,
                         const struct transport_sink *sink, char *sentence)
 {
@@ -139,9 +175,19 @@ static int open_network(struct host *host, const struct host_start *start,
         .tls = options->tls,
         .queue_bytes_max = options->memory.link_bytes,
     };
+    char address[ADDRESS_TEXT_BYTES];
+    struct address_list numeric;
     int error;
 
     host->roster_source = (struct value_source){host, on_roster_request, on_roster_query};
+    if (!address_list_parse(&numeric, config.listen_host, 0)) {
+        error = listen_address_find_own(config.listen_host, config.listen_port, address);
+        if (error == 0)
+            check_own_address(host, config.listen_host, address);
+        else if (options->waits_for_name)
+            return late_network_open(&host->common.transport, host->common.loop, &config, sink,
+                                     error, on_late_network);
+    }
     error = peer_network_open(&host->common.transport, host->common.loop, &config, sink, sentence);
     host->peers = host->common.transport;
     return error;

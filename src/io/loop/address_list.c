@@ -3,6 +3,8 @@
 #include "address_list.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -25,7 +27,7 @@ bool address_list_parse(struct address_list *ret_addresses, const char *host, ui
     return false;
 }
 
-void address_list_collect(struct address_list *ret_addresses, const struct addrinfo *found)
+static void address_list_collect(struct address_list *ret_addresses, const struct addrinfo *found)
 {
     uint32_t count = 0;
 
@@ -36,6 +38,38 @@ void address_list_collect(struct address_list *ret_addresses, const struct addri
         memcpy(&ret_addresses->list[count++], found->ai_addr, found->ai_addrlen);
     }
     ret_addresses->count = count;
+}
+
+static int resolver_error(int code)
+{
+    switch (code) {
+    case EAI_AGAIN:
+        return UV_EAI_AGAIN;
+    case EAI_FAIL:
+        return UV_EAI_FAIL;
+    case EAI_MEMORY:
+        return UV_EAI_MEMORY;
+    case EAI_SYSTEM:
+        return errno != 0 ? uv_translate_sys_error(errno) : UV_EAI_FAIL;
+    default:
+        return UV_EAI_NONAME;
+    }
+}
+
+int address_list_look_up(struct address_list *ret_addresses, const char *host, uint16_t port)
+{
+    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM}, *found;
+    char service[8];
+    int code;
+
+    ret_addresses->count = 0;
+    (void)snprintf(service, sizeof(service), "%u", (unsigned)port);
+    code = getaddrinfo(host, service, &hints, &found);
+    if (code != 0)
+        return resolver_error(code);
+    address_list_collect(ret_addresses, found);
+    freeaddrinfo(found);
+    return ret_addresses->count > 0 ? 0 : UV_EAI_NONAME;
 }
 
 int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address)

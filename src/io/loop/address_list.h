@@ -20,8 +20,9 @@ struct address_list { /* of one host, in the order to try them */
 /* Returns false if host is not a numeric address, so perhaps a name. */
 bool address_list_parse(struct address_list *ret_addresses, const char *host, uint16_t port);
 
-/* Copies the resolver's addresses of IPv4 and IPv6; at most ADDRESS_LIST_MAX. */
-void address_list_collect(struct address_list *ret_addresses, const struct addrinfo *found);
+/* Asks the resolver for addresses of IPv4 and IPv6, at most ADDRESS_LIST_MAX, and waits for it. Any thread may call this.
+ * Returns 0, or libuv's error and an empty list. */
+int address_list_look_up(struct address_list *ret_addresses, const char *host, uint16_t port);
 
 /* Writes "address:port" of the other end of a connection, into ADDRESS_TEXT_BYTES. */
 void address_of_peer(const uv_tcp_t *socket, char *ret_text);

@@ -16,6 +16,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "fork_guard.h"
+#include "side_work.h"
+
 struct attempt {
     struct dial *dial;
     uv_poll_t connected;
@@ -23,8 +26,12 @@ struct attempt {
 };
 
 struct lookup {
-    uv_getaddrinfo_t request;
+    struct side_work work;
     struct dial *dial; /* NULL: the dial is over */
+    struct address_list found;
+    int error;
+    uint16_t port;
+    char host[];
 };
 
 struct dial {
@@ -89,10 +96,8 @@ static void dial_finish(struct dial *dial, int error)
     dial->error = error;
     for (uint32_t i = 0; i < dial->begun; i++)
         close_attempt(&dial->attempts[i]);
-    if (dial->lookup != NULL) {
+    if (dial->lookup != NULL)
         dial->lookup->dial = NULL;
-        (void)uv_cancel((uv_req_t *)&dial->lookup->request);
-    }
     uv_close((uv_handle_t *)&dial->next_address, on_timer_closed);
 }
 
@@ -124,6 +129,7 @@ static int open_attempt(struct attempt *attempt, const struct sockaddr *address)
 
     if (descriptor < 0)
         return uv_translate_sys_error(errno);
+    fork_guard_add(descriptor);
     if (connect(descriptor, address, (socklen_t)address_size(address)) != 0 && errno != EINPROGRESS)
         error = uv_translate_sys_error(errno);
     if (error == 0)
@@ -207,43 +213,44 @@ static void on_connected(uv_poll_t *handle, int status, int events)
     try_more(dial);
 }
 
-static void on_looked_up(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
+static void lookup_run(struct side_work *work)
 {
-    struct lookup *lookup = request->data;
+    struct lookup *lookup = work->data;
+
+    lookup->error = address_list_look_up(&lookup->found, lookup->host, lookup->port);
+}
+
+static void on_looked_up(struct side_work *work)
+{
+    struct lookup *lookup = work->data;
     struct dial *dial = lookup->dial;
 
-    free(lookup);
     if (dial != NULL) {
         dial->lookup = NULL;
-        address_list_collect(&dial->addresses, found);
+        dial->addresses = lookup->found;
         if (dial->known != NULL)
             *dial->known = dial->addresses;
-        if (dial->addresses.count > 0)
+        if (lookup->error == 0)
             try_more(dial);
         else
-            dial_finish(dial, status != 0 ? status : UV_EAI_NONAME);
+            dial_finish(dial, lookup->error);
     }
-    uv_freeaddrinfo(found);
+    free(lookup);
 }
 
 static int look_up(struct dial *dial, const char *host, uint16_t port)
 {
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    struct lookup *lookup = malloc(sizeof(*lookup));
-    char service[8];
-    int error;
+    size_t size = strlen(host) + 1;
+    struct lookup *lookup = calloc(1, sizeof(*lookup) + size);
 
     if (lookup == NULL)
         return UV_ENOMEM;
-    (void)snprintf(service, sizeof(service), "%u", (unsigned)port);
+    memcpy(lookup->host, host, size);
+    lookup->port = port;
     lookup->dial = dial;
-    lookup->request.data = lookup;
-    error = uv_getaddrinfo(dial->loop, &lookup->request, on_looked_up, host, service, &hints);
-    if (error != 0)
-        free(lookup);
-    else
-        dial->lookup = lookup;
-    return error;
+    lookup->work.data = dial->lookup = lookup;
+    side_work_start(&lookup->work, dial->loop, lookup_run, on_looked_up);
+    return 0;
 }
 
 struct dial *dial_start(uv_loop_t *loop, const char *host, uint16_t port,

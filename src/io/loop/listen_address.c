@@ -5,33 +5,15 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "address_list.h"
-
-static int look_up(uv_loop_t *loop, const char *host, uint16_t port,
-                   struct address_list *ret_addresses)
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
-    uv_getaddrinfo_t request;
-    char service[8];
-    int error;
-
-    (void)snprintf(service, sizeof(service), "%u", (unsigned)port);
-    error = uv_getaddrinfo(loop, &request, NULL, host, service, &hints);
-    if (error != 0)
-        return error;
-    address_list_collect(ret_addresses, request.addrinfo);
-    uv_freeaddrinfo(request.addrinfo);
-    return ret_addresses->count > 0 ? 0 : UV_EAI_NONAME;
-}
+#include "fork_guard.h"
 
 /* The addresses to listen on, to be tried in turn. */
-static int find_all(uv_loop_t *loop, const char *host, uint16_t port,
-                    struct address_list *ret_addresses)
+static int find_all(const char *host, uint16_t port, struct address_list *ret_addresses)
 {
     struct address_list second;
 
@@ -43,7 +25,7 @@ static int find_all(uv_loop_t *loop, const char *host, uint16_t port,
     }
     if (address_list_parse(ret_addresses, host, port))
         return 0;
-    return look_up(loop, host, port, ret_addresses);
+    return address_list_look_up(ret_addresses, host, port);
 }
 
 /* Whether this machine has the address. Asked with a socket of its own, since the first address
@@ -66,9 +48,10 @@ int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
                         struct sockaddr_storage *ret_address)
 {
     struct address_list addresses;
-    int error = find_all(loop, host, port, &addresses);
+    int error = find_all(host, port, &addresses);
     uint32_t i = 0;
 
+    (void)loop;
     if (error != 0)
         return error;
     assert(addresses.count > 0);
@@ -76,6 +59,18 @@ int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
         i++;
     *ret_address = addresses.list[i];
     return 0;
+}
+
+int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric)
+{
+    struct address_list addresses;
+    int error = find_all(host, port, &addresses);
+
+    for (uint32_t i = 0; error == 0 && i < addresses.count; i++)
+        if (is_ours(&addresses.list[i]))
+            return uv_ip_name((struct sockaddr *)&addresses.list[i], ret_numeric,
+                              ADDRESS_TEXT_BYTES);
+    return error != 0 ? error : UV_EADDRNOTAVAIL;
 }
 
 static uint16_t listen_port_of(const struct sockaddr_storage *address)
@@ -129,6 +124,7 @@ int listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *addre
     if (listen_is_wildcard(&bound))
         listen_choose_family(&bound);
     error = uv_tcp_bind(listener, (const struct sockaddr *)&bound, 0);
+    fork_guard_add_socket(listener);
     if (error == 0)
         error = uv_listen((uv_stream_t *)listener, backlog, on_connection);
     if (error == 0)

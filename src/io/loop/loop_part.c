@@ -40,6 +40,27 @@ void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_
         uv_prepare_start(&part->prepare, on_prepare);
 }
 
+static void note_part(uv_handle_t *handle, void *argument)
+{
+    struct loop_part *part = handle->data, **newest = argument;
+
+    if (handle->type != UV_PREPARE || !uv_is_active(handle))
+        return;
+    part->older = *newest;
+    *newest = part;
+}
+
+/* A part that a turn closes keeps its memory until the loop runs again. */
+void loop_part_turn_all(uv_loop_t *loop)
+{
+    struct loop_part *newest = NULL;
+
+    uv_walk(loop, note_part, &newest);
+    for (struct loop_part *part = newest; part != NULL; part = part->older)
+        if (!part->is_closing)
+            part->calls->turn(part->context);
+}
+
 void loop_part_stay_awake(struct loop_part *part, bool awake)
 {
     if (!awake)

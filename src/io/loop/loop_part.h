@@ -37,11 +37,17 @@ struct loop_part { /* the owner's memory, until closed was called */
     bool is_closing;
     void (*closed)(void *context);
     void *closed_context;
+    struct loop_part *older; /* during loop_part_turn_all() */
 };
 
 /* calls are borrowed until closed was called. Cannot fail. */
 void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_part_calls *calls,
                      void *context);
+
+/* Gives each part of the loop its turn, in the order of libuv. An owner that waits for events by itself calls this
+ * after uv_run(), because the turns for the last events would otherwise come only after its wait. All
+ * prepare handles of the loop must be those of parts. */
+void loop_part_turn_all(uv_loop_t *loop);
 
 /* Whether the loop polls without waiting, until this is called with false. */
 void loop_part_stay_awake(struct loop_part *part, bool awake);

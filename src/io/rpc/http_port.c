@@ -10,6 +10,7 @@
 
 #include <decree/error.h>
 
+#include "fork_guard.h"
 #include "listen_address.h"
 #include "socket_progress.h"
 
@@ -240,6 +241,7 @@ static int listener_accept(struct http_port_listener *listener)
         newcomer_close(newcomer);
         return DECREE_FULL;
     }
+    fork_guard_add_socket(&newcomer->channel.tcp);
     uv_tcp_nodelay(&newcomer->channel.tcp, 1);
     socket_keep_alive(&newcomer->channel.tcp, KEEPALIVE_SECONDS);
     return 0;

@@ -155,8 +155,8 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* The pool's threads may outlive a program's clean-up of OpenSSL, so they keep none of its state. */
-static void job_on_work(uv_work_t *work)
+/* The thread frees its state of OpenSSL before the loop hears of it, because a program may then clean OpenSSL up. */
+static void job_on_work(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;
 
@@ -165,11 +165,10 @@ static void job_on_work(uv_work_t *work)
     OPENSSL_thread_stop();
 }
 
-static void job_on_done(uv_work_t *work, int status)
+static void job_on_done(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;
 
-    assert(status == 0);
     for (uint32_t i = 0; i < job->step_count; i++)
         channel_handshake_stepped(&job->steps[i]);
     job->step_count = 0;
@@ -190,7 +189,7 @@ static void job_start(struct channel_job *job, struct channel_group *group)
     }
     job->work.data = group;
     if (loop != NULL)
-        (void)uv_queue_work(loop, &job->work, job_on_work, job_on_done); /* cannot fail */
+        side_work_start(&job->work, loop, job_on_work, job_on_done);
 }
 
 void channel_group_dispatch(struct channel_group *group)

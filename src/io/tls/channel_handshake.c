@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* channel_handshake.c -- the handshake of one channel: its first bytes, its steps, its time limit.
  *
- * A step gives the session all received bytes. It runs on libuv's pool because the other side chooses its
+ * A step gives the session all received bytes. It runs beside the loop because the other side chooses its
  * cost, through the sizes of keys and chains. The socket is not read meanwhile.
  */
 #include "channel_inside.h"

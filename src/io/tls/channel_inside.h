@@ -22,13 +22,14 @@
 #include "channel_wire.h"
 #include "linked_list.h"
 #include "refusal_log.h"
+#include "side_work.h"
 #include "tls_session.h"
 
 #define CHANNEL_READ_BYTES (128u * 1024)
 #define CHANNEL_HANDSHAKE_READ_BYTES 8192u /* these are copied */
 #define CHANNEL_RECORD_BYTES 16384u
-#define CHANNEL_JOBS 2u           /* half of libuv's pool */
-#define CHANNEL_JOB_STEPS_MAX 16u /* so that a loop with long turns still keeps the pool busy */
+#define CHANNEL_JOBS 2u           /* threads at a time */
+#define CHANNEL_JOB_STEPS_MAX 16u /* so that a loop with long turns still keeps them busy */
 
 #define CHANNEL_REVOKED "the certificate of the other side is revoked"
 #define CHANNEL_BROKEN_OFF \
@@ -49,7 +50,7 @@ struct channel_tls {
     struct list_link link; /* in the group's list for the phase */
     enum channel_phase phase;
 
-    bool is_in_job; /* session and wire belong to a thread of the pool */
+    bool is_in_job; /* session and wire belong to the thread of a job */
     SSL *session;   /* NULL before the first step, and without TLS */
     struct channel_wire wire;
 
@@ -95,7 +96,7 @@ struct channel_step {
 };
 
 struct channel_job {
-    uv_work_t work;
+    struct side_work work;
     uint32_t step_count; /* 0: the job is free */
     struct channel_step steps[CHANNEL_JOB_STEPS_MAX];
 };
@@ -152,7 +153,7 @@ void channel_send_last(struct channel_tls *tls);
 /* channel_handshake.c */
 void channel_handshake_begin(struct channel_tls *tls);
 void channel_handshake_receive(struct channel_tls *tls, const uint8_t *bytes, ssize_t size);
-void channel_handshake_step(struct channel_step *step); /* on the pool */
+void channel_handshake_step(struct channel_step *step); /* on the job's thread */
 void channel_handshake_stepped(const struct channel_step *step);
 void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason);
 

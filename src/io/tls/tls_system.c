@@ -38,7 +38,7 @@ int tls_system_check(char *error_text)
     EVP_MD *digest;
     bool works;
 
-    /* Nodes and libuv's pool may still work while the program exits. */
+    /* Nodes and their threads may still work while the program exits. */
     (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     digest = EVP_MD_fetch(NULL, "SHA256", NULL);
     works = digest != NULL;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_watch.c -- see tls_watch.h. One check at a time runs in libuv's pool of threads. */
+/* tls_watch.c -- see tls_watch.h. One check at a time runs beside the loop. */
 #include "tls_watch.h"
 
 #include <assert.h>
 #include <time.h>
 
+#include "side_work.h"
 #include "tls_check.h"
 
 #define INTERVAL_MS 1000u
@@ -12,7 +13,7 @@
 struct tls_watch {
     struct tls_context *context;
     uv_timer_t timer;
-    uv_work_t work;
+    struct side_work work;
     struct tls_check check;
     bool is_checking, is_requested, is_closing;
     void (*closed)(void *context);
@@ -32,7 +33,7 @@ static void watch_timer_closed(uv_handle_t *timer)
         closed(context);
 }
 
-static void watch_work(uv_work_t *work)
+static void watch_work(struct side_work *work)
 {
     struct tls_watch *watch = work->data;
 
@@ -40,11 +41,11 @@ static void watch_work(uv_work_t *work)
     OPENSSL_thread_stop(); /* as after a handshake, see channel_group.c */
 }
 
-static void watch_work_done(uv_work_t *work, int status)
+static void watch_work_done(struct side_work *work)
 {
     struct tls_watch *watch = work->data;
 
-    assert(watch->is_checking && (status == 0 || watch->is_closing));
+    assert(watch->is_checking);
     if (watch->is_closing)
         tls_set_drop(watch->check.set);
     else
@@ -57,14 +58,12 @@ static void watch_work_done(uv_work_t *work, int status)
 static void watch_timer_fired(uv_timer_t *timer)
 {
     struct tls_watch *watch = timer->data;
-    int error;
 
     assert(!watch->is_checking && !watch->is_closing);
     tls_context_begin_check(watch->context, time(NULL), watch->is_requested, &watch->check);
     watch->is_requested = false;
     watch->is_checking = true;
-    error = uv_queue_work(timer->loop, &watch->work, watch_work, watch_work_done);
-    assert(error == 0);
+    side_work_start(&watch->work, timer->loop, watch_work, watch_work_done);
 }
 
 static void watch_schedule(struct tls_watch *watch)
@@ -104,7 +103,5 @@ void tls_watch_close(struct tls_watch *watch, void (*closed)(void *context), voi
     watch->is_closing = true;
     watch->closed = closed;
     watch->closed_context = context;
-    if (watch->is_checking)
-        (void)uv_cancel((uv_req_t *)&watch->work);
     watch_schedule(watch);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fake_resolver.c -- see fake_resolver.h. libuv calls getaddrinfo() in a thread of its own. */
+/* fake_resolver.c -- see fake_resolver.h. A dial calls getaddrinfo() in a thread of its own. */
 #include "fake_resolver.h"
 
 #include <netdb.h>

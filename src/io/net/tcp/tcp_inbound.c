@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "address_list.h"
+#include "fork_guard.h"
 #include "tcp_parts.h"
 
 #define KEEPALIVE_S 10u /* so that the connection of a peer without power is closed at some time */
@@ -242,6 +243,7 @@ int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_lis
     loop_part_hold(&tcp->links.part);
     inbound->channel.tcp.data = inbound;
     error = uv_accept((uv_stream_t *)&listener->socket, (uv_stream_t *)&inbound->channel.tcp);
+    fork_guard_add_socket(&inbound->channel.tcp);
     if (error == 0)
         error = uv_tcp_keepalive(&inbound->channel.tcp, 1, KEEPALIVE_S);
     if (error == 0)

@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: MIT
+"""Carries encoded calls to the node of a Replicated, also from the processes that its own has forked.
+
+    child:  send --> Wire ==== socket pair ==== Wire --> the parent's node
+
+A child makes its socket pair at its first call, and passes one end through the door, which it has inherited. No other
+process can reach that. Each frame is the number of a call, a flag and a size, then the call or its outcome. The flag marks
+a call that only reads, or an outcome that is an exception.
+"""
+import _queue
+import _socket
+import array
+import contextlib
+import itertools
+import os
+import struct
+import sys
+import time
+import weakref
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from ._errors import ClosedError, Error, FullError, LostError
+from ._library import library
+from ._node import Node
+from ._objects import Objects
+from ._session import RETRY_SECONDS, UNANSWERED, Request
+from ._threads import real, start_thread
+from ._values import Codec, attributes_of
+from ._waiting import Deadline, Future, Outcome, check_may_block
+
+T = TypeVar("T")
+
+HEAD = struct.Struct("=Q?Q")
+NO_SIGNAL = getattr(_socket, "MSG_NOSIGNAL", 0)
+GONE = "the process that has opened the node has closed it, or has ended"
+
+private_sockets: set[Any] = set()  # A child closes them, so each side notices the end of the other.
+
+
+def after_fork() -> None:
+    while private_sockets:
+        private_sockets.pop().close()
+
+
+os.register_at_fork(after_in_child=after_fork)
+
+
+def close_private(end: Any) -> None:
+    private_sockets.discard(end)
+    end.close()
+
+
+def hang_up(end: Any) -> None:
+    with contextlib.suppress(OSError):
+        end.shutdown(_socket.SHUT_RDWR)
+
+
+def encode_error(codec: Codec, error: BaseException) -> bytes:
+    kinds = [(kind.__module__, kind.__qualname__) for kind in type(error).__mro__]
+    try:
+        return codec.encode((kinds, error.args, attributes_of(error)))
+    except (TypeError, ValueError):
+        return codec.encode((kinds, (str(error),), {}))
+
+
+def decode_error(codec: Codec, data: bytes) -> Exception:
+    """Returns an exception of the nearest class that this process has loaded."""
+    kinds, arguments, attributes = codec.decode(data)
+    for module, name in kinds:
+        kind: Any = sys.modules.get(module)
+        for part in name.split("."):
+            kind = getattr(kind, part, None)
+        if isinstance(kind, type) and issubclass(kind, Exception):
+            error = kind.__new__(kind, *arguments)
+            error.args = arguments
+            vars(error).update(attributes)
+            return error
+    return Error(*arguments)
+
+
+class Wire:
+    """Two real threads read and write frames, so no caller and no node waits for the other process."""
+
+    def __init__(self, end: Any, on_frame: Callable[["Wire", int, bool, bytes], None], on_end: Callable[["Wire"], None]) -> None:
+        self.end, self.is_open = end, True
+        self._outbox: Any = _queue.SimpleQueue()
+        end.setblocking(True)
+        private_sockets.add(end)
+        start_thread("decree-writer", self._write)
+        start_thread("decree-reader", self._read, on_frame, on_end)
+
+    def send(self, number: int, flag: bool, data: bytes) -> None:
+        self._outbox.put(HEAD.pack(number, flag, len(data)) + data)
+
+    def _write(self) -> None:
+        while (frame := self._outbox.get()) is not None:
+            with contextlib.suppress(OSError):  # The reader notices the end too.
+                self.end.sendall(frame, NO_SIGNAL)
+        close_private(self.end)
+
+    def _receive(self, size: int) -> bytes:
+        data = b""
+        while len(data) < size:
+            if not (more := self.end.recv(size - len(data), _socket.MSG_WAITALL)):
+                raise ConnectionResetError
+            data += more
+        return data
+
+    def _read(self, on_frame: Callable[["Wire", int, bool, bytes], None], on_end: Callable[["Wire"], None]) -> None:
+        try:
+            with contextlib.suppress(OSError):
+                while True:
+                    number, flag, size = HEAD.unpack(self._receive(HEAD.size))
+                    on_frame(self, number, flag, self._receive(size))
+        finally:
+            self.is_open = False
+            self._outbox.put(None)
+            on_end(self)
+
+
+class Parent:
+    """The side of the node. It has no reference to the Node, so that closes when the program forgets it."""
+
+    def __init__(self, node: Node[Objects]) -> None:
+        self.session, self._adapter, self._objects = node._session, node._adapter, node.machine
+        self._wires: set[Wire] = set()
+        self.door, inside = _socket.socketpair()
+        for end in (self.door, inside):
+            end.setblocking(True)
+        private_sockets.add(inside)
+        weakref.finalize(self, self.door.close).atexit = False
+        self.session.cleanups.callback(hang_up, inside)
+        start_thread("decree-door", self._admit, inside)
+
+    def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T]) -> Request[T]:
+        """The result is encoded before the next command can change it."""
+        def finish(code: int, slot: int, pointer: int) -> T:
+            if is_read:
+                result = self._adapter.finish_read(lambda objects: objects.query(call))(code, slot, pointer)
+            else:
+                result, error = self._adapter.finish_proposal(code, slot, pointer)
+                if error is not None:
+                    raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
+            try:
+                return convert(self._objects.codec.encode(result))
+            except TypeError as error:
+                raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
+
+        if is_read:
+            return Request(library().decree_node_read, (self.session.node,), finish)
+        return Request(library().decree_node_propose, (self.session.node, call, len(call)), finish)
+
+    def _admit(self, inside: Any) -> None:
+        with contextlib.suppress(OSError):
+            while (message := inside.recvmsg(1, _socket.CMSG_SPACE(array.array("i").itemsize)))[0]:
+                for _, _, data in message[1]:
+                    for descriptor in array.array("i", data):
+                        os.set_inheritable(descriptor, False)
+                        self._wires.add(Wire(_socket.socket(fileno=descriptor), self._serve, self._wires.discard))
+        close_private(inside)
+        for wire in self._wires.copy():
+            hang_up(wire.end)
+
+    def _serve(self, wire: Wire, number: int, is_read: bool, call: bytes) -> None:
+        def answer(future: Any) -> None:
+            error = future.exception()
+            wire.send(number, error is not None, future.result() if error is None else encode_error(codec, error))
+
+        codec = self._objects.codec
+        try:
+            self.session.submit(self.request(is_read, call, bytes)).add_done_callback(answer)
+        except Error as error:
+            wire.send(number, True, encode_error(codec, error))
+
+
+class Child:
+    def __init__(self, door: Any, codec: Codec) -> None:
+        self._codec = codec
+        self._numbers = itertools.count()
+        self.pending: dict[int, tuple[Callable[[bytes], Any], Outcome[Any] | Future[Any]]] = {}
+        own, other = _socket.socketpair()
+        try:
+            door.sendmsg([b"."], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, array.array("i", [other.fileno()]))], NO_SIGNAL)
+        except OSError:
+            own.close()
+            raise ClosedError(GONE) from None
+        finally:
+            other.close()
+        self._wire = Wire(own, self._complete, self._lose)
+
+    def send(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], waiter: Outcome[T] | Future[T]) -> int:
+        number = next(self._numbers)
+        self.pending[number] = convert, waiter
+        if not self._wire.is_open and self.pending.pop(number, None) is not None:
+            raise ClosedError(GONE)
+        self._wire.send(number, is_read, call)
+        return number
+
+    def _complete(self, _wire: Wire, number: int, is_error: bool, data: bytes) -> None:
+        if (pending := self.pending.pop(number, None)) is None:
+            return
+        convert, waiter = pending
+        try:
+            if is_error:
+                raise decode_error(self._codec, data)
+            result = convert(data)
+        except Exception as error:
+            waiter.set_exception(error)
+        else:
+            waiter.set_result(result)
+
+    def _lose(self, wire: Wire) -> None:
+        for number in self.pending.copy():
+            self._complete(wire, number, True, encode_error(self._codec, LostError(f"{GONE}; the call may have taken effect")))
+
+
+class Caller:
+    """Sends calls from any process."""
+
+    def __init__(self, node: Node[Objects]) -> None:
+        self.node, self.codec = node, node.machine.codec
+        self._parent = Parent(node)
+        self._children: dict[int, Child] = {}  # by process, as are the locks
+        self._locks: dict[int, Any] = {}
+
+    def _child(self) -> Child | None:
+        if (pid := os.getpid()) == self._parent.session.pid:
+            return None
+        with self._locks.setdefault(pid, real.allocate_lock()):
+            if pid not in self._children:
+                self._children = {pid: Child(self._parent.door, self.codec)}
+            return self._children[pid]
+
+    def submit(self, is_read: bool, call: bytes, convert: Callable[[bytes], T]) -> Future[T]:
+        if (child := self._child()) is None:
+            return self._parent.session.submit(self._parent.request(is_read, call, convert))
+        future: Future[T] = Future()
+        child.send(is_read, call, convert, future)
+        return future
+
+    def perform(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> T:
+        if (child := self._child()) is None:
+            return self._parent.session.perform(self._parent.request(is_read, call, convert), timeout)
+        check_may_block()
+        deadline = Deadline(timeout)
+        while True:
+            outcome: Outcome[T] = Outcome()
+            number = child.send(is_read, call, convert, outcome)
+            try:
+                return outcome.wait(deadline, UNANSWERED)
+            except FullError:
+                deadline.check("too many requests are under way, and this one was not sent")
+                time.sleep(RETRY_SECONDS)
+            finally:
+                child.pending.pop(number, None)

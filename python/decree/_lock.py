@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: MIT
+"""A lock for a whole cluster, which survives the death of its holder. Locks in _objects.py explains why it is safe."""
+import contextlib
+import dataclasses
+import math
+import os
+import threading
+import time
+from typing import Any, TypeVar
+
+from ._convert import to_seconds
+from ._dict import Dict
+from ._errors import ClosedError, Error, InvalidError, LockLostError, MachineError, MisuseError, TimedOutError
+from ._replicated import Replicated
+from ._waiting import Deadline, Latch
+
+V = TypeVar("V", Replicated, Dict)
+
+POLL_SECONDS = 0.02
+RENEWALS_PER_TTL = 3
+
+
+class Held:
+    """One holding of a Lock. A thread renews it until release().
+
+    token is larger than that of each earlier holder. A holder can be paused at any moment, and lose the lock without
+    knowing it. So write through guard(), or give the token to the other system, which refuses smaller ones.
+    """
+
+    def __init__(self, lock: "Lock", owner: str, token: int, sent_at: float) -> None:
+        self.token = token
+        self._lock, self._owner, self._pid = lock, owner, os.getpid()
+        self._valid_until = sent_at + lock.ttl
+        self._released = Latch()
+        threading.Thread(target=self._renew, name="decree-lock", daemon=True).start()
+
+    def _renew(self) -> None:
+        route = dataclasses.replace(self._lock._route, timeout=self._lock.ttl)
+        while True:
+            with contextlib.suppress(TimedOutError):
+                self._released.wait(Deadline(self._lock.ttl / RENEWALS_PER_TTL))
+            if self._released.is_set or self._pid != os.getpid():  # A green thread survives a fork.
+                return
+            sent_at = time.monotonic()
+            try:
+                if not route.perform("locks", "renew", self._lock.name, self._owner):
+                    return
+                self._valid_until = sent_at + self._lock.ttl
+            except (ClosedError, MachineError):
+                return
+            except Error:  # The lock stays this holder's unless another one takes it over.
+                continue
+
+    @property
+    def is_valid(self) -> bool:
+        """True if no other holder can exist at this moment, as long as all clocks run at the same speed."""
+        return not self._released.is_set and time.monotonic() < self._valid_until
+
+    def guard(self, target: V) -> V:
+        """Returns a view of a Replicated or Dict of the same cluster. Its calls raise LockLostError when the lock is gone."""
+        if target._route.caller is not self._lock._route.caller:
+            raise MisuseError("a lock can guard only the Replicated that it was made with, and its dicts")
+        return target._view(fence=(self._lock.name, self.token))
+
+    def _begin_release(self) -> bool:
+        if self._released.is_set or self._pid != os.getpid():
+            return False
+        self._released.set()
+        return True
+
+    def _check_release(self, was_held: bool) -> None:
+        if not was_held:
+            raise LockLostError(f"another holder has taken the lock {self._lock.name!r} over")
+
+    def release(self) -> None:
+        """Frees the lock. Raises LockLostError if it was lost before. After any other error, it expires by its ttl."""
+        if self._begin_release():
+            self._check_release(self._lock._route.perform("locks", "release", self._lock.name, self._owner))
+
+    async def release_async(self) -> None:
+        """Works as release(), for asyncio."""
+        if self._begin_release():
+            self._check_release(await self._lock._route.submit("locks", "release", self._lock.name, self._owner))
+
+
+class Lock:
+    """The lock with this name in the cluster of a Replicated: `with lock as held:`, or `async with`.
+
+    If its holder is silent for ttl seconds, because it has died or is cut off, a waiter takes the lock over. Threads and
+    processes may share one Lock. It is not reentrant, and waiters get it in no particular order.
+    """
+
+    def __init__(self, cluster: Replicated, name: str = "", *, ttl: float = 10) -> None:
+        if not isinstance(cluster, Replicated) or type(name) is not str:
+            raise TypeError("a Lock takes a decree.Replicated, and a name as str")
+        self._route, self.name, self.ttl = cluster._route, name, to_seconds("ttl", ttl)
+        if not 0 < self.ttl < math.inf:
+            raise InvalidError(f"ttl must be a positive number of seconds, not {ttl}")
+        self._entered: dict[object, Held] = {}  # by thread or task
+
+    def _give_up(self, owner: str) -> None:
+        """The outcome of a take is unknown. If this fails too, the lock expires."""
+        with contextlib.suppress(Error):
+            self._route.submit("locks", "release", self.name, owner)
+
+    def acquire(self, timeout: float | None = None) -> Held | None:
+        """Waits for the lock. Returns None if another holder has it for timeout seconds; 0 tries once.
+
+        Without a quorum it raises TimedOutError, after the timeout of the Replicated.
+        """
+        deadline, owner = Deadline(timeout), os.urandom(16).hex()
+        while True:
+            renewal, left = self._route.perform("locks", "watch", self.name)
+            sent_at = time.monotonic()
+            try:
+                if left <= 0 and (token := self._route.perform("locks", "take", self.name, owner, self.ttl, renewal)):
+                    return Held(self, owner, token, sent_at)
+            except BaseException:
+                self._give_up(owner)
+                raise
+            if deadline.left() == 0:
+                return None
+            time.sleep(min(POLL_SECONDS, deadline.left()))
+
+    async def acquire_async(self) -> Held:
+        """Waits for the lock in asyncio. Limit the wait with asyncio.timeout()."""
+        import asyncio  # Its import takes longer than that of this whole package.
+
+        owner = os.urandom(16).hex()
+        while True:
+            renewal, left = await self._route.submit("locks", "watch", self.name)
+            sent_at = time.monotonic()
+            try:
+                if left <= 0 and (token := await self._route.submit("locks", "take", self.name, owner, self.ttl, renewal)):
+                    return Held(self, owner, token, sent_at)
+            except BaseException:
+                self._give_up(owner)
+                raise
+            await asyncio.sleep(POLL_SECONDS)
+
+    def _newcomer(self, user: object) -> object:
+        if (os.getpid(), user) in self._entered:
+            raise MisuseError(f"the lock {self.name!r} is not reentrant, and this thread or task holds it")
+        return os.getpid(), user
+
+    def __enter__(self) -> Held:
+        user = self._newcomer(threading.get_ident())
+        held = self.acquire()
+        assert held is not None
+        return self._entered.setdefault(user, held)
+
+    def __exit__(self, *exception: Any) -> None:
+        if (held := self._entered.pop((os.getpid(), threading.get_ident()), None)) is not None:
+            held.release()
+
+    async def __aenter__(self) -> Held:
+        import asyncio
+
+        return self._entered.setdefault(self._newcomer(asyncio.current_task()), await self.acquire_async())
+
+    async def __aexit__(self, *exception: Any) -> None:
+        import asyncio
+
+        await self._entered.pop((os.getpid(), asyncio.current_task())).release_async()

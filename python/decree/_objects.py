@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: MIT
+"""The machine behind Replicated: the program's object, its dicts and its locks.
+
+A call is the value (target, method, arguments, keywords, fence) of _values.py. target is "object", "dicts" or "locks".
+fence is None, or the name and token of a lock that must still be held. The saved state is the value (1, attributes of the
+object, names of its first attributes, locks), a line feed, and the dicts as JSON.
+"""
+import inspect
+import json
+import logging
+import time
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from ._errors import LockLostError, Rejected
+from ._machine import NotSaved
+from ._values import Codec, Unknown, attributes_of, set_attributes
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+STATE_VERSION = 1
+
+
+def reads(method: F) -> F:
+    """Marks a method that changes nothing. Only the caller's member runs it, linearizably and without a write to disk."""
+    setattr(method, "decree_reads", True)
+    return method
+
+
+def methods_of(target: object) -> dict[str, Callable[..., Any]]:
+    """Returns the public methods of the class, bound. No call can name any other code."""
+    kind = type(target)
+    return {name: getattr(target, name) for name in dir(kind) if not name.startswith("_")
+            and isinstance(inspect.getattr_static(kind, name), (type(reads), staticmethod, classmethod))}
+
+
+def text_of(data: bytes) -> str:
+    return data.decode(errors="surrogatepass")
+
+
+class Dicts:
+    """Keys and values stay encoded, which makes a save quick. None stands for a missing key."""
+
+    def __init__(self, codec: Codec) -> None:
+        self._codec = codec
+        self.tables: dict[str, dict[str, str]] = {}
+
+    def _value(self, text: str | None) -> tuple[Any, ...]:
+        return () if text is None else (self._codec.decode(text.encode(errors="surrogatepass")),)
+
+    @reads
+    def get(self, name: str, key: str) -> str | None:
+        return self.tables.get(name, {}).get(key)
+
+    @reads
+    def items(self, name: str, with_values: bool) -> list[Any]:
+        table = self.tables.get(name, {})
+        return list(table.items() if with_values else table)
+
+    @reads
+    def count(self, name: str) -> int:
+        return len(self.tables.get(name, {}))
+
+    def swap(self, name: str, key: str, value: str | None) -> str | None:
+        before = self.get(name, key)
+        if value is not None:
+            self.tables.setdefault(str(name), {})[str(key)] = str(value)
+        elif before is not None:
+            del self.tables[name][key]
+            if not self.tables[name]:
+                del self.tables[name]
+        return before
+
+    def update(self, name: str, items: list[tuple[str, str]]) -> None:
+        for key, value in items:
+            self.swap(name, key, value)
+
+    def compare_and_set(self, name: str, key: str, expected: str | None, value: str | None) -> bool:
+        present = self.get(name, key)
+        if present != expected and self._value(present) != self._value(expected):
+            return False
+        self.swap(name, key, value)
+        return True
+
+    def setdefault(self, name: str, key: str, value: str) -> str | None:
+        self.compare_and_set(name, key, None, value)
+        return self.get(name, key)
+
+    def add(self, name: str, key: str, amount: Any) -> Any:
+        total = (self._value(self.get(name, key)) or (0,))[0] + amount
+        self.swap(name, key, text_of(self._codec.encode(total)))
+        return total
+
+    def popitem(self, name: str) -> tuple[str, str | None]:
+        if name not in self.tables:
+            raise KeyError("the dict is empty")
+        key = next(reversed(self.tables[name]))
+        return key, self.swap(name, key, None)
+
+    def clear(self, name: str) -> None:
+        self.tables.pop(name, None)
+
+
+class Locks:
+    """No command reads a clock. Each member measures for itself how long a holder has been silent, from the time at which it
+    has applied the last renewal. That is later than the holder has sent it, so the holder's own time ends first."""
+
+    def __init__(self) -> None:
+        self.last = 0  # numbers all tokens and renewals
+        self.holders: dict[str, tuple[str, int, int, float]] = {}  # owner, token, renewal, ttl
+        self.heard: dict[str, float] = {}  # not replicated
+
+    def _hold(self, name: str, owner: str, token: int | None, ttl: float) -> int:
+        self.holders[name] = owner, token or self.last + 1, self.last + 1, float(ttl)
+        self.last += 1
+        self.heard[name] = time.monotonic()
+        return self.holders[name][1]
+
+    @reads
+    def watch(self, name: str) -> tuple[int, float]:
+        """Returns the last renewal, and the seconds until another owner may take over."""
+        if name not in self.holders:
+            return 0, 0
+        _, _, renewal, ttl = self.holders[name]
+        return renewal, self.heard.setdefault(name, time.monotonic()) + ttl - time.monotonic()
+
+    def take(self, name: str, owner: str, ttl: float, expired: int) -> int | None:
+        return None if name in self.holders and self.holders[name][2] != expired else self._hold(name, owner, None, ttl)
+
+    def renew(self, name: str, owner: str) -> bool:
+        holder = self.holders.get(name)
+        return holder is not None and holder[0] == owner and self._hold(name, owner, holder[1], holder[3]) > 0
+
+    def release(self, name: str, owner: str) -> bool:
+        if name not in self.holders or self.holders[name][0] != owner:
+            return False
+        del self.holders[name]
+        self.heard.pop(name, None)
+        return True
+
+
+class Objects:
+    def __init__(self, target: object, codec: Codec, logger: logging.Logger) -> None:
+        self.target, self.codec, self._logger = target, codec, logger
+        self._dicts, self._locks = Dicts(codec), Locks()
+        self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
+        self._first = codec.encode(attributes_of(target), target)
+        self._first_names = [] if hasattr(target, "__setstate__") else list(attributes_of(target))
+        self._has_warned = False
+        self.decree_target = target  # No other node may use it.
+
+    def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
+        try:
+            target, name, arguments, keywords, fence = self.codec.decode(call)
+            if target not in self.methods or str.startswith(name, "_") or (type(arguments), type(keywords)) != (tuple, dict):
+                raise ValueError("it names no public method")
+            is_fenced_off = fence is not None and self._locks.holders.get(fence[0], (0, 0))[1] != fence[1]
+        except (ValueError, TypeError, LookupError) as error:
+            raise Rejected(f"the command is no call of a replicated object: {error}") from None
+        if is_fenced_off:
+            raise LockLostError(f"token {fence[1]} no longer holds the lock {fence[0]!r}, so the call has changed nothing")
+        return target, name, arguments, keywords
+
+    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
+        """A method that only other members have stops this one, because to skip it would let the states differ."""
+        try:
+            target, name, arguments, keywords = self._parse(call)
+        except LockLostError as error:
+            return None, error
+        if name not in self.methods[target]:
+            raise Unknown(f"another member has called the method {name}, which this program lacks; upgrade it")
+        try:
+            return self.methods[target][name](*arguments, **keywords), None
+        except (MemoryError, Unknown):
+            raise
+        except Exception as error:
+            if isinstance(error, TypeError):  # The caller has checked the arguments against its own method.
+                inspect.signature(self.methods[target][name]).bind(*arguments, **keywords)
+            return None, error
+
+    def query(self, call: bytes) -> Any:
+        target, name, arguments, keywords = self._parse(call)
+        method = self.methods[target].get(name)
+        return getattr(self.target, name) if method is None else method(*arguments, **keywords)
+
+    def save(self) -> bytes:
+        try:
+            state = STATE_VERSION, attributes_of(self.target), self._first_names, (self._locks.last, self._locks.holders)
+            head = self.codec.encode(state, self.target)
+        except (TypeError, ValueError) as error:
+            if not self._has_warned:
+                self._logger.error("the state cannot be saved, so the journal grows: %s", error)
+            self._has_warned = True
+            raise NotSaved from None
+        return head + b"\n" + json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
+
+    def load(self, state: bytes) -> None:
+        """An attribute that the saving program did not know yet gets its first value."""
+        head, _, tables = state.partition(b"\n")
+        version, *parts = self.codec.decode(head, self.target)
+        if version != STATE_VERSION:
+            raise Unknown("the saved state is of a later release of decree")
+        attributes, known, (self._locks.last, self._locks.holders) = parts
+        self._locks.heard = dict.fromkeys(self._locks.holders, time.monotonic())
+        self._dicts.tables = json.loads(text_of(tables))
+        if not hasattr(self.target, "__setstate__"):
+            first = self.codec.decode(self._first, self.target)
+            attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
+            for name in attributes_of(self.target).keys() - attributes.keys():
+                object.__delattr__(self.target, name)
+        set_attributes(self.target, attributes)

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: MIT
+"""An ordinary object, replicated."""
+import dataclasses
+import functools
+import inspect
+import logging
+from collections.abc import Callable, Iterable
+from typing import Any, NoReturn
+
+from ._calls import Caller
+from ._node import Node
+from ._objects import Objects
+from ._values import Codec
+from ._waiting import Deadline, Future
+
+
+class Nothing:
+    """The object of a cluster that has only dicts and locks."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Route:
+    """The way of calls, with the settings of one view."""
+
+    caller: Caller
+    timeout: float | None
+    fence: tuple[str, int] | None = None
+
+    def _call(self, target: str, name: str, arguments: tuple[object, ...], keywords: dict[str, object],
+              convert: Callable[[Any], Any]) -> tuple[bool, bytes, Callable[[bytes], Any]]:
+        codec, method = self.caller.codec, self.caller.node.machine.methods[target].get(name)
+        return (method is None or hasattr(method, "decree_reads"), codec.encode((target, name, arguments, keywords, self.fence)),
+                lambda data: convert(codec.decode(data)))
+
+    def perform(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
+                convert: Callable[[Any], Any] = lambda result: result) -> Any:
+        return self.caller.perform(*self._call(target, name, arguments, keywords or {}, convert), self.timeout)
+
+    def submit(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
+               convert: Callable[[Any], Any] = lambda result: result) -> Future[Any]:
+        return self.caller.submit(*self._call(target, name, arguments, keywords or {}, convert))
+
+
+signature_of = functools.lru_cache(1024)(inspect.signature)
+
+
+def stand_in(send: Callable[..., Any], name: str, method: Any) -> Callable[..., Any]:
+    @functools.wraps(method)
+    def call(*arguments: object, **keywords: object) -> Any:
+        own = (None,) if inspect.ismethod(method) else ()
+        signature_of(getattr(method, "__func__", method)).bind(*own, *arguments, **keywords)
+        return send("object", name, *arguments, keywords=keywords)
+
+    return call
+
+
+class Replicated:
+    """Opens a member of a cluster whose state is an object, and stands in for that object.
+
+    A call of a public method runs at all members, in the same order, and the caller receives its result or exception. So
+    methods must be deterministic. Those marked @decree.reads, and attributes, are read at this member, linearizably.
+    Each method NAME also has NAME_async, which returns a Future. Arguments, results and the saved attributes are copies,
+    of plain values and of the classes in types.
+
+    target   a new object; without it, the cluster has only what Dict and Lock put there
+    types    further classes of values: dataclasses, plain classes, named tuples, enums
+    timeout  of each blocking call, in seconds; None waits for ever
+    options  those of Replica, such as name, cluster and data_dir
+
+    Any thread may call it, and so may a forked child, whose calls go through this process. A method of the object hides
+    node, close or with_timeout; `with` always closes.
+    """
+
+    _route: Route
+
+    def __init__(self, target: object = None, /, *, types: Iterable[type] = (), timeout: float | None = 30, **options: Any) -> None:
+        if isinstance(target, type):
+            raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
+        Deadline(timeout)
+        objects = Objects(Nothing() if target is None else target, Codec(types), options.get("logger") or logging.getLogger("decree"))
+        for name, method in objects.methods["object"].items():
+            if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
+                raise TypeError(f"{name} must be a plain method, without async or yield; callers can await {name}_async()")
+        options.setdefault("ids_by_name", options.get("hub") is None)
+        self._bind(Route(Caller(Node(objects, **options)), timeout))
+
+    def _bind(self, route: Route) -> None:
+        methods = route.caller.node.machine.methods["object"]
+        vars(self).update({f"{name}_async": stand_in(route.submit, name, method) for name, method in methods.items()})
+        vars(self).update({name: stand_in(route.perform, name, method) for name, method in methods.items()}, _route=route)
+
+    def _view(self, **changes: Any) -> "Replicated":
+        view = object.__new__(Replicated)
+        view._bind(dataclasses.replace(self._route, **changes))
+        return view
+
+    def with_timeout(self, timeout: float | None) -> "Replicated":
+        """Returns a stand-in for the same object with another timeout: account.with_timeout(2).deposit(5)."""
+        return self._view(timeout=timeout)
+
+    @functools.cached_property
+    def node(self) -> Node[Any]:
+        """The member, for its status, metrics, hand-over and changes of members."""
+        return self._route.caller.node
+
+    def close(self) -> None:
+        """Closes the member. In a forked child it does nothing."""
+        self._route.caller.node.close()
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(f"{name} is not public, so it is not available through Replicated")
+        return self._route.perform("object", name)
+
+    def __setattr__(self, name: str, value: object) -> NoReturn:
+        raise AttributeError(f"only methods can change a replicated object; write one that sets {name}")
+
+    def __enter__(self) -> "Replicated":
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        Replicated.close(self)
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a replicated object cannot be copied or pickled; a forked child may use it as it is")

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* node_files.h -- the files of a public node: the system's, or the program's storage. */
+#ifndef DECREE_NODE_NODE_FILES_H
+#define DECREE_NODE_NODE_FILES_H
+
+#include <decree/storage.h>
+
+#include "fs.h"
+
+#define NODE_FILES_STORAGE_NAME "(storage)" /* stands for the directory in messages */
+
+/* storage is copied. With NULL, these are the system's files, whose locks no forked child keeps. Errors, each with a
+ * text of SENTENCE_BYTES: INVALID, NOMEM. */
+int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence);
+
+/* NULL is allowed. */
+void node_files_close(struct fs *files);
+
+#endif

@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: MIT */
+/* node_watch.c -- see node_watch.h. A node has a turn at each heartbeat, so this file needs no timer. */
+#include "node_watch.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "host_metrics.h"
+#include "sized.h"
+
+#define MS_NS UINT64_C(1000000)
+#define PATIENCE_MS_MIN 2000u
+#define WARN_EVERY_MS 30000u
+#define HAND_OVER_AGAIN_MS 250u
+#define METRICS_WAIT_NS (100 * MS_NS)
+#define NAMES_BYTES 400u
+
+static uint64_t watch_now_ms(void)
+{
+    return uv_hrtime() / MS_NS;
+}
+
+/* ---- the leader ---- */
+
+static decree_node_id watch_leader(const struct node_watch *watch)
+{
+    const struct decree_status *status = host_latest_status(watch->host);
+
+    return status->leader == host_self(watch->host) && !status->leading ? 0 : status->leader;
+}
+
+/* Writes "n2 at 10.0.0.2:7101, n3 at ...", since a wrong address looks like a member that is down. */
+static void watch_name_silent(const struct node_watch *watch, char *ret_names)
+{
+    const struct roster *roster = host_roster(watch->host);
+    size_t used = 0;
+
+    ret_names[0] = '\0';
+    for (uint32_t i = 0; i < roster->count && used < NAMES_BYTES; i++) {
+        const struct roster_member *member = &roster->members[i];
+        char address[CLUSTER_ADDRESS_BYTES] = "";
+
+        if (member->id == host_self(watch->host) || (member->flags & ROSTER_VOTER) == 0 ||
+            host_progress(watch->host, member->id).heard)
+            continue;
+        if (member->contact.port != 0)
+            cluster_address_write(member->contact.host, member->contact.port, false, address);
+        used += (size_t)snprintf(ret_names + used, NAMES_BYTES - used, "%s%s%s%s",
+                                 used == 0 ? "" : ", ", member->contact.name,
+                                 address[0] == '\0' ? "" : " at ", address);
+    }
+}
+
+static void watch_leaderless(struct node_watch *watch)
+{
+    uint64_t now_ms = watch_now_ms();
+    char names[NAMES_BYTES];
+
+    if (watch->warn_at_ms == 0)
+        watch->warn_at_ms = now_ms + watch->patience_ms;
+    if (now_ms < watch->warn_at_ms)
+        return;
+    watch_name_silent(watch, names);
+    if (names[0] == '\0')
+        return;
+    watch->warn_at_ms = now_ms + WARN_EVERY_MS;
+    log_warn(watch->logger, "no_leader",
+             "reason=\"no answer from %s; a majority of the members must run\" hint=\"check the "
+             "addresses, and that all have the same cluster and token\"",
+             names);
+}
+
+/* ---- hand-over ---- */
+
+static void hand_over_end(struct node_watch *watch, int error, const char *text)
+{
+    struct hand_over ended = watch->hand_over;
+
+    watch->has_hand_over = false;
+    ended.done(ended.argument, error, error == 0 ? watch->leader : 0, text);
+}
+
+/* Returns the wanted voter, or else the one that has come furthest; 0 if that cannot lead now. */
+static decree_node_id hand_over_choose(const struct node_watch *watch)
+{
+    const struct roster *roster = host_roster(watch->host);
+    decree_node_id to = watch->hand_over.to, best = 0;
+    decree_slot furthest = 0;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        struct engine_progress progress = host_progress(watch->host, member->id);
+
+        if ((to != 0 ? member->id != to : member->id == host_self(watch->host)) ||
+            (member->flags & (ROSTER_VOTER | ROSTER_LEAVING)) != ROSTER_VOTER || !progress.heard ||
+            progress.in_doubt || progress.applied < furthest)
+            continue;
+        best = member->id;
+        furthest = progress.applied;
+    }
+    return best;
+}
+
+static void hand_over_ask(struct node_watch *watch, struct engine *engine)
+{
+    decree_node_id self = host_self(watch->host), to = hand_over_choose(watch);
+    bool is_first = watch->hand_over.again_ms == 0;
+
+    watch->hand_over.again_ms = watch_now_ms() + HAND_OVER_AGAIN_MS;
+    if (to == self)
+        engine_campaign(engine);
+    else if (to != 0 && watch->leader == self)
+        engine_hand_over(engine, to);
+    else if (is_first && to != 0)
+        hand_over_end(watch, DECREE_REFUSED,
+                      "this node does not lead; ask at the leader, or at the new one");
+    else if (is_first)
+        hand_over_end(watch, DECREE_REFUSED,
+                      watch->hand_over.to != 0 ? "that member is no voter, or does not answer"
+                                               : "no other voter answers");
+}
+
+static bool hand_over_is_complete(const struct node_watch *watch)
+{
+    if (watch->hand_over.to != 0)
+        return watch->leader == watch->hand_over.to;
+    return watch->leader != host_self(watch->host) &&
+           (watch->leader != 0 || watch->hand_over.again_ms == 0);
+}
+
+static void hand_over_turn(struct node_watch *watch)
+{
+    struct engine *engine = host_engine(watch->host);
+
+    if (engine == NULL)
+        hand_over_end(watch, DECREE_LOST, "the node has ended");
+    else if (hand_over_is_complete(watch))
+        hand_over_end(watch, 0, "");
+    else if (watch_now_ms() >= watch->hand_over.ends_ms)
+        hand_over_end(watch, DECREE_LOST,
+                      "the voter has not taken over in time; it may still do so");
+    else if (watch_now_ms() >= watch->hand_over.again_ms)
+        hand_over_ask(watch, engine);
+}
+
+int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t timeout_ms,
+                         decree_change_done *done, void *argument)
+{
+    uint64_t now_ms = watch_now_ms();
+    int error;
+
+    assert(done != NULL);
+    uv_mutex_lock(&watch->lock);
+    error = watch->is_stopped ? DECREE_CLOSED : watch->has_hand_over ? DECREE_FULL : 0;
+    if (error == 0) {
+        watch->hand_over = (struct hand_over){
+            .to = to,
+            .ends_ms = timeout_ms < UINT64_MAX - now_ms ? now_ms + timeout_ms : UINT64_MAX,
+            .done = done,
+            .argument = argument};
+        watch->has_hand_over = true;
+        (void)uv_async_send(&watch->wake);
+    }
+    uv_mutex_unlock(&watch->lock);
+    return error;
+}
+
+/* ---- metrics ---- */
+
+static void watch_measure(struct node_watch *watch)
+{
+    const struct roster *roster = host_roster(watch->host);
+    struct decree_metrics metrics;
+    struct host_metrics all;
+
+    host_metrics(watch->host, &all);
+    metrics = (struct decree_metrics){
+        .leader = watch->leader,
+        .members = roster->count,
+        .applied = host_progress(watch->host, host_self(watch->host)).applied,
+        .leader_changes = all.leader_changes,
+        .elections = all.traces[DECREE_TRACE_SCOUTING],
+        .proposals = all.engine.proposals,
+        .reads = all.engine.reads,
+        .register_requests = all.engine.register_requests,
+        .syncs = histogram_count(&all.journal.sync_ns),
+        .sync_ns = all.journal.sync_ns.sum,
+        .journal_bytes = all.journal.journal_bytes,
+        .checkpoint_bytes = all.journal.checkpoint_bytes,
+        .checkpoints = all.engine.checkpoints,
+        .transfers = all.engine.transfers,
+        .turns = histogram_count(&all.turn_ns),
+        .turn_ns = all.turn_ns.sum};
+    for (uint32_t type = 0; type < DECREE_MESSAGE_TYPES; type++) {
+        metrics.messages_sent += all.engine.sent[type];
+        metrics.messages_received += all.engine.received[type];
+    }
+    for (uint32_t i = 0; i < roster->count; i++) {
+        metrics.members_heard += host_progress(watch->host, roster->members[i].id).heard;
+        metrics.bytes_sent += all.traffic[i].bytes_sent;
+        metrics.bytes_received += all.traffic[i].bytes_received;
+    }
+    uv_mutex_lock(&watch->lock);
+    watch->metrics = metrics;
+    watch->measurements++;
+    uv_cond_broadcast(&watch->measured);
+    uv_mutex_unlock(&watch->lock);
+}
+
+int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
+                       struct decree_metrics *ret_metrics)
+{
+    int error;
+
+    if (is_on_loop && watch->host != NULL)
+        watch_measure(watch);
+    uv_mutex_lock(&watch->lock);
+    if (!is_on_loop && !watch->is_stopped) {
+        uint64_t before = watch->measurements;
+
+        watch->wants_metrics = true;
+        (void)uv_async_send(&watch->wake);
+        while (watch->measurements == before &&
+               uv_cond_timedwait(&watch->measured, &watch->lock, METRICS_WAIT_NS) == 0)
+            continue;
+    }
+    error = sized_copy_out(ret_metrics, &watch->metrics, sizeof(watch->metrics));
+    uv_mutex_unlock(&watch->lock);
+    return error;
+}
+
+/* ---- turns and lifetime ---- */
+
+void node_watch_turn(struct node_watch *watch)
+{
+    decree_node_id before = watch->leader;
+
+    if (watch->host == NULL)
+        return;
+    watch->leader = watch_leader(watch);
+    if (watch->leader != before && watch->leader_changed != NULL)
+        watch->leader_changed(watch->context, watch->node, watch->leader);
+    if (watch->leader == 0)
+        watch_leaderless(watch);
+    else
+        watch->warn_at_ms = 0;
+    if (watch->has_hand_over)
+        hand_over_turn(watch);
+}
+
+static void watch_on_wake(uv_async_t *wake)
+{
+    struct node_watch *watch = wake->data;
+    bool wants_metrics;
+
+    uv_mutex_lock(&watch->lock);
+    wants_metrics = watch->wants_metrics;
+    watch->wants_metrics = false;
+    uv_mutex_unlock(&watch->lock);
+    node_watch_turn(watch);
+    if (wants_metrics)
+        watch_measure(watch);
+}
+
+int node_watch_init(struct node_watch *watch, struct decree_node *node)
+{
+    watch->node = node;
+    if (uv_mutex_init(&watch->lock) != 0)
+        return DECREE_NOMEM;
+    if (uv_cond_init(&watch->measured) == 0)
+        return 0;
+    uv_mutex_destroy(&watch->lock);
+    return DECREE_NOMEM;
+}
+
+void node_watch_release(struct node_watch *watch)
+{
+    assert(!watch->has_hand_over);
+    uv_cond_destroy(&watch->measured);
+    uv_mutex_destroy(&watch->lock);
+}
+
+/* The wake reports a leader that the node has found while it opened. */
+void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
+                      const struct host_options *options, const struct decree_node_extras *extras)
+{
+    int error = uv_async_init(loop, &watch->wake, watch_on_wake);
+
+    assert(error == 0);
+    watch->wake.data = watch;
+    watch->leader_changed = extras->leader_changed;
+    watch->context = extras->context;
+    watch->logger = options->logger;
+    watch->patience_ms = 2 * (uint64_t)options->election_ms;
+    if (watch->patience_ms < PATIENCE_MS_MIN)
+        watch->patience_ms = PATIENCE_MS_MIN;
+    watch->host = host;
+    watch_measure(watch);
+    (void)uv_async_send(&watch->wake);
+}
+
+void node_watch_stop(struct node_watch *watch)
+{
+    uv_mutex_lock(&watch->lock);
+    watch->is_stopped = true;
+    uv_mutex_unlock(&watch->lock);
+    if (watch->has_hand_over)
+        hand_over_end(watch, DECREE_LOST, "the node closes");
+    watch->host = NULL;
+    uv_close((uv_handle_t *)&watch->wake, NULL);
+}

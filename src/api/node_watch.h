@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+/* node_watch.h -- watches a public node after each turn: reports its leader, names the silent members while it has
+ * none, carries out a hand-over, and takes metrics for other threads. */
+#ifndef DECREE_NODE_NODE_WATCH_H
+#define DECREE_NODE_NODE_WATCH_H
+
+#include "host.h"
+
+struct hand_over {
+    decree_node_id to; /* 0: any other voter */
+    uint64_t ends_ms;
+    decree_change_done *done;
+    void *argument;
+    uint64_t again_ms; /* of the next request to the voter; 0: none was sent */
+};
+
+struct node_watch {
+    struct decree_node *node;
+    void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
+    void *context;
+    const struct logger *logger;
+    struct host *host; /* NULL while it opens or closes */
+    uv_async_t wake;
+    decree_node_id leader;
+    uint64_t patience_ms, warn_at_ms; /* without a leader */
+    struct hand_over hand_over;       /* the loop's while has_hand_over is set */
+    atomic_bool has_hand_over;
+    uv_mutex_t lock;
+    uv_cond_t measured;
+    /* Under the lock: */
+    bool is_stopped, wants_metrics;
+    uint64_t measurements;
+    struct decree_metrics metrics;
+};
+
+/* watch is all zero. Errors: NOMEM. */
+int node_watch_init(struct node_watch *watch, struct decree_node *node);
+void node_watch_release(struct node_watch *watch);
+
+/* On the loop thread: after host_open(), after each turn, and before host_close(). */
+void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
+                      const struct host_options *options, const struct decree_node_extras *extras);
+void node_watch_turn(struct node_watch *watch);
+void node_watch_stop(struct node_watch *watch);
+
+/* As decree_node_hand_over() and decree_node_metrics(). */
+int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t timeout_ms,
+                         decree_change_done *done, void *argument);
+int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
+                       struct decree_metrics *ret_metrics);
+
+#endif

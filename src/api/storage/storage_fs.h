@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* storage_fs.h -- the journal's table of file operations, on a storage of decree/storage.h.
+ *
+ * It supplies all that the public interface leaves out: open files, which survive their names; directories, which it
+ * ignores; gaps in files; the checks for missing files; and a lock around each call.
+ */
+#ifndef DECREE_NODE_STORAGE_FS_H
+#define DECREE_NODE_STORAGE_FS_H
+
+#include <decree/storage.h>
+
+#include "fs.h"
+
+#define STORAGE_NAME_BYTES 64u
+#define STORAGE_WRITE_BYTES_MAX ((size_t)1 << 20)
+
+/* Copies the program's struct, and checks that it is complete. Errors: INVALID, with a text of SENTENCE_BYTES. */
+int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
+                    char *sentence);
+
+/* Errors: likewise; NOMEM. */
+int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *sentence);
+void storage_fs_free(struct fs *fs);
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* pipe_signal.h -- keeps the SIGPIPE of a closed connection from a thread that belongs to the program. */
+#ifndef DECREE_LOOP_PIPE_SIGNAL_H
+#define DECREE_LOOP_PIPE_SIGNAL_H
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdbool.h>
+
+/* Blocks the signal on this thread. Returns false if the program has done that already. */
+static inline bool pipe_signal_hold(void)
+{
+    sigset_t only, before;
+
+    sigemptyset(&only);
+    sigaddset(&only, SIGPIPE);
+    return pthread_sigmask(SIG_BLOCK, &only, &before) == 0 && sigismember(&before, SIGPIPE) == 0;
+}
+
+/* Discards the signal if it has come meanwhile, and unblocks it. */
+static inline void pipe_signal_drop(void)
+{
+    sigset_t only, pending;
+    int number;
+
+    sigemptyset(&only);
+    sigaddset(&only, SIGPIPE);
+    if (sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE) == 1)
+        (void)sigwait(&only, &number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
+}
+
+#endif

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* side_work.h -- runs a function that blocks on a thread of its own, and reports its end on the loop.
+ *
+ * The library must not use libuv's pool for this. The pool's threads stay for ever, and libuv joins them when the process
+ * exits. So a forked child, which has none of them, would crash at its exit. Each owner bounds its own work.
+ */
+#ifndef DECREE_LOOP_SIDE_WORK_H
+#define DECREE_LOOP_SIDE_WORK_H
+
+#include <pthread.h>
+#include <stdbool.h>
+
+#include <uv.h>
+
+struct side_work { /* the owner's memory, until done is called */
+    uv_async_t ended;
+    pthread_t thread;
+    bool has_thread;
+    void (*run)(struct side_work *work);
+    void (*done)(struct side_work *work);
+    void *data; /* the owner's */
+};
+
+/* Calls run on a new thread that blocks all signals, or at once if no thread can be started. The loop stays alive until
+ * it has called done, which may free or start the work again. */
+void side_work_start(struct side_work *work, uv_loop_t *loop, void (*run)(struct side_work *work),
+                     void (*done)(struct side_work *work));
+
+#endif

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: MIT */
+/* test_member.c -- members without threads on storages whose power fails; blocking calls, hand-over, metrics. */
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include <decree/member.h>
+
+#include "fake_resolver.h"
+#include "free_port.h"
+#include "power_disk.h"
+
+#define PLACES 4
+#define STATE_BYTES 400000u /* several pieces */
+#define RUN_UNTIL(condition)                             \
+    for (uint64_t began_ns = uv_hrtime(); !(condition);) \
+    run_all(began_ns)
+
+struct place {
+    struct decree_node *node;
+    struct power_disk disk;
+    uint64_t count;
+    unsigned loads;
+    decree_node_id leader;
+};
+
+static struct place places[PLACES];
+static struct decree_hub *hub;
+static struct prng prng;
+static unsigned open_requests, acknowledged;
+static int outcome;
+static decree_node_id outcome_id;
+static bool has_waited;
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    struct place *place = context;
+
+    (void)slot, (void)data, (void)size;
+    place->count++;
+    return place;
+}
+
+static int save(void *context, void **ret_data, size_t *ret_size)
+{
+    uint64_t *state = calloc(1, STATE_BYTES);
+
+    state[STATE_BYTES / 8 - 1] = ((struct place *)context)->count;
+    *ret_data = state;
+    *ret_size = STATE_BYTES;
+    return 0;
+}
+
+static int load(void *context, const void *data, size_t size)
+{
+    struct place *place = context;
+
+    assert_int_equal(size, STATE_BYTES);
+    memcpy(&place->count, (const uint8_t *)data + size - 8, 8);
+    place->loads++;
+    return 0;
+}
+
+DECREE_MACHINE(counting, apply, save, load)
+
+static void on_leader(void *context, struct decree_node *node, decree_node_id leader)
+{
+    assert_int_equal(decree_member_run(node), DECREE_MISUSE);
+    ((struct place *)context)->leader = leader;
+}
+
+static void on_line(void *context, enum decree_log_level level, const char *line)
+{
+    (void)context, (void)level;
+    has_waited |= strstr(line, "listen_waits") != NULL;
+}
+
+static void open_member(int at, const char *cluster, decree_node_id join_as)
+{
+    static const char *const names[] = {"a", "b", "c", "d"};
+    struct place *place = &places[at];
+    struct decree_storage storage = power_disk_storage(&place->disk);
+    struct decree_node_options options = {.name = names[at],
+                                          .cluster = cluster,
+                                          .hub = hub,
+                                          .machine = counting(place),
+                                          .network = hub == NULL ? "http" : NULL,
+                                          .heartbeat_ms = 20,
+                                          .election_ms = 1000,
+                                          .journal_bytes = 1 << 20,
+                                          .log = on_line,
+                                          .members.join_as = join_as};
+    struct decree_node_extras extras = {.struct_size = sizeof(extras),
+                                        .leader_changed = on_leader,
+                                        .context = place,
+                                        .storage = &storage};
+    char *why = NULL;
+
+    place->count = place->leader = 0;
+    if (decree_member_open(&place->node, &options, &extras, &why) != 0)
+        fail_msg("%s", why);
+}
+
+static void cut_power(int at)
+{
+    places[at].disk.is_off = true;
+    decree_node_close(places[at].node);
+    places[at].node = NULL;
+    power_disk_cut(&places[at].disk, &prng);
+}
+
+static void run_all(uint64_t began_ns)
+{
+    static int timeout_ms;
+    struct pollfd events[PLACES];
+
+    assert_true(uv_hrtime() - began_ns < UINT64_C(60000000000));
+    for (int i = 0; i < PLACES; i++)
+        events[i] = (struct pollfd){
+            .fd = places[i].node == NULL ? -1 : decree_member_fd(places[i].node), .events = POLLIN};
+    (void)poll(events, PLACES, timeout_ms);
+    timeout_ms = 1000;
+    for (int i = 0; i < PLACES; i++) {
+        int own_ms = places[i].node == NULL ? 1000 : decree_member_run(places[i].node);
+
+        assert_in_range(own_ms, 0, 1000);
+        timeout_ms = own_ms < timeout_ms ? own_ms : timeout_ms;
+    }
+}
+
+static void on_done(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)argument, (void)slot;
+    open_requests--;
+    acknowledged += error == 0 && result != NULL;
+}
+
+static void on_outcome(void *argument, int error, decree_node_id id, const char *text)
+{
+    (void)argument, (void)text;
+    open_requests--;
+    outcome = error;
+    outcome_id = id;
+}
+
+static void await(int error)
+{
+    assert_int_equal(error, 0);
+    open_requests++;
+    RUN_UNTIL(open_requests == 0);
+}
+
+static int propose(int at, size_t size)
+{
+    static const uint8_t command[100000];
+
+    return decree_node_propose(places[at].node, command, size, on_done, NULL);
+}
+
+static uint64_t count_at(int at)
+{
+    await(decree_node_read(places[at].node, on_done, NULL));
+    return places[at].count;
+}
+
+static struct decree_metrics metrics_of(int at)
+{
+    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    assert_int_equal(decree_node_metrics(places[at].node, &metrics), 0);
+    return metrics;
+}
+
+static int clean_up(void **state)
+{
+    (void)state;
+    for (int i = 0; i < PLACES; i++) {
+        decree_node_close(places[i].node);
+        power_disk_release(&places[i].disk);
+    }
+    memset(places, 0, sizeof(places));
+    if (hub != NULL)
+        decree_hub_free(hub);
+    hub = NULL;
+    acknowledged = 0;
+    return 0;
+}
+
+static void hand_over_twice(void)
+{
+    decree_node_id first;
+
+    RUN_UNTIL(places[0].leader != 0 && places[1].leader == places[0].leader &&
+              places[2].leader == places[0].leader);
+    first = places[0].leader;
+    RUN_UNTIL(metrics_of((int)first - 1).members_heard == 3 &&
+              metrics_of((int)first % 3).members_heard == 3);
+    await(decree_node_hand_over(places[first % 3].node, (first + 1) % 3 + 1, 30000, on_outcome,
+                                NULL));
+    assert_int_equal(outcome, DECREE_REFUSED);
+    await(decree_node_hand_over(places[first - 1].node, 0, 30000, on_outcome, NULL));
+    assert_true(outcome == 0 && outcome_id != first && outcome_id == places[first - 1].leader);
+    await(decree_node_hand_over(places[first - 1].node, first, DECREE_FOREVER, on_outcome, NULL));
+    assert_true(outcome == 0 && places[first - 1].leader == first);
+}
+
+static void a_cluster_lives_on_one_thread(void **state)
+{
+    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "d"};
+    struct decree_metrics metrics;
+
+    (void)state;
+    assert_int_equal(decree_hub_new(&hub), 0);
+    for (int i = 0; i < 3; i++)
+        open_member(i, "a,b,c", 0);
+    assert_int_equal(decree_node_read_wait(places[0].node, 1, NULL, NULL), DECREE_MISUSE);
+    await(propose(0, 1));
+    hand_over_twice();
+    while (metrics_of(0).checkpoints == 0)
+        await(propose(0, 100000));
+    metrics = metrics_of(0);
+    assert_true(metrics.proposals >= acknowledged && metrics.syncs > 0 &&
+                metrics.leader_changes >= 3);
+    for (int i = 0; i < 3; i++)
+        cut_power(i);
+    for (int i = 0; i < 3; i++)
+        open_member(i, "a,b,c", 0);
+    assert_true(count_at(0) == acknowledged && places[0].loads > 0);
+
+    cut_power(2); /* it loses its journal, and is repaired */
+    assert_int_equal(power_disk_storage(&places[2].disk)
+                         .write(&places[2].disk, "0000000001.journal", 0, "rot", 3),
+                     0);
+    open_member(2, "a,b,c", 0);
+    assert_int_equal(count_at(2), acknowledged);
+
+    await(decree_node_change(places[1].node, &add, on_outcome, NULL));
+    assert_int_equal(outcome, 0);
+    open_member(3, "a,b,c", outcome_id);
+    assert_int_equal(count_at(3), acknowledged);
+}
+
+static void no_acknowledged_command_is_lost_to_a_power_cut(void **state)
+{
+    struct decree_storage storage = power_disk_storage(&places[0].disk);
+
+    (void)state;
+    for (uint32_t fuse = 1; fuse < 12; fuse++) {
+        open_member(0, "a", 0);
+        assert_in_range(count_at(0), acknowledged, acknowledged + 1);
+        acknowledged = (unsigned)places[0].count;
+        places[0].disk.fuse = 2 * fuse;
+        while (!places[0].disk.is_off && propose(0, 700) == 0) {
+            open_requests++;
+            RUN_UNTIL(open_requests == 0 || places[0].disk.is_off);
+        }
+        cut_power(0);
+    }
+    assert_true(acknowledged > 10);
+    assert_int_equal(decree_storage_recover(&storage, NULL, NULL), 0);
+    open_member(0, "a", 0);
+    assert_in_range(count_at(0), acknowledged, acknowledged + 1);
+}
+
+static void members_wait_for_their_names(void **state)
+{
+    struct address_list addresses = {0};
+    unsigned first = free_port(), second = free_port();
+    char cluster[80];
+
+    (void)state;
+    fake_resolver_set(&addresses);
+    (void)snprintf(cluster, sizeof(cluster), "a=pod:%u,b=127.0.0.1:%u", first, second);
+    open_member(0, cluster, 0);
+    assert_true(has_waited && address_list_parse(&addresses, "127.0.0.1", (uint16_t)first));
+    fake_resolver_set(&addresses);
+    open_member(1, cluster, 0);
+    await(propose(0, 1));
+    assert_true(count_at(1) == 1 && metrics_of(0).bytes_sent > 0);
+}
+
+static void take_count(void *count, void *place)
+{
+    *(uint64_t *)count = ((struct place *)place)->count;
+}
+
+static void a_blocking_call_leaves_nothing_behind(void **state)
+{
+    struct decree_node_options options = {.cluster = "a,b",
+                                          .machine = counting(&places[0]),
+                                          .heartbeat_ms = 20,
+                                          .election_ms = 200,
+                                          .log = on_line};
+    uint64_t late = 0, count = 0;
+
+    (void)state;
+    assert_int_equal(decree_hub_new(&hub), 0);
+    options.hub = hub;
+    assert_int_equal(decree_node_open(&places[0].node, &options, NULL), 0);
+    assert_int_equal(decree_member_fd(places[0].node), DECREE_MISUSE);
+    assert_int_equal(decree_node_propose_wait(places[0].node, "x", 1, 20, take_count, &late),
+                     DECREE_LOST);
+    options.name = "b";
+    options.machine = counting(&places[1]);
+    assert_int_equal(decree_node_open(&places[1].node, &options, NULL), 0);
+    assert_int_equal(
+        decree_node_propose_wait(places[0].node, "x", 1, DECREE_FOREVER, take_count, &count), 0);
+    assert_true(count == 2 && late == 0);
+    assert_int_equal(decree_node_read_wait(places[1].node, DECREE_FOREVER, take_count, &late), 0);
+    assert_int_equal(late, 2);
+    assert_int_equal(decree_node_hand_over_wait(places[0].node, 7, 30000), DECREE_REFUSED);
+    assert_int_equal(decree_node_hand_over_wait(places[1].node, 2, 30000), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_cluster_lives_on_one_thread, clean_up),
+        cmocka_unit_test_teardown(no_acknowledged_command_is_lost_to_a_power_cut, clean_up),
+        cmocka_unit_test_teardown(members_wait_for_their_names, clean_up),
+        cmocka_unit_test_teardown(a_blocking_call_leaves_nothing_behind, clean_up),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
