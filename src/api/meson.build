@@ -7,5 +7,5 @@ api_lib = static_library('api',
   'node.c', 'node_members.c', 'open_released.c', 'open_shorter.c',
   'node_files.c', 'node_recover.c', 'node_wait.c', 'node_watch.c',
   'storage/power_disk.c', 'storage/storage_check.c', 'storage/storage_fs.c',
-  include_directories: api_rooms, dependencies: api_needs, kwargs: library_rules)
+  include_directories: api_rooms, dependencies: api_needs, kwargs: cold_rules)
 node_dep = declare_dependency(link_with: api_lib, include_directories: api_rooms, dependencies: api_needs)

@@ -49,6 +49,7 @@
 #include "histogram.h"
 #include "journal.h"
 #include "machine.h"
+#include "machine_exchange.h"
 #include "transport.h"
 
 struct engine;
@@ -79,6 +80,7 @@ struct engine_config {
     const struct decree_registers_config *registers; /* NULL: no registers */
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
+    struct machine_exchange exchange;
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
 };
@@ -177,6 +179,9 @@ uint32_t engine_open_count(const struct engine *engine);
 
 /* Every slot up to the returned one is applied at this node. */
 decree_slot engine_applied(const struct engine *engine);
+
+/* The same for the machine, which may have loaded a state that is further, or be behind (holder.h). */
+decree_slot engine_machine_slot(const struct engine *engine);
 
 /* Returns the member from which this node is getting a checkpoint, and how far it is; 0: none. */
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
