@@ -135,9 +135,12 @@ class Parent:
 
     def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T]) -> Request[T]:
         """The result is encoded before the next command can change it."""
+        def query(objects: Objects) -> Any:
+            return objects.query(call)
+
         def finish(code: int, slot: int, pointer: int) -> T:
             if is_read:
-                result = self._adapter.finish_read(lambda objects: objects.query(call))(code, slot, pointer)
+                result = self._adapter.finish_read(query)(code, slot, pointer)
             else:
                 result, error = self._adapter.finish_proposal(code, slot, pointer)
                 if error is not None:

@@ -55,7 +55,7 @@ def stand_in(send: Callable[..., Any], name: str, method: Any) -> Callable[..., 
 
 
 class Replicated:
-    """Opens a member of a cluster whose state is an object, and stands in for that object.
+    """Opens a member of a cluster whose state is an object, and takes the place of that object.
 
     A call of a public method runs at all members, in the same order, and the caller receives its result or exception. So
     methods must be deterministic. Those marked @decree.reads, and attributes, are read at this member, linearizably.
@@ -73,11 +73,13 @@ class Replicated:
 
     _route: Route
 
-    def __init__(self, target: object = None, /, *, types: Iterable[type] = (), timeout: float | None = 30, **options: Any) -> None:
+    def __init__(self, target: object = None, /, *, types: Iterable[type] = (), timeout: float | None = 30,
+                 **options: Any) -> None:
         if isinstance(target, type):
             raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
         Deadline(timeout)
-        objects = Objects(Nothing() if target is None else target, Codec(types), options.get("logger") or logging.getLogger("decree"))
+        logger = options.get("logger") or logging.getLogger("decree")
+        objects = Objects(Nothing() if target is None else target, Codec(types), logger)
         for name, method in objects.methods["object"].items():
             if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
                 raise TypeError(f"{name} must be a plain method, without async or yield; callers can await {name}_async()")

@@ -30,7 +30,8 @@ TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
     datetime.timedelta: (lambda value: str(value // value.resolution), lambda text: datetime.timedelta(microseconds=int(text))),
 }
 MAPPINGS = (dict, collections.OrderedDict, collections.Counter, collections.defaultdict)
-BUILT_IN = {kind.__name__: kind for kind in (*TEXTS, *MAPPINGS, float, str, list, tuple, set, frozenset, bytearray, collections.deque)}
+BUILT_IN = {kind.__name__: kind
+            for kind in (*TEXTS, *MAPPINGS, float, str, list, tuple, set, frozenset, bytearray, collections.deque)}
 
 
 class Unknown(Exception):
@@ -60,7 +61,8 @@ class Codec:
     def __init__(self, classes: Iterable[type] = ()) -> None:
         self.kinds: dict[str, Any] = dict(BUILT_IN)
         for kind in classes:
-            if not isinstance(kind, type) or not (issubclass(kind, enum.Enum) or hasattr(kind, "_make") or kind.__new__ is object.__new__):
+            if not isinstance(kind, type) or not (issubclass(kind, enum.Enum) or hasattr(kind, "_make")
+                                                  or kind.__new__ is object.__new__):
                 raise TypeError(f"types takes plain classes, dataclasses, named tuples and enums, not {kind!r}")
             if self.kinds.setdefault(f"class:{kind.__name__}", kind) is not kind:
                 raise TypeError(f"types has two classes named {kind.__name__}")

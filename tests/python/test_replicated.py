@@ -149,7 +149,7 @@ PREFORKING = """
 @pytest.mark.parametrize("patch", ["", "gevent"])
 def test_a_preforking_server(patch, tmp_path):
     cluster = {name: f"localhost:{port}" for name, port in zip("ab", free_ports(2))}
-    head = f"from {pytest.importorskip(patch).__name__} import monkey; monkey.patch_all(os=False, subprocess=False)\n" if patch else ""
+    head = "from gevent import monkey; monkey.patch_all(os=False, subprocess=False)\n" if patch else ""
     program = f"{head}CLUSTER, FOLDER, QUICK = {cluster}, '{tmp_path}/', {QUICK}\nif True:{PREFORKING}"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=WAIT)
     assert (done.returncode, done.stdout) == (0, "7 7\n1\n20\n"), done.stderr
