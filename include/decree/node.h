@@ -262,7 +262,7 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
     bool ids_by_name;
     bool disk_threads; /* for decree_member_open(), see there */
     /* Called on the loop thread when the node learns of another leader, possibly before the open has returned. leader
-     * is 0 while none is known, and decree_node_self(node) while this node leads. It is a hint: for a moment, two nodes
+     * is 0 while none is known, and decree_node_self(node) while this node leads. It is a hint: briefly, two nodes
      * may both believe that they lead. */
     void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
     void *context;
