@@ -37,7 +37,7 @@ static struct prng prng;
 static unsigned open_requests, acknowledged;
 static int outcome;
 static decree_node_id outcome_id;
-static bool has_waited;
+static bool has_waited, has_warned;
 
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
@@ -79,6 +79,7 @@ static void on_leader(void *context, struct decree_node *node, decree_node_id le
 static void on_line(void *context, enum decree_log_level level, const char *line)
 {
     (void)context, (void)level;
+    has_warned |= strstr(line, "listens_on_loopback node=a host=pod address=127.0.0.1") != NULL;
     has_waited |= strstr(line, "listen_waits") != NULL;
 }
 
@@ -284,6 +285,12 @@ static void members_wait_for_their_names(void **state)
     open_member(1, cluster, 0);
     await(propose(0, 1));
     assert_true(count_at(1) == 1 && metrics_of(0).bytes_sent > 0);
+
+    assert_false(has_warned); /* until a peer may be on another machine */
+    cut_power(0);
+    (void)snprintf(cluster, sizeof(cluster), "a=pod:%u,b=elsewhere:%u", first, second);
+    open_member(0, cluster, 0);
+    assert_true(has_warned);
 }
 
 static void take_count(void *count, void *place)
