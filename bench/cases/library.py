@@ -22,7 +22,7 @@ def library(bench: Bench) -> None:
 
 
 def library_rate(bench: Bench) -> None:
-    """Tries all rates, because a stall of the disk can spoil a low one."""
+    """Goes on after a rate that misses the limit, because one stall of the disk can cause that."""
     highest = 0
     for thousands in (10, 100, 250, 500, 750, 1000, 1250, 1500):
         got = values_of(bench.workspace.output(bench.built("bench/rate_bench"), thousands, bench.options.seconds,
@@ -31,6 +31,8 @@ def library_rate(bench: Bench) -> None:
         bench.record(f"library, 64 bytes at {thousands * 1000:,}/s", "decree", [*figures, Figure(CPU, got["cpu_us"], "us")])
         if got["p99_us"] <= 5000:
             highest = thousands * 1000
+        if got["p50_us"] >= 1_000_000:  # The members cannot keep up, and a higher rate would outlast the program's limit.
+            break
     bench.record("library, 64 bytes", "decree", [Figure("highest rate with a p99 of 5 ms", highest, "/s")])
 
 
