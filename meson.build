@@ -44,7 +44,7 @@ library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_st
 
 public_inc = include_directories('include')
 public_headers = []
-foreach name : ['broadcast', 'error', 'log', 'node', 'paxos', 'register', 'sim', 'synod', 'transport', 'version']
+foreach name : ['broadcast', 'disk', 'error', 'log', 'node', 'paxos', 'register', 'sim', 'synod', 'transport', 'version']
   public_headers += files('include/decree' / name + '.h')
 endforeach
 

@@ -13,7 +13,8 @@
  * change, and states are saved, loaded and sent to peers. A run depends only on its seed and options.
  *
  * A run fails if two machines have different states after the same commands, if a save or a load
- * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail().
+ * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). decree_sim_run_disk()
+ * tests a machine of disk.h.
  *
  * Two environment variables override the options, so a failure can be repeated without a new build:
  *
@@ -26,6 +27,7 @@
 #ifndef DECREE_SIM_H
 #define DECREE_SIM_H
 
+#include <decree/disk.h>
 #include <decree/node.h>
 
 #ifdef __cplusplus
@@ -158,6 +160,37 @@ static inline int decree_sim_run(const struct decree_sim_options *options,
 {
     return decree_sim_run_sized(options, sizeof(*options), ret_result, sizeof(*ret_result));
 }
+
+/* Returns a new context for a machine on disk, as the option open does; NULL fails the run. The machine keeps its files
+ * in this folder, without subfolders. folder is valid until the option close, which frees the context. */
+typedef void *decree_sim_make(void *context, struct decree_sim *sim, uint32_t node,
+                              const char *folder);
+
+/* decree_sim_run_disk() for bindings. */
+int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t options_size,
+                              const struct decree_disk_machine *machine, decree_sim_make *make,
+                              struct decree_sim_result *ret_result, size_t result_size);
+
+/* decree_sim_run() for a machine on disk. The options command and digest are required, and open stays NULL. The
+ * context in machine is ignored. The machine uses real files in TMPDIR, with any library. A power cut, also within a
+ * call, keeps any part of what has not had an fsync. So the simulator must see these calls, and the test defines:
+ *
+ *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *
+ * A run also fails if a function returns an error, or if open finds a state that does not match its position, or is
+ * older than the last sync. */
+static inline int decree_sim_run_disk(const struct decree_sim_options *options,
+                                      const struct decree_disk_machine *machine,
+                                      decree_sim_make *make, struct decree_sim_result *ret_result)
+{
+    return decree_sim_run_disk_sized(options, sizeof(*options), machine, make, ret_result,
+                                     sizeof(*ret_result));
+}
+
+/* Tells the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
+ * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
+int decree_sim_fsync(int descriptor);
 
 /* Returns the run's next random number below bound; with bound 0, any 64 bits. */
 uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound);

@@ -3,8 +3,13 @@
 #ifndef DECREE_MEMBER_ENGINE_TYPES_H
 #define DECREE_MEMBER_ENGINE_TYPES_H
 
+#include <decree/disk.h>
 #include <decree/paxos.h>
 #include <decree/register.h>
+
+#include "machine_runner.h"
+
+#define MACHINE_TEXT_BYTES 400u
 
 struct roster_outcome;
 
@@ -26,7 +31,7 @@ enum engine_fate {
     ENGINE_FATE_OUTDATED,   /* a peer knows of later records; the next start repairs the node */
     ENGINE_FATE_DIVERGED,   /* it differs from a majority (engine_compare.h); likewise */
     ENGINE_FATE_ROTTEN,     /* its state in memory has changed by itself; likewise */
-    ENGINE_FATE_FAILED      /* a sync has failed, or memory has run out; only a host finds this */
+    ENGINE_FATE_FAILED      /* a sync or a machine on disk has failed, or memory has run out */
 };
 
 enum engine_event_type {
@@ -44,7 +49,8 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
     ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
     ENGINE_EVENT_DISPUTE_ENDS,
-    ENGINE_EVENT_FATE /* see engine_fate(); peer has shown it, if it is not 0 */
+    ENGINE_EVENT_MACHINE, /* see engine_machine_trouble(); repeated from time to time */
+    ENGINE_EVENT_FATE     /* see engine_fate(); peer has shown it, if it is not 0 */
 };
 
 enum sample_part {
@@ -58,6 +64,27 @@ struct engine_event {
     decree_node_id peer;
     decree_slot slot;
     enum sample_part part; /* of PEER_DIFFERS */
+};
+
+struct engine_disk {                           /* see engine_machine.h */
+    const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
+    struct machine_runner runner;
+    uint32_t queue_max, batch_max; /* commands; 0: the default */
+};
+
+enum machine_trouble_kind {
+    MACHINE_LACKS_STATE = 1, /* it is behind the journal's beginning, or has diverged */
+    MACHINE_CANNOT_SAVE,
+    MACHINE_FAILS,   /* this one and the rest end the node */
+    MACHINE_FOREIGN, /* its position is from another data directory */
+    MACHINE_FORKED   /* it has other commands than the log */
+};
+
+struct machine_trouble {
+    enum machine_trouble_kind kind;
+    int error;
+    decree_slot slot, log;         /* of the machine's last command, and of the log's */
+    char text[MACHINE_TEXT_BYTES]; /* the call that has failed, and why */
 };
 
 /* A start leaves these out, against old copies of its folder. They may all be 0. */

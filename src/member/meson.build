@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
-engine_inc = include_directories('.', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
+engine_inc = include_directories('.', 'apply', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
 engine_lib = static_library('engine', 'messages.c',
+  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c', 'engine/engine_machine.c',
   'change/steward.c',
   'checkpoint/loader.c', 'checkpoint/saver.c',
   'compare/compare.c', 'compare/scrubber.c',

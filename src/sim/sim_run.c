@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine_machine.h"
 #include "random_range.h"
 
 #define RUN_STEADY_ELECTIONS 4u /* how long a leader must stay */
@@ -258,6 +259,11 @@ static bool run_is_restored(struct sim_run *run, const char **ret_expected)
     run->faults.admin.hurries = true;
     if (!sim_tally_settle(&run->cluster))
         return false;
+    *ret_expected = "all machines have a state";
+    for (unsigned id = 1; id <= run->cluster.node_count; id++)
+        if (run->cluster.nodes[id].engine != NULL &&
+            engine_lacks_state(run->cluster.nodes[id].engine))
+            return false;
     *ret_expected = "all nodes are voters of a roster at rest";
     return admin_restore(&run->faults.admin);
 }

@@ -9,6 +9,11 @@ foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'lin
 endforeach
 test('sim-user', executable('test_sim_user', 'test_user.c', 'flawed_machine.c', dependencies: [sim_dep, cmocka_dep, thread_dep]),
   suite: 'sim', timeout: 180)
+test('sim-user-disk', executable('test_sim_user_disk', 'test_user_disk.c', 'ledger.c', dependencies: [sim_dep, cmocka_dep]),
+  suite: 'sim', timeout: 180)
+# The mutants need only the sound machine.
+test_sim_applier = executable('test_sim_applier', 'test_user_disk.c', 'ledger.c', c_args: '-DCASES="a_sound*"',
+  dependencies: [sim_dep, cmocka_dep])
 test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checkers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
   suite: 'sim', timeout: 60)
 

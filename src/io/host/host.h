@@ -30,6 +30,7 @@
 #include "tls_context.h"
 
 struct host;
+struct machine_threads;
 struct spill_heap;
 
 struct host_memory {                    /* bounds; 0 and NULL take the defaults */
@@ -55,7 +56,9 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct decree_transport *transport; /* talk over this instead */
     struct decree_machine machine;
     struct machine_exchange exchange; /* of the machine; used if the members can change */
-    struct engine_checks checks;      /* of the machine; used if the members can change */
+    const struct decree_disk_machine *disk_machine; /* in its place; see engine_copy_machine() */
+    struct machine_threads *machine_threads; /* for that; borrowed. NULL: the loop calls it */
+    struct engine_checks checks;             /* of the machine; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;

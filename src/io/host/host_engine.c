@@ -86,6 +86,10 @@ static int open_engine(struct host *host, const struct host_options *options,
                   .on_transfer = host_on_transfer},
     };
 
+    config.disk.machine = options->disk_machine;
+    if (options->machine_threads != NULL)
+        config.disk.runner = machine_lane_init(&host->lane, options->machine_threads,
+                                               host_common_wake, &host->common);
     config.core.seed = random_seed();
     registers.seed = ~config.core.seed;
     return engine_open(&host->engine, &config);

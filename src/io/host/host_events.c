@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* host_events.c -- explains the events of engine_members.h to the operator. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine_machine.h"
 #include "host_inside.h"
 
 #define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
@@ -78,6 +80,39 @@ static void note_dispute_ends(struct host *host, decree_slot slot)
              "node=%s slot=%" PRIu64
              " reason=\"a majority agrees with this member, or the peer that differed is gone\"",
              host->name, slot);
+}
+
+/* ---- machines on disk ---- */
+
+static void note_machine(const struct host *host)
+{
+    const struct machine_trouble *trouble = engine_machine_trouble(host->engine);
+
+    if (trouble->kind == MACHINE_CANNOT_SAVE)
+        log_warn(host->logger, "machine_cannot_save",
+                 "node=%s reason=\"a peer waits for the state, but the machine has failed in %s\"",
+                 host->name, trouble->text);
+    else
+        log_warn(host->logger, "machine_lacks_state",
+                 "node=%s slot=%" PRIu64
+                 " reason=\"the machine's files are older than the journal's beginning, or have "
+                 "diverged; the member takes no command until it has a peer's state\"",
+                 host->name, trouble->slot);
+}
+
+/* Returns false if the fate has another cause. */
+static bool note_machine_fate(struct host *host)
+{
+    const struct machine_trouble *trouble = engine_machine_trouble(host->engine);
+    struct start_refusal refusal = {.name = host->name, .folder = host->data_dir};
+
+    if (start_refuse_machine(&refusal, trouble) == 0)
+        return false;
+    (void)start_refusal_write(&refusal, host->members.wording, host->fate);
+    if (trouble->kind == MACHINE_FAILS)
+        host->failure = trouble->error == DECREE_NOMEM ? ENOMEM : EIO;
+    log_error(host->logger, "machine_failed", "node=%s reason=\"%s\"", host->name, host->fate);
+    return true;
 }
 
 /* ---- fates and repairs ---- */
@@ -224,8 +259,12 @@ void host_on_event(void *context, const struct engine_event *event)
     case ENGINE_EVENT_DISPUTE_ENDS:
         note_dispute_ends(host, event->slot);
         break;
+    case ENGINE_EVENT_MACHINE:
+        note_machine(host);
+        break;
     case ENGINE_EVENT_FATE:
-        note_fate(host, peer);
+        if (!note_machine_fate(host))
+            note_fate(host, peer);
         break;
     }
 }

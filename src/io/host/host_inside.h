@@ -13,6 +13,7 @@
 #include "host.h"
 #include "host_common.h"
 #include "host_metrics.h"
+#include "machine_threads.h"
 #include "peer_links.h"
 #include "start.h"
 
@@ -36,8 +37,9 @@ struct host {
     uv_thread_t thread;   /* the loop's */
 
     struct engine *engine;
-    struct transport *peers; /* the transport over a network, without failpoints; else NULL */
-    struct transport solo;   /* for a cluster of one without an address */
+    struct machine_lane lane; /* of a machine on disk */
+    struct transport *peers;  /* the transport over a network, without failpoints; else NULL */
+    struct transport solo;    /* for a cluster of one without an address */
     bool is_tls_only;
     bool links_due; /* they differ from the engine's peers, for lack of memory */
     bool (*poll_transport)(struct transport *transport); /* NULL if the transport needs no polls */

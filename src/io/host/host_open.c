@@ -118,7 +118,12 @@ static int check_options(const struct host_options *options, char *sentence)
         return sentence_fail(sentence, DECREE_INVALID,
                              "value_bytes_max is too large for the journal; set at most %u MiB",
                              VALUE_MIB_LIMIT - 1);
-    if (options->machine.apply == NULL)
+    if (options->disk_machine != NULL && options->machine.apply != NULL)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "a node needs either machine or disk_machine, not both");
+    if (options->disk_machine != NULL && options->data_dir == NULL)
+        return sentence_fail(sentence, DECREE_INVALID, "a machine on disk needs a data_dir");
+    if (options->machine.apply == NULL && options->disk_machine == NULL)
         return sentence_fail(sentence, DECREE_INVALID, "the state machine is missing");
     if (options->election_ms <= options->heartbeat_ms)
         return sentence_fail(

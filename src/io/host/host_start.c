@@ -226,7 +226,7 @@ static void describe_start(struct host *host, struct host_start *start)
                   .value_bytes_max = record_bytes_max},
         .port = &port,
         .context = start,
-        .can_load = options->machine.load_begin != NULL,
+        .can_load = options->machine.load_begin != NULL || options->disk_machine != NULL,
         .disk = &host->common.disk,
         .engine = &host->engine};
 }

@@ -84,6 +84,13 @@ void compare_on_decision(struct compare *compare, const struct decree_pvalue *de
         compare_take_sample(compare);
 }
 
+void compare_on_digest(struct compare *compare, decree_slot slot, uint64_t digest)
+{
+    for (uint32_t i = 0; i < compare->count; i++)
+        if (compare->samples[i].slot == slot)
+            compare->samples[i].digests[SAMPLE_STATE] = digest;
+}
+
 void compare_on_load(struct compare *compare, const struct loader *loader)
 {
     compare->commands = loader->has_sum ? loader->commands

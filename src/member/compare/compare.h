@@ -48,6 +48,9 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
 /* The machine has applied the decision. */
 void compare_on_decision(struct compare *compare, const struct decree_pvalue *decision);
 
+/* A machine on disk has its digest for the sample of this slot. */
+void compare_on_digest(struct compare *compare, decree_slot slot, uint64_t digest);
+
 /* The core has followed the loader's checkpoint. */
 void compare_on_load(struct compare *compare, const struct loader *loader);
 

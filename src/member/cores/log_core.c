@@ -141,7 +141,7 @@ void log_core_complete(struct log_core *log, const struct decree_pvalue *decisio
     waiter.done(waiter.argument, error, error == 0 ? decision->slot : 0, result);
 }
 
-void log_core_complete_read(struct log_core *log, uint64_t name, int error)
+void log_core_complete_read(struct log_core *log, uint64_t name, int error, decree_slot slot)
 {
     struct waiter waiter;
 
@@ -151,7 +151,7 @@ void log_core_complete_read(struct log_core *log, uint64_t name, int error)
     log->reads[name] = (struct waiter){.next_free = log->reads_free};
     log->reads_free = (uint32_t)name;
     log->reads_open--;
-    waiter.done(waiter.argument, error, error == 0 ? log->view->applied : 0, NULL);
+    waiter.done(waiter.argument, error, error == 0 ? slot : 0, NULL);
 }
 
 static void waiter_lose(struct waiter *place)

@@ -80,7 +80,7 @@ int log_core_read(struct log_core *log, decree_done *done, void *argument);
 /* Completes the proposal, if the command was proposed at this node in this run; and the read with this name. */
 void log_core_complete(struct log_core *log, const struct decree_pvalue *decision, int error,
                        void *result);
-void log_core_complete_read(struct log_core *log, uint64_t name, int error);
+void log_core_complete_read(struct log_core *log, uint64_t name, int error, decree_slot slot);
 
 /* Complete with LOST: the proposals that the core has dropped, because a loaded state contains them; all requests. */
 void log_core_lose_dropped(struct log_core *log);

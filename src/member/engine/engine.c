@@ -63,6 +63,10 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
         log->sync_asked = wanted;
         sync = true;
     }
+    if (engine->applier != NULL &&
+        applier_on_records(engine->applier, effects->records, effects->record_count,
+                           engine->lsns.appended + effects->record_count))
+        sync = true;
     for (uint32_t i = 0; i < effects->record_count; i++)
         if (effects->records[i].type != DECREE_RECORD_BOOT)
             saver_count(&engine->saver, effects->records[i].pvalue.command.value, false);
@@ -98,12 +102,20 @@ static bool engine_send_foreign(struct engine *engine,
     return sent > 0;
 }
 
+/* is_own: from this member's program. */
+static bool engine_refuses_commands(const struct engine *engine, bool is_own)
+{
+    return engine->applier != NULL && !applier_has_room(engine->applier, is_own);
+}
+
 static void engine_send_own(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
 
     if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
         return; /* these slots come with the checkpoint */
+    if (own.type == DECREE_CATCH_UP && engine_refuses_commands(engine, false))
+        return;
     if (own.type == DECREE_HEARTBEAT)
         heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
                                                       engine->view.can_load,
@@ -144,6 +156,7 @@ void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
     bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
     bool is_loaded = decision->slot <=
                      engine->view.machine_slot; /* the machine's state contains it */
+    bool is_for_machine = !is_loaded && !configures && command->origin != 0;
     void *result = NULL;
 
     assert(decision->slot == engine->view.applied + 1);
@@ -154,10 +167,12 @@ void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
         engine->hooks.on_decision(engine->hooks.context, decision->slot, command);
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
-    if (!is_loaded && !configures && command->origin != 0)
+    if (is_for_machine && engine->applier != NULL)
+        applier_on_command(engine->applier, decision); /* it completes the proposal */
+    else if (is_for_machine)
         is_loaded = !engine_offer_command(engine, decision,
                                           &result); /* its result is unknown too */
-    if (engine->log.proposals_open > 0)
+    if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
         compare_on_decision(&engine->compare, decision);
@@ -170,8 +185,11 @@ static void engine_complete_read(struct engine *engine, uint64_t name)
 
     if (name == MARKS_READ)
         marks_on_read(&engine->marks);
+    else if (engine->applier != NULL && !lacks_commands)
+        applier_on_read(engine->applier, name);
     else
-        log_core_complete_read(&engine->log, name, lacks_commands ? DECREE_LOST : 0);
+        log_core_complete_read(&engine->log, name, lacks_commands ? DECREE_LOST : 0,
+                               engine->view.applied);
 }
 
 static void engine_fetch(struct engine *engine, const struct decree_effects *effects)
@@ -254,6 +272,8 @@ static void engine_take(struct engine *engine)
     if (has_foreign && engine->registers.core->catch_up.has_notes)
         engine->out.wants |= WANT_TURN;
     engine_hand_out(engine, &effects, has_foreign ? &foreign : NULL);
+    if (engine->applier != NULL)
+        engine_turn_applier(engine);
     engine_turn_saver(engine);
     if (engine->transfer.from != 0)
         engine_turn_transfer(engine);
@@ -270,6 +290,8 @@ uint64_t engine_wake_at(const struct engine *engine)
     uint64_t wake_ns = engine->log.wake_at_ns;
 
     if (engine->log.stepped || engine->view.persisted > engine->persisted_seen)
+        return engine->view.now_ns;
+    if (engine->applier != NULL && applier_is_due(engine->applier))
         return engine->view.now_ns;
     wake_ns = min_u64(wake_ns, members_wake_at(engine));
     wake_ns = min_u64(wake_ns, register_core_wake_at(&engine->registers));
@@ -381,6 +403,10 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     if (!engine_works_with(engine, peer))
         return false;
     if (engine->holder.bytes > HOLDER_BYTES_MAX &&
+        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
+         message->type == DECREE_PROPOSE))
+        return false;
+    if (engine_refuses_commands(engine, false) && message->pvalue_count > 0 &&
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
          message->type == DECREE_PROPOSE))
         return false;
@@ -500,6 +526,8 @@ int engine_propose(struct engine *engine, struct decree_value *value, decree_don
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
+    if (engine_refuses_commands(engine, true))
+        return DECREE_FULL;
     return log_core_propose(&engine->log, &event, done, argument);
 }
 
@@ -513,6 +541,8 @@ int engine_configure(struct engine *engine, struct decree_value *value, decree_d
 
 int engine_read(struct engine *engine, decree_done *done, void *argument)
 {
+    if (engine->applier != NULL && engine->applier->lacks_state)
+        return DECREE_FULL;
     return log_core_read(&engine->log, done, argument);
 }
 

@@ -81,6 +81,7 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct machine_exchange exchange;
+    struct engine_disk disk; /* in place of the machine; see engine_machine.h */
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
 };

@@ -371,7 +371,7 @@ void engine_turn_streams(struct engine *engine)
 /* ---- held commands; see holder.h ---- */
 
 /* A full holder takes no new command, so its member must not lead. */
-static void engine_leave_lead(struct engine *engine)
+void engine_leave_lead(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_HAND_OVER};
 
@@ -380,7 +380,8 @@ static void engine_leave_lead(struct engine *engine)
                                                          engine->peers.all[i].id);
 
         if (member != NULL && (member->flags & ROSTER_VOTER) != 0 &&
-            peers_progress(&engine->peers, member->id).heard)
+            peers_progress(&engine->peers, member->id).heard &&
+            (event.u.hand_over == 0 || prng_below(&engine->prng, 2) == 0))
             event.u.hand_over = member->id;
     }
     if (event.u.hand_over != 0)

@@ -4,6 +4,7 @@
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
  *     engine.c           messages, requests and turns of the cores
+ *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_members.c   the roster, and the parts that depend on it
  *     engine_effects.c   carries out the effects of parts
@@ -12,6 +13,7 @@
 #define DECREE_MEMBER_ENGINE_INSIDE_H
 
 #include "abilities.h"
+#include "applier.h"
 #include "arithmetic.h"
 #include "compare.h"
 #include "engine_members.h"
@@ -73,6 +75,8 @@ struct engine {
     struct giver giver;
     struct taker taker;
     struct holder holder;
+    struct applier *applier; /* NULL: the machine is in memory */
+    uint64_t room_ns;        /* its queue had room */
 
     struct histogram round_trips[DECREE_MEMBERS_MAX];
     struct roster scratch;
@@ -109,6 +113,12 @@ static inline bool engine_gets_state(const struct engine *engine)
     return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
 }
 
+/* Returns false while a restart would find the member without a state. */
+static inline bool engine_has_state(const struct engine *engine)
+{
+    return engine->applier == NULL || applier_is_whole(engine->applier);
+}
+
 /* ---- engine.c ---- */
 
 /* The sinks. */
@@ -117,7 +127,16 @@ void engine_connect_sinks(struct engine *engine);
 /* Applies a decision, and completes the proposal if it was made here. */
 void engine_apply(struct engine *engine, const struct decree_pvalue *decision);
 
+/* ---- engine_machine.c ---- */
+
+/* After members_open(). Errors: NOMEM. */
+int engine_open_applier(struct engine *engine, const struct engine_disk *disk);
+void engine_turn_applier(struct engine *engine);
+
 /* ---- engine_checkpoints.c ---- */
+
+/* Asks another voter to lead, if this node does. */
+void engine_leave_lead(struct engine *engine);
 
 /* At the end of a take. The second needs a transfer, the third a machine that can exchange. */
 void engine_turn_saver(struct engine *engine);

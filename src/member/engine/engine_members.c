@@ -147,7 +147,8 @@ static void members_check_moved(struct engine *engine)
     const struct roster *roster = &engine->view.standing.roster;
 
     if ((roster->flags & ROSTER_MOVING) == 0 || engine->moved_era == roster->era ||
-        engine->view.applied_epoch != roster->epoch || engine->new_roster)
+        engine->view.applied_epoch != roster->epoch || engine->new_roster ||
+        !engine_has_state(engine))
         return;
     if (engine->applied_lsn == 0)
         engine->applied_lsn = members_sync_decided(engine);
@@ -336,6 +337,8 @@ static void members_repair(struct engine *engine)
     if (engine->repair.end == 0)
         repair_turn(&engine->repair);
     engine_carry_out(engine);
+    if (standing->diverged != 0 && !engine_has_state(engine))
+        return; /* a restart would trust the machine's wrong state */
     if (engine->repair.end != 0 && engine->repaired_lsn == 0)
         engine->repaired_lsn = members_sync_decided(engine);
     if (engine->repaired_lsn == 0 || engine->view.persisted < engine->repaired_lsn)

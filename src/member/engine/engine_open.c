@@ -84,6 +84,9 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
 
 static void engine_free(struct engine *engine)
 {
+    if (engine->applier != NULL)
+        applier_close(engine->applier);
+    free(engine->applier);
     holder_release(&engine->holder);
     repair_release(&engine->repair);
     register_core_close(&engine->registers);
@@ -96,7 +99,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     struct engine *engine = calloc(1, sizeof(*engine));
     int error;
 
-    assert(config->machine.apply != NULL);
+    assert(config->machine.apply != NULL || config->disk.machine != NULL);
     if (engine == NULL)
         return DECREE_NOMEM;
     engine_connect_parts(engine);
@@ -114,10 +117,14 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
         engine_free(engine);
         return error;
     }
-    if (config->machine.load_begin != NULL)
+    if (config->machine.load_begin != NULL || config->disk.machine != NULL)
         engine->abilities.loading = roster_seat_bit(engine->view.self);
     if (config->members != NULL)
         members_open(engine, config->members);
+    if (config->disk.machine != NULL && (error = engine_open_applier(engine, &config->disk)) != 0) {
+        engine_free(engine);
+        return error;
+    }
     *ret_engine = engine;
     return 0;
 }
@@ -233,7 +240,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     while (error == DECREE_FULL && engine_apply_restored(engine));
     if (error == 0 && record->type == DECREE_RECORD_DECIDE)
         (void)engine_apply_restored(engine);
-    return error;
+    return engine->applier != NULL && engine->applier->has_failed ? DECREE_CLOSED : error;
 }
 
 int engine_prepare(struct engine *engine, struct journal_members *ret_members)
@@ -241,6 +248,10 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     assert(!engine->view.is_started);
     while (engine_apply_restored(engine))
         continue;
+    if (engine->applier != NULL)
+        applier_drain(engine->applier);
+    if (engine->applier != NULL && engine->applier->has_failed)
+        return DECREE_CLOSED;
     return members_prepare(engine, ret_members);
 }
 
@@ -410,8 +421,12 @@ struct engine_witness engine_witness(const struct engine *engine, decree_node_id
 
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks)
 {
+    struct engine_checks own = engine->applier != NULL
+                                   ? applier_wrap_checks(engine->applier, checks)
+                                   : *checks;
+
     assert(!engine->view.is_busy);
-    compare_set_checks(&engine->compare, checks);
+    compare_set_checks(&engine->compare, &own);
 }
 
 void engine_scrub_within(struct engine *engine, uint64_t within_ns)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "aside.h"
+#include "engine_machine.h"
 #include "members_file.h"
 #include "salvage.h"
 
@@ -237,6 +238,14 @@ static int load_checkpoint(struct start *start)
     return 0;
 }
 
+/* The failure of a machine on disk is the cause of whatever error has followed it. */
+static int check_machine(struct start *start, int error)
+{
+    int own = start_refuse_machine(&start->plan.refusal, engine_machine_trouble(*start->engine));
+
+    return own != 0 ? own : error;
+}
+
 static int replay(struct start *start)
 {
     int error = start->port->open_engine(start->context);
@@ -246,7 +255,8 @@ static int replay(struct start *start)
     if (*start->disk == NULL)
         return 0;
     start->failure.text[0] = '\0';
-    if (start->plan.standing.doubt != 0)
+    error = check_machine(start, 0);
+    if (error == 0 && start->plan.standing.doubt != 0)
         error = read_salvaged(start);
     if (error == 0)
         error = load_checkpoint(start);
@@ -255,7 +265,7 @@ static int replay(struct start *start)
                                                        start->context, &start->failure));
     if (error == 0)
         start->port->on_event(start->context, START_REPLAYED, 0);
-    return error;
+    return check_machine(start, error);
 }
 
 /* ---- writing ---- */
@@ -331,10 +341,15 @@ static int prepare_engine(struct start *start)
 
     if (error != 0)
         return error;
+    if (engine_lacks_state(*start->engine) && engine_roster(*start->engine)->count == 1) {
+        start->plan.refusal.numbers[0] = engine_machine_trouble(*start->engine)->slot;
+        return start_refuse(&start->plan.refusal, REFUSAL_MACHINE_BEHIND);
+    }
     error = engine_prepare(*start->engine, &members);
     if (error != 0)
-        return refuse_for(start, error == DECREE_CORRUPT ? REFUSAL_TOO_LITTLE : REFUSAL_FAILED,
-                          error);
+        return check_machine(
+            start, refuse_for(start, error == DECREE_CORRUPT ? REFUSAL_TOO_LITTLE : REFUSAL_FAILED,
+                              error));
     return members.contents == NULL ? 0 : keep_members(start, &members);
 }
 

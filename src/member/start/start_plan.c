@@ -75,6 +75,18 @@ int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool
     return start_refuse(refusal, kinds[fate]);
 }
 
+int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble)
+{
+    if (trouble->kind < MACHINE_FAILS)
+        return 0;
+    refusal->cause = trouble->error;
+    refusal->detail = trouble->text;
+    refusal->numbers[0] = trouble->slot;
+    return start_refuse(refusal, trouble->kind == MACHINE_FAILS     ? REFUSAL_MACHINE_FAILS
+                                 : trouble->kind == MACHINE_FOREIGN ? REFUSAL_MACHINE_FOREIGN
+                                                                    : REFUSAL_MACHINE_FORKED);
+}
+
 /* Without identity or standing, a member cannot ask for its own repair. */
 static int refuse_unreadable(struct start_refusal *refusal, const struct store_error *error)
 {

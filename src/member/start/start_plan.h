@@ -113,4 +113,7 @@ int start_check_place(struct start_refusal *refusal, const struct start_place *p
 int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
 int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
 
+/* The same for the trouble of a machine on disk, which is borrowed. Returns 0 if it does not end the node. */
+int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble);
+
 #endif

@@ -71,6 +71,16 @@
     X(CANNOT_LOAD, CAUSE, "the data directory has a saved state, which this machine cannot load; give the " \
       "machine its functions to save and load") \
     X(CHECKPOINT_UNUSABLE, CAUSE, "the checkpoint cannot be used: {detail}") \
+    X(MACHINE_FAILS, CAUSE, "after slot {0}, the state machine of {name} has failed in {detail}. Remove the " \
+      "cause, and open the node again; it continues at the position that the machine has stored") \
+    X(MACHINE_FOREIGN, DECREE_IDENTITY, "the state machine's files, at slot {0}, do not belong to {folder}: they " \
+      "are of another member or cluster, or that directory was emptied. Use the files and the directory that " \
+      "belong together; or move the machine's files away, and {name} gets the state from its peers") \
+    X(MACHINE_FORKED, DECREE_IDENTITY, "the state machine of {name} is at slot {0}, with commands that its " \
+      "cluster does not have: data directories were put back or recovered without them. Move the machine's files " \
+      "away, or put back a copy that is as old as {folder}") \
+    X(MACHINE_BEHIND, DECREE_CORRUPT, "the state machine's files are at slot {0}, but the journal in {folder} has " \
+      "deleted later commands, and the cluster has no other member. Put back the machine's latest files") \
     X(SALVAGE_FAILED, CAUSE, "cannot read the damaged journal: {detail}") \
     X(CANNOT_REPAIR, DECREE_CORRUPT, "{detail}; the member cannot repair itself, because it is the only voter or " \
       "a quorum is 1: " REFUSAL_RECOVER_ADVICE) \

@@ -12,6 +12,8 @@
 #include "byte_buffer.h"
 #include "machine_exchange.h"
 
+struct engine_checks;
+struct engine_config;
 struct sim_node;
 
 struct sim_guest {
@@ -27,6 +29,11 @@ struct sim_guest {
     struct decree_machine (*machine)(void *context, struct sim_node *node);
     /* Returns the port of that machine, for the knob exchange. May be NULL. */
     struct machine_exchange (*exchange)(void *context, struct sim_node *node);
+    /* May be NULL. Changes the settings of the engine that opens next. */
+    void (*configure)(void *context, struct sim_node *node, struct engine_config *config,
+                      struct engine_checks *checks);
+    /* May be NULL. That engine has started. */
+    void (*started)(void *context, struct sim_node *node);
     /* A client begins an operation. Returns at most value_bytes, which stay until its outcome. */
     const struct byte_buffer *(*request)(void *context, unsigned client, bool is_read);
     /* The client stops waiting. Errors: LOST, or CLOSED if no node has taken the operation. */

@@ -302,6 +302,8 @@ void sim_node_restart(struct sim_node *node)
     node->state = SIM_NODE_UP;
     node->transport.ops = &sim_transport_ops;
     engine_start(node->engine, node->journal.port, &node->transport);
+    if (guest != NULL && guest->started != NULL)
+        guest->started(guest->context, node);
     sim_node_turn_soon(node);
 }
 

@@ -151,6 +151,7 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
 
 static void sim_settings_open_engine(struct sim_node *node, const struct start *start)
 {
+    const struct sim_guest *guest = node->cluster->options->guest;
     decree_node_id members[SIM_NODES_MAX] = {0};
     struct decree_registers_config registers = registers_config(node, members);
     struct roster_contact contact = sim_member_contact(node->id);
@@ -181,6 +182,8 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
     for (unsigned i = 0; i < node->cluster->node_count; i++)
         members[i] = i + 1;
     settings_vary_cores(node, &config.core, &registers);
+    if (guest != NULL && guest->configure != NULL)
+        guest->configure(guest->context, node, &config, &checks);
     error = engine_open(&node->engine, &config);
     assert(error == 0);
     (void)error;

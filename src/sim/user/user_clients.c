@@ -24,6 +24,7 @@ const struct byte_buffer *user_client_request(void *context, unsigned client, bo
     uint8_t *data;
 
     request->is_query = is_read;
+    request->least_step = sim->seen_step;
     byte_buffer_reset(&request->bytes, SIZE_MAX);
     data = byte_buffer_reserve(&request->bytes, room);
     assert(data != NULL);
@@ -57,6 +58,16 @@ static void outcome_record(struct decree_sim *sim, const struct decree_sim_outco
                outcome->error == DECREE_LOST ? "outcome unknown" : "no node takes its request");
 }
 
+static void *outcome_result(const struct user_node *guest, decree_slot slot)
+{
+    for (size_t i = 0; i < guest->disk.entry_count; i++)
+        if (guest->disk.entries[i].position.slot == slot && guest->disk.entries[i].is_awaited)
+            return guest->disk.entries[i].result;
+    if (guest->disk.node != NULL)
+        user_fail(guest->machine.sim, USER_CAUSE_DECREE, "a completion does not follow its apply");
+    return guest->result;
+}
+
 void user_client_outcome(void *context, unsigned client, unsigned node, int error, decree_slot slot)
 {
     struct decree_sim *sim = context;
@@ -75,8 +86,13 @@ void user_client_outcome(void *context, unsigned client, unsigned node, int erro
     if (error == 0) {
         user_machine_enter(machine);
         outcome.slot = slot;
-        outcome.result = request->is_query ? NULL : sim->nodes[node].result;
-        outcome.state = machine->calls.context;
+        outcome.result = request->is_query ? NULL : outcome_result(&sim->nodes[node], slot);
+        outcome.state = machine->state;
+        if (sim->disk != NULL && machine->step < request->least_step)
+            user_fail(sim, USER_CAUSE_DECREE,
+                      "a client sees an older state than an earlier client");
+        if (sim->seen_step < machine->step)
+            sim->seen_step = machine->step;
     }
     outcome_record(sim, &outcome);
     if (sim->options->done == NULL || user_failed(sim))

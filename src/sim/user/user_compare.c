@@ -27,7 +27,7 @@ static struct user_fingerprint fingerprint_take(struct user_machine *machine)
         return fingerprint;
     if (options->digest != NULL) {
         fingerprint.known = true;
-        fingerprint.value = options->digest(options->context, machine->calls.context);
+        fingerprint.value = options->digest(options->context, machine->state);
     } else if (user_machine_can_save(machine) && machine->save == NULL && machine->load == NULL &&
                user_machine_save(machine, &bytes)) {
         fingerprint.known = true;
@@ -84,6 +84,7 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
     struct user_step *step = reference_add_step(sim);
 
     step->slot = slot;
+    step->history = sim->next_history;
     step->command = decree_value_copy(data, size);
     assert(step->command != NULL);
     (void)user_machine_apply(&sim->reference);

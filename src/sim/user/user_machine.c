@@ -41,6 +41,18 @@ static bool machine_shares_state(const struct user_machine *machine)
     return false;
 }
 
+static void machine_open_on_disk(struct user_machine *machine)
+{
+    struct user_folder *folder = malloc(sizeof(*folder));
+    struct decree_position position;
+
+    assert(folder != NULL);
+    user_folder_open(folder);
+    machine->owns_folder = true;
+    user_disk_make(machine, folder);
+    (void)user_disk_open(machine, &position);
+}
+
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node)
 {
     const char *mistake;
@@ -49,7 +61,12 @@ void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uin
     *machine = (struct user_machine){.sim = sim, .node = node};
     if (user_failed(sim))
         return;
+    if (sim->disk != NULL) {
+        machine_open_on_disk(machine);
+        return;
+    }
     error = sim->options->open(sim->options->context, sim, node, &machine->calls);
+    machine->state = machine->calls.context;
     if (error != 0) {
         user_fail(sim, NULL, "open returns %d (%s)", error, decree_error_name(error));
         return;
@@ -70,9 +87,14 @@ void user_machine_close(struct user_machine *machine)
     const struct decree_sim_options *options = machine->sim->options;
 
     assert(machine->save == NULL && machine->load == NULL);
+    user_disk_close(machine);
     if (machine->is_open && options->close != NULL)
-        options->close(options->context, machine->calls.context);
-    machine->is_open = false;
+        options->close(options->context, machine->state);
+    if (machine->owns_folder) {
+        user_folder_close(machine->folder);
+        free(machine->folder);
+    }
+    machine->is_open = machine->owns_folder = false;
 }
 
 void user_machine_enter(const struct user_machine *machine)
@@ -80,36 +102,22 @@ void user_machine_enter(const struct user_machine *machine)
     machine->sim->place = (struct user_place){machine->node, machine->step};
 }
 
-/* Returns a copy for one call, at an odd address and at the end of its allocation. So sanitizers find
- * a machine that keeps the pointer, reads past the end, or casts the bytes to a struct. */
-static uint8_t *machine_lend(const uint8_t *data, size_t size)
-{
-    uint8_t *block = malloc(size + 1);
-
-    assert(block != NULL);
-    memcpy(block + 1, data, size);
-    return block + 1;
-}
-
-static void machine_take_back(uint8_t *copy, size_t size)
-{
-    explicit_bzero(copy, size);
-    free(copy - 1);
-}
-
 void *user_machine_apply(struct user_machine *machine)
 {
+    struct decree_entry entry = {.is_awaited = false};
     const struct user_step *step;
     uint8_t *copy;
     void *result;
 
     if (user_failed(machine->sim))
         return NULL;
+    if (machine->sim->disk != NULL)
+        return user_disk_apply(machine, &entry, 1) == 0 ? entry.result : NULL;
     assert(machine->step + 1 < machine->sim->step_count);
     step = &machine->sim->steps[++machine->step];
-    copy = machine_lend(step->command->data, step->command->size);
+    copy = user_lend(step->command->data, step->command->size);
     result = machine->calls.apply(machine->calls.context, step->slot, copy, step->command->size);
-    machine_take_back(copy, step->command->size);
+    user_take_back(copy, step->command->size);
     return result;
 }
 
@@ -119,7 +127,7 @@ void user_machine_check(const struct user_machine *machine)
 
     if (sim->options->check != NULL && !user_failed(sim))
         sim->options->check(sim->options->context, sim, machine->node,
-                            sim->steps[machine->step].slot, machine->calls.context);
+                            sim->steps[machine->step].slot, machine->state);
 }
 
 /* ---- saving ---- */
@@ -204,9 +212,9 @@ int user_machine_load_next(struct user_machine *machine, const uint8_t *data, si
         uint8_t *copy;
 
         part = part < size - at ? part : size - at;
-        copy = machine_lend(data + at, part);
+        copy = user_lend(data + at, part);
         error = machine->calls.load_next(machine->calls.context, machine->load, copy, part);
-        machine_take_back(copy, part);
+        user_take_back(copy, part);
         at += part;
     }
     if (error > 0)
@@ -220,6 +228,7 @@ int user_machine_load_end(struct user_machine *machine, bool accept, size_t step
 
     if (machine->load == NULL)
         return DECREE_CLOSED;
+    machine->load_step = step;
     accept = accept && !user_failed(machine->sim);
     error = machine->calls.load_end(machine->calls.context, machine->load, accept);
     machine->load = NULL;

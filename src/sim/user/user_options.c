@@ -53,10 +53,13 @@ static bool options_read_trace(struct decree_sim_options *options, const char *t
     return options->trace != 0;
 }
 
-static const char *options_find_mistake(const struct decree_sim_options *options)
+static const char *options_find_mistake(const struct decree_sim_options *options, bool is_on_disk)
 {
-    if (options->open == NULL || options->command == NULL)
+    if (!is_on_disk && (options->open == NULL || options->command == NULL))
         return "the options open and command are required";
+    if (is_on_disk &&
+        (options->open != NULL || options->command == NULL || options->digest == NULL))
+        return "a machine on disk needs the options command and digest, and make in place of open";
     if (options->seeds - 1 > UINT64_MAX - options->seed)
         return "seed + seeds must be at most 2^64";
     if (options->nodes > SIM_NODES_MAX)
@@ -74,7 +77,7 @@ static const char *options_find_mistake(const struct decree_sim_options *options
     return NULL;
 }
 
-const char *user_options_complete(struct decree_sim_options *options)
+const char *user_options_complete(struct decree_sim_options *options, bool is_on_disk)
 {
     const char *seeds = getenv("DECREE_SIM_SEED"), *trace = getenv("DECREE_SIM_TRACE");
 
@@ -90,7 +93,7 @@ const char *user_options_complete(struct decree_sim_options *options)
         options->requests = REQUESTS_DEFAULT;
     if (options->command_bytes_max == 0)
         options->command_bytes_max = COMMAND_BYTES_DEFAULT;
-    return options_find_mistake(options);
+    return options_find_mistake(options, is_on_disk);
 }
 
 /* ---- the knobs of a seed ---- */
@@ -160,4 +163,16 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
     knobs_set_load(ret_knobs, options);
     knobs_leave_out(ret_knobs, options->without);
     assert(sim_options_check(ret_knobs) == NULL);
+}
+
+/* The faults of diverge are in the simulator's own machine, which no checkpoint has here. A seed that takes a machine's
+ * files spares the data directories and the members, so a state is always left. */
+bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs)
+{
+    knobs->diverge = 0;
+    if ((options->without & (DECREE_SIM_CRASHES | DECREE_SIM_DISKS)) != 0 || knobs->nodes == 1 ||
+        checksum("sets back", 9, knobs->seed) % 3 != 0)
+        return false;
+    knobs->change = knobs->founders = knobs->wipe = knobs->damage = knobs->old_copy = 0;
+    return true;
 }

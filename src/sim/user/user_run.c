@@ -5,6 +5,14 @@
 #include <inttypes.h>
 
 #include "checksum.h"
+#include "engine_machine.h"
+#include "sentence.h"
+
+struct on_disk {
+    struct decree_disk_machine machine;
+    decree_sim_make *make;
+    char mistake[SENTENCE_BYTES]; /* empty: none */
+};
 
 uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound)
 {
@@ -31,7 +39,7 @@ static const char *user_run_blame(const struct decree_sim *sim, const struct ver
     for (unsigned id = 1; id <= SIM_NODES_MAX; id++)
         if (sim->nodes[id].refuses && strcmp(verdict->checker, "liveness") == 0)
             return "the machine refuses to save for too long, while a member waits for its state";
-    return "a callback has overwritten memory, or decree has a bug; try AddressSanitizer";
+    return USER_CAUSE_DECREE;
 }
 
 static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
@@ -45,6 +53,8 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
     struct sim_trace trace;
     struct sim_result run;
 
+    if (sim->disk != NULL)
+        user_disk_nodes_init(&guest);
     knobs.guest = &guest;
     sim_trace_init(&trace, NULL, SIM_TRACE_NOTHING, (unsigned)knobs.nodes);
     if (user_traces(sim))
@@ -66,8 +76,10 @@ static void user_run_end(struct decree_sim *sim)
     user_machine_enter(&sim->reference);
     if (user_machine_can_save(&sim->reference))
         user_try_at_end(sim);
+    if (sim->disk != NULL)
+        user_try_busy_save(sim);
     if (options->end != NULL)
-        options->end(options->context, sim, sim->failed ? NULL : sim->reference.calls.context);
+        options->end(options->context, sim, sim->failed ? NULL : sim->reference.state);
 }
 
 static void user_run_announce(const struct decree_sim_options *options,
@@ -81,17 +93,21 @@ static void user_run_announce(const struct decree_sim_options *options,
 }
 
 /* Returns true if result->seed passes. */
-static bool user_run_seed(const struct decree_sim_options *options,
+static bool user_run_seed(const struct decree_sim_options *options, const struct on_disk *disk,
                           struct decree_sim_result *result)
 {
-    struct decree_sim sim = {
-        .options = options, .result = result, .portion = calloc(1, USER_PORTION_BYTES)};
+    struct decree_sim sim = {.options = options,
+                             .result = result,
+                             .portion = calloc(1, USER_PORTION_BYTES),
+                             .disk = disk != NULL ? &disk->machine : NULL,
+                             .make = disk != NULL ? disk->make : NULL};
     struct sim_options knobs;
 
     assert(sim.portion != NULL);
     prng_init(&sim.user_prng, checksum("user", 4, result->seed));
     prng_init(&sim.prng, checksum("trials", 6, result->seed));
     user_options_draw(options, result->seed, &knobs);
+    sim.sets_back = disk != NULL && user_options_for_disk(options, &knobs);
     if (options->trace >= DECREE_SIM_TRACE_SEEDS)
         user_run_announce(options, &knobs);
     if (options->begin != NULL)
@@ -101,6 +117,7 @@ static bool user_run_seed(const struct decree_sim_options *options,
         user_run_cluster(&sim, knobs);
     user_run_end(&sim);
     user_reference_close(&sim);
+    user_disk_nodes_release(&sim);
     for (unsigned client = 0; client < SIM_CLIENTS_MAX; client++)
         byte_buffer_release(&sim.requests[client].bytes);
     free(sim.portion);
@@ -117,7 +134,7 @@ static void user_run_copy(void *to, size_t to_size, const void *from, size_t fro
 }
 
 static const char *user_run_take_options(struct decree_sim_options *options, const void *given,
-                                         size_t size)
+                                         size_t size, const struct on_disk *disk)
 {
     if (given == NULL)
         return "options is NULL";
@@ -125,15 +142,18 @@ static const char *user_run_take_options(struct decree_sim_options *options, con
     for (size_t at = sizeof(*options); at < size; at++)
         if (((const uint8_t *)given)[at] != 0)
             return "an option is set that this libdecree does not know; install a newer one";
-    return user_options_complete(options);
+    if (disk != NULL && disk->mistake[0] != '\0')
+        return disk->mistake;
+    return user_options_complete(options, disk != NULL);
 }
 
-int decree_sim_run_sized(const struct decree_sim_options *options, size_t options_size,
-                         struct decree_sim_result *ret_result, size_t result_size)
+static int user_run_seeds(const struct decree_sim_options *options, size_t options_size,
+                          const struct on_disk *disk, struct decree_sim_result *ret_result,
+                          size_t result_size)
 {
     struct decree_sim_options complete = {0};
     struct decree_sim_result result = {0};
-    const char *mistake = user_run_take_options(&complete, options, options_size);
+    const char *mistake = user_run_take_options(&complete, options, options_size, disk);
     int error = mistake != NULL ? DECREE_INVALID : 0;
 
     if (mistake != NULL)
@@ -141,7 +161,7 @@ int decree_sim_run_sized(const struct decree_sim_options *options, size_t option
     while (error == 0 && result.seeds < complete.seeds) {
         result.seed = complete.seed + result.seeds;
         user_run_copy(ret_result, result_size, &result, sizeof(result));
-        if (user_run_seed(&complete, &result))
+        if (user_run_seed(&complete, disk, &result))
             result.seeds++;
         else
             error = DECREE_CONFLICT;
@@ -152,4 +172,21 @@ int decree_sim_run_sized(const struct decree_sim_options *options, size_t option
     for (char *rest = result.text; ret_result == NULL && rest != NULL;)
         user_log(&complete, strsep(&rest, "\n"));
     return error;
+}
+
+int decree_sim_run_sized(const struct decree_sim_options *options, size_t options_size,
+                         struct decree_sim_result *ret_result, size_t result_size)
+{
+    return user_run_seeds(options, options_size, NULL, ret_result, result_size);
+}
+
+int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t options_size,
+                              const struct decree_disk_machine *machine, decree_sim_make *make,
+                              struct decree_sim_result *ret_result, size_t result_size)
+{
+    struct on_disk disk = {.make = make};
+
+    if (engine_copy_machine(&disk.machine, machine, disk.mistake) == 0 && make == NULL)
+        (void)sentence_fail(disk.mistake, DECREE_INVALID, "make is NULL");
+    return user_run_seeds(options, options_size, &disk, ret_result, result_size);
 }

@@ -6,7 +6,10 @@
  *     user_report.c       failures, the summary and the trace
  *     user_clients.c      requests and their outcomes
  *     user_node.c         the user's machine as the guest of a node
+ *     user_disk_node.c    the same for a machine on disk
+ *     user_disk_trials.c  crashes and saves of spare machines on disk
  *     user_machine.c      all calls of a user's machine; their answers are untrusted
+ *     user_disk.c         those of a machine on disk; user_folder.c has its files
  *     user_compare.c      the reference machine, and comparisons with it
  *     user_trials.c       loads into spare machines, each of which isolates one mistake
  *
@@ -20,11 +23,15 @@
 
 #include <decree/sim.h>
 
+#include "machine_runner.h"
 #include "sim_run.h"
+#include "user_folder.h"
 
 #define USER_PORTION_BYTES (128u << 10) /* the least room that node.h promises to save_next */
 #define USER_TEXT_BYTES 600u
 #define USER_COMMAND_TEXT_BYTES 120u
+#define USER_CAUSE_DECREE \
+    "a callback has overwritten memory, or decree has a bug; try AddressSanitizer"
 
 struct user_fingerprint {
     bool known;
@@ -36,16 +43,41 @@ struct user_step { /* a decided command, and the state after it */
     decree_slot slot;
     struct decree_value *command;
     struct user_fingerprint fingerprint;
+    uint64_t history,
+        previous; /* on disk: of its position; the result of the simulator's machine */
 };
 
 struct user_machine {
     struct decree_sim *sim;
     struct decree_machine calls;
+    void *state; /* the user's context */
     uint32_t node;
     size_t step;       /* the number of commands in its state */
     void *save, *load; /* the user's pointers; as in a real node, at most one is set */
     uint32_t save_calls;
     bool is_open, has_saved, has_loaded;
+
+    /* The rest is for a machine on disk. */
+    struct user_folder *folder;
+    bool owns_folder, has_files; /* has_files: between its open and its close */
+    uint64_t owner, save_bytes;
+    size_t load_step;
+    const char *when, *cause; /* for the report of an error */
+};
+
+struct user_disk_node {    /* it outlives a crash */
+    struct sim_node *node; /* NULL: it has never started */
+    struct user_folder folder;
+    struct folder_model backup;
+    uint64_t owner;
+    size_t durable_step;
+    bool is_set_back;             /* a fault has taken its state, and it has not synced since */
+    bool is_halting, ends_within; /* it crashes; within the last call, at folder.moment */
+    struct decree_disk_machine calls;
+    struct runner_job *job;       /* that has not run yet */
+    struct decree_entry *entries; /* of the last apply, with the user's results ... */
+    uint64_t *previous;           /* ... and those of the simulator's machine */
+    size_t entry_count, entry_room, previous_room;
 };
 
 struct user_node {
@@ -53,11 +85,13 @@ struct user_node {
     struct decree_machine host; /* the simulator's own machine */
     void *result;               /* of the last apply */
     bool refuses;               /* its last save has failed */
+    struct user_disk_node disk;
 };
 
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
+    size_t least_step; /* a client had seen it when the request began */
 };
 
 struct user_place { /* for the report of a failure */
@@ -80,14 +114,25 @@ struct decree_sim {
     struct user_node nodes[SIM_NODES_MAX + 1];
     struct user_request requests[SIM_CLIENTS_MAX];
     uint8_t *portion; /* USER_PORTION_BYTES for save_next */
+    size_t seen_step; /* the latest that a client has seen */
+
+    const struct decree_disk_machine
+        *disk; /* NULL: the machine is in memory, and the rest is unused */
+    decree_sim_make *make;
+    struct sim_state log;  /* all decisions */
+    uint64_t next_history; /* of the step that is added next */
+    bool sets_back;        /* this seed deletes the files of machines, or brings back old ones */
 };
 
 /* ---- user_options.c ---- */
 
 /* Adds the environment and the defaults. Returns NULL, or the mistake. */
-const char *user_options_complete(struct decree_sim_options *options);
+const char *user_options_complete(struct decree_sim_options *options, bool is_on_disk);
 void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs);
+
+/* Adapts the knobs to a machine on disk. Returns true if the seed may take a machine's files. */
+bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs);
 
 /* ---- user_report.c ---- */
 
@@ -145,6 +190,53 @@ int user_machine_load_next(struct user_machine *machine, const uint8_t *data, si
                            bool split);
 /* step: that of the loaded state. */
 int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
+
+/* ---- user_disk.c; after a failure, these return CLOSED ---- */
+
+/* Returns a copy for one call, at an odd address and at the end of its allocation. So sanitizers find
+ * a machine that keeps the pointer, reads past the end, or casts the bytes to a struct. */
+static inline uint8_t *user_lend(const uint8_t *data, size_t size)
+{
+    uint8_t *block = malloc(size + 1);
+
+    assert(block != NULL);
+    memcpy(block + 1, data, size);
+    return block + 1;
+}
+
+static inline void user_take_back(uint8_t *copy, size_t size)
+{
+    explicit_bzero(copy, size);
+    free(copy - 1);
+}
+
+/* The machine has its sim and node. It borrows the folder, and must not be moved. */
+void user_disk_make(struct user_machine *machine, struct user_folder *folder);
+
+/* Sets the machine's step from the position. */
+int user_disk_open(struct user_machine *machine, struct decree_position *ret_position);
+void user_disk_close(struct user_machine *machine);
+
+/* Applies the next steps. The caller sets only is_awaited. */
+int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, uint32_t count);
+int user_disk_sync(struct user_machine *machine);
+struct decree_position user_disk_position(const struct user_machine *machine, size_t step);
+
+/* ---- user_disk_trials.c ---- */
+
+/* user_disk_open(), with a check of the state, which must be at durable_step or later. */
+int user_disk_reopen(struct user_machine *machine, size_t durable_step, const char *when,
+                     struct decree_position *ret_position);
+
+/* A spare machine opens these files of the machine, and takes them. */
+void user_try_crash(const struct user_machine *machine, struct folder_model *files,
+                    size_t durable_step, const char *when);
+void user_try_busy_save(struct decree_sim *sim);
+
+/* ---- user_disk_node.c ---- */
+
+void user_disk_nodes_init(struct sim_guest *guest);
+void user_disk_nodes_release(struct decree_sim *sim);
 
 /* ---- user_compare.c ---- */
 

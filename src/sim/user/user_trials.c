@@ -86,7 +86,8 @@ void user_try_state(struct user_machine *machine)
     saved = user_machine_save(machine, &bytes);
     user_compare(machine, "after a save", "saving changes the state");
     for (size_t i = 0; saved && i < sizeof(trials) / sizeof(trials[0]); i++)
-        trial_run(&trials[i], sim, &bytes, machine->step);
+        if (!trials[i].cut || sim->disk == NULL) /* a machine on disk gets checked bytes */
+            trial_run(&trials[i], sim, &bytes, machine->step);
     byte_buffer_release(&bytes);
 }
 

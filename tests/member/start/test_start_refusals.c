@@ -676,6 +676,36 @@ static int foreign(void)
     return start_refuse_fate(refusal, ENGINE_FATE_FOREIGN, false);
 }
 
+/* tests/api/test_disk_machine.c brings these four about. */
+static int machine_trouble(enum machine_trouble_kind kind)
+{
+    static struct machine_trouble trouble = {
+        .error = DECREE_IO, .slot = 900, .text = "apply: No space left on device"};
+
+    trouble.kind = kind;
+    return start_refuse_machine(refusal, &trouble);
+}
+
+static int machine_fails(void)
+{
+    return machine_trouble(MACHINE_FAILS);
+}
+
+static int machine_foreign(void)
+{
+    return machine_trouble(MACHINE_FOREIGN);
+}
+
+static int machine_forked(void)
+{
+    return machine_trouble(MACHINE_FORKED);
+}
+
+static int machine_behind(void)
+{
+    return start_refuse(refusal, REFUSAL_MACHINE_BEHIND);
+}
+
 static int superseded(void)
 {
     return start_refuse_fate(refusal, ENGINE_FATE_SUPERSEDED, false);
@@ -764,6 +794,10 @@ static const struct row {
     {REFUSAL_OTHER_BASE, other_base, NULL},
     {REFUSAL_REMOVED_EARLIER, removed_earlier, NULL},
     {REFUSAL_EMPTIED, emptied, NULL},
+    {REFUSAL_MACHINE_FAILS, machine_fails, "library only"},
+    {REFUSAL_MACHINE_FOREIGN, machine_foreign, "library only"},
+    {REFUSAL_MACHINE_FORKED, machine_forked, "library only"},
+    {REFUSAL_MACHINE_BEHIND, machine_behind, "library only"},
     {REFUSAL_REMOVED, removed, NULL},
     {REFUSAL_FORGOTTEN, forgotten, "library only"},
     {REFUSAL_FOREIGN, foreign, NULL},

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* machine_runner.h -- the port to the thread that calls a machine on disk (decree/disk.h).
+ *
+ *     engine -- start(job) --> runner -- job->run(job), on any thread --> makes the engine's owner run a turn
+ *     engine -- is_done() --->
+ *
+ * An engine has one job at a time, and does not touch it until is_done() has returned true, or wait() has returned. So
+ * only the runner needs a lock. All three functions are called on the engine's thread.
+ */
+#ifndef DECREE_PORT_MACHINE_RUNNER_H
+#define DECREE_PORT_MACHINE_RUNNER_H
+
+#include <stdbool.h>
+
+struct runner_job {
+    void (*run)(struct runner_job *job);
+};
+
+struct machine_runner { /* all zero: the engine runs each job itself, within a turn */
+    void *context;
+    void (*start)(void *context, struct runner_job *job);
+    bool (*is_done)(void *context); /* must be quick */
+    /* Only when the engine closes. Returns when the last job, if any, has run or never will. */
+    void (*wait)(void *context);
+};
+
+#endif

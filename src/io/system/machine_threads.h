@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* machine_threads.h -- threads that run the jobs of machines on disk (machine_runner.h).
+ *
+ *     engine -- lane --+
+ *     engine -- lane --+--> one queue --> threads --> the lane's wake()
+ *
+ * Any number of engines may share the threads. Each has one job at a time, and jobs run in the order of their starts, so
+ * a slow machine takes one thread at most.
+ */
+#ifndef DECREE_SYSTEM_MACHINE_THREADS_H
+#define DECREE_SYSTEM_MACHINE_THREADS_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#include "linked_list.h"
+#include "machine_runner.h"
+
+struct machine_threads;
+
+struct machine_lane { /* of one engine */
+    struct list_link link;
+    struct machine_threads *threads;
+    struct runner_job *job;
+    atomic_bool is_done;
+    void (*wake)(void *context);
+    void *context;
+};
+
+/* Errors: NOMEM; IO: a thread cannot be started. */
+int machine_threads_open(struct machine_threads **ret_threads, uint32_t count);
+
+/* After the engines of all lanes are closed. NULL is allowed. */
+void machine_threads_close(struct machine_threads *threads);
+
+/* Returns the runner for an engine. wake is called on one of the threads when a job is done, and not after the engine has
+ * closed. It must be quick. */
+struct machine_runner machine_lane_init(struct machine_lane *lane, struct machine_threads *threads,
+                                        void (*wake)(void *context), void *context);
+
+#endif

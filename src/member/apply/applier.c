@@ -1,0 +1,516 @@
+/* SPDX-License-Identifier: MIT */
+/* applier.c -- the queue and its jobs; see applier.h. */
+#include "applier.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "array.h"
+#include "quick_checksum.h"
+
+#define QUEUE_MAX_DEFAULT 16384u
+#define QUEUE_BYTES_MAX (UINT64_C(32) << 20)
+#define BATCH_MAX_DEFAULT 1024u             /* as decree/disk.h promises */
+#define BATCH_BYTES_MAX (UINT64_C(4) << 20) /* and one command more */
+#define ITEMS_FIRST 16u
+#define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+#define WARN_NS UINT64_C(10000000000)
+#define NO_SLOT UINT64_MAX
+
+/* ---- trouble ---- */
+
+static void applier_note(struct applier *applier, enum machine_trouble_kind kind, int error,
+                         const char *text)
+{
+    struct machine_trouble *trouble = &applier->trouble;
+
+    *trouble = (struct machine_trouble){
+        .kind = kind, .error = error, .slot = applier->machine_slot, .log = applier->last.slot};
+    (void)snprintf(trouble->text, sizeof(trouble->text), "%s", text);
+}
+
+static void applier_fail(struct applier *applier, enum machine_trouble_kind kind, int error,
+                         const char *text)
+{
+    if (applier->has_failed)
+        return;
+    applier->has_failed = true;
+    applier_note(applier, kind, error, text);
+    if (applier->view->is_started)
+        effects_end(applier->out, kind == MACHINE_FAILS ? ENGINE_FATE_FAILED : ENGINE_FATE_FOREIGN,
+                    0);
+}
+
+static void applier_warn(struct applier *applier, enum machine_trouble_kind kind, const char *text)
+{
+    if (applier->view->now_ns < applier->warn_ns || applier->has_failed)
+        return;
+    applier->warn_ns = applier->view->now_ns + WARN_NS;
+    applier_note(applier, kind, 0, text);
+    effects_report(applier->out, ENGINE_EVENT_MACHINE, 0, applier->machine_slot);
+}
+
+/* ---- the queue ---- */
+
+static struct apply_item *applier_item(const struct applier *applier, uint32_t index)
+{
+    return &applier->items[(applier->first + index) & (applier->room - 1)];
+}
+
+static bool applier_grow(struct applier *applier)
+{
+    uint32_t room = applier->room == 0 ? ITEMS_FIRST : 2 * applier->room;
+    struct apply_item *items = calloc(room, sizeof(*items));
+
+    if (items == NULL)
+        return false;
+    for (uint32_t i = 0; i < applier->count; i++)
+        items[i] = *applier_item(applier, i);
+    free(applier->items);
+    applier->items = items;
+    applier->room = room;
+    applier->first = 0;
+    return true;
+}
+
+bool applier_push(struct applier *applier, struct apply_item item)
+{
+    if (applier->count == applier->room && !applier_grow(applier))
+        applier_fail(applier, MACHINE_FAILS, DECREE_NOMEM, "its queue: out of memory");
+    if (applier->has_failed)
+        return false;
+    *applier_item(applier, applier->count++) = item;
+    if (item.kind == JOB_APPLY) {
+        applier->commands++;
+        applier->bytes += decree_value_ref(item.command.value)->size;
+    }
+    return true;
+}
+
+static struct apply_item applier_pop(struct applier *applier)
+{
+    struct apply_item item = *applier_item(applier, 0);
+
+    applier->first++;
+    applier->count--;
+    if (item.kind == JOB_APPLY) {
+        applier->commands--;
+        applier->bytes -= item.command.value->size;
+    }
+    return item;
+}
+
+/* The member's own commands get half of the room, so they cannot keep out those of its peers. */
+bool applier_has_room(const struct applier *applier, bool is_own)
+{
+    return !applier->lacks_state &&
+           applier->commands <= (applier->config.queue_max - 1) >> is_own &&
+           applier->bytes < QUEUE_BYTES_MAX >> is_own;
+}
+
+bool applier_is_whole(const struct applier *applier)
+{
+    return !applier->lacks_state && applier->stream.state != STREAM_TAKEN && !applier->has_failed;
+}
+
+/* ---- votes first ---- */
+
+bool applier_on_records(struct applier *applier, const struct decree_record *records,
+                        uint32_t count, decree_lsn lsn)
+{
+    struct pending_votes *votes = applier->votes;
+    decree_slot first = NO_SLOT;
+    uint32_t durable = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        if (records[i].type == DECREE_RECORD_ACCEPT)
+            first = min_u64(first, records[i].pvalue.slot);
+    if (first == NO_SLOT)
+        return false;
+    while (durable < applier->vote_count && votes[durable].lsn <= applier->view->persisted)
+        durable++;
+    applier->vote_count -= durable;
+    memmove(votes, votes + durable, applier->vote_count * sizeof(*votes));
+    if (applier->vote_count == APPLIER_VOTES_MAX)
+        first = min_u64(first, votes[--applier->vote_count].first);
+    votes[applier->vote_count++] = (struct pending_votes){lsn, first};
+    return true;
+}
+
+/* Returns the lowest slot with a record that is not durable yet. */
+static decree_slot applier_first_pending(const struct applier *applier)
+{
+    decree_slot first = NO_SLOT;
+
+    for (uint32_t i = 0; i < applier->vote_count; i++)
+        if (applier->votes[i].lsn > applier->view->persisted)
+            first = min_u64(first, applier->votes[i].first);
+    return first;
+}
+
+/* ---- the end of a job ---- */
+
+static void applier_complete_read(struct applier *applier, struct apply_item read)
+{
+    log_core_complete_read(applier->log, read.number, 0, max_u64(read.slot, applier->machine_slot));
+}
+
+static void applier_end_apply(struct applier *applier)
+{
+    const struct decree_entry *entry = applier->job.entries;
+
+    applier->machine_slot = entry[applier->job.count - 1].position.slot;
+    for (uint32_t i = 0; i < applier->job_items; i++) {
+        struct apply_item item = applier_pop(applier);
+        struct decree_pvalue decision = {.slot = item.slot, .command = item.command};
+
+        if (item.kind != JOB_APPLY) {
+            applier_complete_read(applier, item);
+            continue;
+        }
+        log_core_complete(applier->log, &decision, 0, entry++->result);
+        decree_value_unref(item.command.value);
+    }
+}
+
+static void applier_end_digest(struct applier *applier, struct apply_item item)
+{
+    if (item.number != applier->digest_version)
+        return;
+    applier->digest = applier->job.number;
+    applier->digest_slot = applier->machine_slot;
+    if (applier->digest == 0) /* the next sample asks again */
+        applier->digest_slot = applier->digest_asked = NO_SLOT;
+    compare_on_digest(applier->compare, item.slot, applier->digest);
+}
+
+static void applier_end_save(struct applier *applier)
+{
+    const struct machine_job *job = &applier->job;
+    struct applier_stream *stream = &applier->stream;
+
+    stream->error = job->error;
+    stream->is_lent = false;
+    stream->state = job->error != 0 || (job->kind == JOB_SAVE_NEXT && job->number == 0)
+                        ? STREAM_GIVEN
+                        : STREAM_GIVES;
+    stream->at = 0;
+    stream->size = job->kind == JOB_SAVE_NEXT ? job->size : 0;
+    if (job->kind == JOB_SAVE_BEGIN)
+        stream->bytes = job->number;
+    if (job->error != 0)
+        applier_warn(applier, MACHINE_CANNOT_SAVE, job->text);
+}
+
+void applier_end_stream(struct applier *applier)
+{
+    free(applier->stream.buffer);
+    applier->stream = (struct applier_stream){.state = STREAM_NONE};
+}
+
+static void applier_end_job(struct applier *applier)
+{
+    const struct machine_job *job = &applier->job;
+    struct apply_item item = {.kind = 0};
+
+    applier->is_running = false;
+    applier->moved_ns = applier->view->now_ns;
+    if (job->error != 0 && job->kind != JOB_SAVE_BEGIN && job->kind != JOB_SAVE_NEXT) {
+        applier_fail(applier, MACHINE_FAILS, job->error, job->text);
+        return;
+    }
+    if (job->kind != JOB_APPLY && applier->job_items > 0)
+        item = applier_pop(applier);
+    switch (job->kind) {
+    case JOB_OPEN:
+    case JOB_LOAD_BEGIN:
+        break;
+    case JOB_APPLY:
+        applier_end_apply(applier);
+        break;
+    case JOB_SYNC:
+        applier->syncs--;
+        break;
+    case JOB_DIGEST:
+        applier_end_digest(applier, item);
+        break;
+    case JOB_SAVE_BEGIN:
+    case JOB_SAVE_NEXT:
+        applier_end_save(applier);
+        break;
+    case JOB_LOAD_NEXT:
+        applier->stream.is_lent = false;
+        applier->stream.size = 0;
+        break;
+    case JOB_LOAD_END:
+        applier->machine_slot = job->position.slot;
+        applier_end_stream(applier);
+        break;
+    case JOB_SAVE_END:
+    case JOB_LOAD_DROP:
+        applier_end_stream(applier);
+        break;
+    }
+}
+
+/* ---- the next job ---- */
+
+static bool applier_is_own(const struct applier *applier, const struct decree_command *command)
+{
+    return applier->view->is_started && command->origin == applier->view->self &&
+           command->incarnation == applier->view->incarnation;
+}
+
+/* Reads do not end a batch: a later state is as good for them. Returns false without memory. */
+static bool applier_fill_batch(struct applier *applier)
+{
+    struct machine_job *job = &applier->job;
+    uint32_t most = (uint32_t)min_u64(applier->commands, applier->config.batch_max), items = 0;
+    decree_slot pending = applier_first_pending(applier);
+    uint64_t bytes = 0;
+
+    if (!ARRAY_RESERVE(job->entries, applier->entries_room, most, ITEMS_FIRST))
+        return false;
+    for (job->count = 0; job->count < most && bytes < BATCH_BYTES_MAX; items++) {
+        const struct apply_item *item = applier_item(applier, items);
+
+        if (item->kind == 0)
+            continue;
+        if (item->kind != JOB_APPLY || item->slot >= pending)
+            break;
+        job->entries[job->count++] = (struct decree_entry){
+            .position = {item->slot, item->number, applier->view->folder},
+            .data = item->command.value->data,
+            .size = item->command.value->size,
+            .is_awaited = applier_is_own(applier, &item->command)};
+        bytes += item->command.value->size;
+    }
+    assert(job->count > 0);
+    applier->job_items = items;
+    return true;
+}
+
+static bool applier_head_is_due(const struct applier *applier)
+{
+    return applier->count > 0 && (applier_item(applier, 0)->kind != JOB_APPLY ||
+                                  applier_item(applier, 0)->slot < applier_first_pending(applier));
+}
+
+/* The later jobs of a save need no place in the queue. Returns 0 if none is due. */
+static enum job_kind applier_save_job(const struct applier *applier)
+{
+    const struct applier_stream *stream = &applier->stream;
+
+    if (stream->state != STREAM_GIVES && stream->state != STREAM_GIVEN)
+        return 0;
+    if (stream->is_ended)
+        return JOB_SAVE_END;
+    return stream->state == STREAM_GIVES && stream->at == stream->size ? JOB_SAVE_NEXT : 0;
+}
+
+/* The queue and a save take turns. Returns false if nothing is due. */
+static bool applier_prepare_job(struct applier *applier)
+{
+    struct machine_job *job = &applier->job;
+    enum job_kind save = applier_save_job(applier);
+    bool has_head = applier_head_is_due(applier);
+    const struct apply_item *head = has_head ? applier_item(applier, 0) : NULL;
+
+    job->buffer = applier->stream.buffer;
+    if (save != 0 && (!has_head || applier->job_items > 0)) {
+        job->kind = save;
+        applier->job_items = 0;
+        applier->stream.is_lent = true;
+        return true;
+    }
+    if (!has_head)
+        return false;
+    job->kind = head->kind;
+    job->size = applier->stream.size;
+    job->position = (struct decree_position){head->slot, head->number, applier->view->folder};
+    job->digest = applier->checks.digest;
+    job->digest_context = applier->checks.context;
+    applier->job_items = 1;
+    if (head->kind == JOB_APPLY && !applier_fill_batch(applier))
+        applier_fail(applier, MACHINE_FAILS, DECREE_NOMEM, "its queue: out of memory");
+    return !applier->has_failed;
+}
+
+static void applier_answer_reads(struct applier *applier)
+{
+    while (!applier->has_failed && applier->count > 0 && applier_item(applier, 0)->kind == 0)
+        applier_complete_read(applier, applier_pop(applier));
+}
+
+static void applier_run_here(struct applier *applier)
+{
+    machine_job_run(&applier->job);
+    applier_end_job(applier);
+    applier_answer_reads(applier);
+}
+
+bool applier_is_due(const struct applier *applier)
+{
+    const struct machine_runner *runner = &applier->config.runner;
+
+    if (applier->has_failed)
+        return false;
+    if (applier->is_running)
+        return runner->is_done(runner->context);
+    return applier_head_is_due(applier) || applier_save_job(applier) != 0;
+}
+
+void applier_turn(struct applier *applier)
+{
+    const struct machine_runner *runner = &applier->config.runner;
+
+    if (applier->lacks_state)
+        applier_warn(applier, MACHINE_LACKS_STATE, "");
+    if (!applier_is_due(applier))
+        return;
+    if (applier->is_running)
+        applier_end_job(applier);
+    applier_answer_reads(applier);
+    if (applier->has_failed || !applier_prepare_job(applier))
+        return;
+    applier->is_running = runner->start != NULL;
+    if (applier->is_running)
+        runner->start(runner->context, &applier->job.base);
+    else
+        applier_run_here(applier);
+}
+
+void applier_drain(struct applier *applier)
+{
+    assert(!applier->view->is_started);
+    while (!applier->has_failed && applier_prepare_job(applier))
+        applier_run_here(applier);
+}
+
+/* ---- commands and reads ---- */
+
+/* The log has arrived at last. Returns true if the machine's state has that position already. */
+static bool applier_skips(struct applier *applier)
+{
+    if (applier->found.slot == 0)
+        return false;
+    if (applier->last.slot < applier->found.slot)
+        return true;
+    if (applier->last.slot != applier->found.slot ||
+        applier->last.history != applier->found.history)
+        applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
+    applier->found = (struct decree_position){.slot = 0};
+    return true;
+}
+
+/* A command of this run cannot be in a state from an earlier one. */
+void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
+{
+    const struct decree_value *value = decision->command.value;
+    struct decree_position *last = &applier->last;
+
+    last->history = (last->history + decision->slot) * HISTORY_FACTOR +
+                    quick_checksum(value->data, value->size);
+    last->slot = decision->slot;
+    if (applier->found.slot != 0 && applier_is_own(applier, &decision->command))
+        applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
+    if (applier->lacks_state || applier_skips(applier))
+        return;
+    (void)applier_push(
+        applier, (struct apply_item){JOB_APPLY, decision->slot, last->history, decision->command});
+    if (!applier->view->is_started &&
+        (applier->commands >= applier->config.batch_max || applier->bytes >= BATCH_BYTES_MAX))
+        applier_drain(applier);
+}
+
+/* The log has all slots that were decided before the read. So a machine that is still ahead has other commands. */
+void applier_on_read(struct applier *applier, uint64_t name)
+{
+    assert(!applier->lacks_state);
+    if (applier->found.slot != 0)
+        applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
+    (void)applier_push(applier,
+                       (struct apply_item){.slot = applier->view->applied, .number = name});
+}
+
+void applier_on_checkpoint(struct applier *applier, struct decree_position position)
+{
+    applier->last = position;
+    if (applier->machine_slot < position.slot) {
+        applier->lacks_state = true;
+        applier->found = (struct decree_position){.slot = 0};
+        applier->trouble.slot = applier->machine_slot;
+    }
+    (void)applier_skips(applier);
+}
+
+/* ---- digests ---- */
+
+/* The sample gets its digest later, unless no command has come since the last one. */
+static uint64_t applier_digest(void *context)
+{
+    struct applier *applier = context;
+
+    if (!applier_is_whole(applier) || applier->found.slot != 0 ||
+        applier->stream.state == STREAM_TAKES)
+        return 0;
+    if (applier->digest_slot == applier->last.slot)
+        return applier->digest;
+    if (applier->digest_asked != applier->last.slot &&
+        applier_push(applier, (struct apply_item){.kind = JOB_DIGEST,
+                                                  .slot = applier->view->applied,
+                                                  .number = applier->digest_version}))
+        applier->digest_asked = applier->last.slot;
+    return 0;
+}
+
+struct engine_checks applier_wrap_checks(struct applier *applier,
+                                         const struct engine_checks *checks)
+{
+    applier->checks = *checks;
+    applier->digest_version++;
+    applier->digest_slot = applier->digest_asked = NO_SLOT;
+    return (struct engine_checks){.context = applier,
+                                  .kind = checks->kind,
+                                  .digest = checks->digest != NULL ? applier_digest : NULL};
+}
+
+/* ---- open and close ---- */
+
+void applier_open(struct applier *applier, const struct engine_disk *config)
+{
+    const struct decree_position *position = &applier->job.position;
+
+    applier->config = *config;
+    applier->config.machine = &applier->job.machine;
+    applier->config.queue_max = config->queue_max != 0 ? config->queue_max : QUEUE_MAX_DEFAULT;
+    applier->config.batch_max = config->batch_max != 0 ? config->batch_max : BATCH_MAX_DEFAULT;
+    machine_job_init(&applier->job, config->machine);
+    applier->job.kind = JOB_OPEN;
+    applier_run_here(applier);
+    if (applier->has_failed || position->slot == 0)
+        return;
+    applier->machine_slot = position->slot;
+    if (position->owner != applier->view->folder)
+        applier_fail(applier, MACHINE_FOREIGN, DECREE_IDENTITY, "");
+    else if (applier->view->standing.diverged != 0)
+        applier->lacks_state = true;
+    else
+        applier->found = *position;
+}
+
+void applier_close(struct applier *applier)
+{
+    const struct machine_runner *runner = &applier->config.runner;
+
+    if (runner->wait != NULL)
+        runner->wait(runner->context);
+    machine_job_close(&applier->job);
+    while (applier->count > 0)
+        decree_value_unref(applier_pop(applier).command.value);
+    applier_end_stream(applier);
+    free(applier->items);
+    free(applier->job.entries);
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+/* applier.h -- the part that feeds a machine on disk (decree/disk.h).
+ *
+ *     decisions, reads,                  one job at a time         between two jobs
+ *     syncs, digests,    -->  queue  -->  (machine_runner.h)  -->  completions
+ *     saves and loads
+ *
+ * The rest of the engine treats a command as applied when it is in the queue. Whatever needs the state after a slot
+ * waits in the queue behind that slot's command. So a checkpoint is complete only after its sync, and the journal is
+ * never cut beyond the machine's durable slot.
+ *
+ * THE BOUND. While the queue is full, the engine drops the messages that bring new commands, as a network might. So the
+ * queue exceeds its bound by the votes that the core had at that moment. Heartbeats, promises and reads go on.
+ *
+ * VOTES FIRST. A command waits until this member's record of it is durable. Otherwise a crash could leave a machine
+ * with a command that its journal lacks, and no new cluster could be recovered from this member.
+ *
+ * THE POSITION. Its owner is the number of the data directory. Its history begins with 0, and each command changes it to
+ *
+ *     (history + slot) * 0x9e3779b97f4a7c15 + quick_checksum(the command's bytes), modulo 2^64
+ *
+ * A start finds the machine at one of these places:
+ *
+ *     before the checkpoint     it lacks its state: the member takes no new command, and asks its peers for a state
+ *     within the journal        it gets the later commands
+ *     beyond the journal        likewise, when the peers have sent the earlier ones
+ *
+ * In the last two cases the log must arrive at the machine's history, or the node ends. The state of a member that has
+ * diverged counts as lacking.
+ */
+#ifndef DECREE_MEMBER_APPLIER_H
+#define DECREE_MEMBER_APPLIER_H
+
+#include "compare.h"
+#include "log_core.h"
+#include "machine_job.h"
+
+#define APPLIER_VOTES_MAX 16u
+#define APPLIER_HEAD_BYTES 20u
+
+struct apply_item {
+    enum job_kind kind; /* 0: a read */
+    decree_slot slot;   /* of a position; else the last one that the core had delivered */
+    uint64_t number;    /* a position's history; the read's name; the digest's version */
+    struct decree_command command; /* with a reference */
+};
+
+struct pending_votes { /* records of one append */
+    decree_lsn lsn;
+    decree_slot first;
+};
+
+enum stream_state {
+    STREAM_NONE = 0,
+    STREAM_GIVE_WAITS, /* for the job that begins the save */
+    STREAM_GIVES,
+    STREAM_GIVEN, /* the buffer has the last bytes, or the save has failed */
+    STREAM_TAKES,
+    STREAM_TAKEN /* the job that ends the load is in the queue */
+};
+
+struct applier_stream { /* of a state, to a peer or from one */
+    enum stream_state state;
+    bool is_ended; /* a give: the engine has left it */
+    bool is_begun; /* a take: the job that begins the load is in the queue, or done */
+    bool is_lent;  /* a job has the buffer, or will have it */
+    int error;
+    uint8_t *buffer;
+    size_t at, size; /* the bytes that the engine has not read, or has written */
+    uint64_t bytes;  /* as save_begin has said */
+    uint8_t head[APPLIER_HEAD_BYTES];
+    size_t head_at;
+};
+
+struct applier {
+    const struct view *view;
+    struct effects *out;
+    struct log_core *log;
+    struct compare *compare;
+
+    struct engine_disk config;
+    struct decree_position last;  /* after the last decided command */
+    struct decree_position found; /* by open; all zero once the log has reached it */
+    decree_slot machine_slot;     /* of the machine's last command */
+    bool lacks_state;
+    uint64_t warn_ns;
+    bool has_failed;
+    struct machine_trouble trouble;
+
+    struct apply_item *items; /* a ring */
+    uint32_t first, count, room;
+    uint32_t commands;
+    uint64_t bytes;
+    struct pending_votes votes[APPLIER_VOTES_MAX];
+    uint32_t vote_count;
+
+    struct machine_job job;
+    bool is_running;
+    uint64_t moved_ns;  /* the last job has ended */
+    uint32_t job_items; /* at the head of the queue */
+    uint32_t entries_room;
+
+    uint32_t syncs;                /* in the queue */
+    struct decree_position synced; /* the state has it, or a later one, after these */
+    struct engine_checks checks;
+    uint64_t digest, digest_version; /* the digest is that of the state after digest_slot */
+    decree_slot digest_slot, digest_asked;
+    struct applier_stream stream;
+    uint8_t head[APPLIER_HEAD_BYTES]; /* of the checkpoint that is being loaded */
+    size_t head_at;
+};
+
+/* The four pointers are set, and the view has its standing. Opens the machine. After a failure of this or a later call,
+ * has_failed is set, and a started node ends. */
+void applier_open(struct applier *applier, const struct engine_disk *config);
+
+/* Waits for the running job, and closes the machine. Completes no request. */
+void applier_close(struct applier *applier);
+
+/* Before the start: applies all that is queued. */
+void applier_drain(struct applier *applier);
+
+/* These records are appended, and the last has this lsn. Returns true if they need a sync. */
+bool applier_on_records(struct applier *applier, const struct decree_record *records,
+                        uint32_t count, decree_lsn lsn);
+
+/* A command for the machine is decided; a read may be answered after the commands so far. */
+void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
+void applier_on_read(struct applier *applier, uint64_t name);
+
+/* The checkpoint of a start ends at this position. */
+void applier_on_checkpoint(struct applier *applier, struct decree_position position);
+
+/* Returns false if the member must take no further command. is_own: from its own program. */
+bool applier_has_room(const struct applier *applier, bool is_own);
+
+/* Returns false while the machine's files have no state that a restart could use. */
+bool applier_is_whole(const struct applier *applier);
+
+/* Returns checks for the comparison that ask for the given digest through the queue. */
+struct engine_checks applier_wrap_checks(struct applier *applier,
+                                         const struct engine_checks *checks);
+
+/* Ends the job that is done, calls completions, and starts the next job. */
+void applier_turn(struct applier *applier);
+bool applier_is_due(const struct applier *applier);
+
+/* For applier_state.c. The first returns false if the applier has failed, also for lack of memory now. */
+bool applier_push(struct applier *applier, struct apply_item item);
+void applier_end_stream(struct applier *applier);
+
+#endif

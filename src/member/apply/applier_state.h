@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* applier_state.h -- checkpoints and streams of a machine on disk: the applier behind the port machine_exchange.h.
+ *
+ *     head     0  4  "DPOS"
+ *              4  8  the slot of the last command
+ *             12  8  its history (applier.h). Numbers are little-endian
+ *
+ * The machine's part of a checkpoint is the head alone. A stream for a peer is the head, and then all that save_next
+ * writes. Commit FIRSTCOMMIT is the first that writes them.
+ *
+ * The switch to a peer's state only joins the queue, so it never holds the loop. Later commands, reads, and the sync of
+ * the next checkpoint wait behind it.
+ */
+#ifndef DECREE_MEMBER_APPLIER_STATE_H
+#define DECREE_MEMBER_APPLIER_STATE_H
+
+#include "applier.h"
+#include "machine_exchange.h"
+
+/* For the engine; apply and save_begin are NULL. */
+struct decree_machine applier_machine(struct applier *applier);
+struct machine_exchange applier_exchange(void);
+
+#endif

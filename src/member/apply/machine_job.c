@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+/* machine_job.c -- see machine_job.h. */
+#include "machine_job.h"
+
+#include <stdio.h>
+
+#define SAVE_ROOM_MIN (128u << 10) /* as decree/disk.h promises */
+
+/* A machine may write a few bytes in each call, and a job for each would be slow. */
+static int job_save_next(struct machine_job *job)
+{
+    int more = 1;
+
+    job->size = 0;
+    for (size_t size = 1; more == 1 && size > 0 && JOB_BUFFER_BYTES - job->size >= SAVE_ROOM_MIN;) {
+        size = 0;
+        more = job->machine.save_next(job->machine.context, job->buffer + job->size,
+                                      JOB_BUFFER_BYTES - job->size, &size);
+        if (more >= 0 && size > JOB_BUFFER_BYTES - job->size)
+            return DECREE_MISUSE;
+        job->size += more >= 0 ? size : 0;
+    }
+    job->number = more == 1;
+    return more == 1 ? 0 : more;
+}
+
+static int job_sync(const struct machine_job *job)
+{
+    return job->machine.sync == NULL ? 0 : job->machine.sync(job->machine.context);
+}
+
+/* The old state may be a wrong one, which must not return after a crash. */
+static int job_load_end(struct machine_job *job)
+{
+    int error;
+
+    job->has_load = false;
+    error = job->machine.load_end(job->machine.context, &job->position);
+    if (error == 0 && (error = job_sync(job)) != 0)
+        job->kind = JOB_SYNC;
+    return error;
+}
+
+static int job_call(struct machine_job *job)
+{
+    const struct decree_disk_machine *machine = &job->machine;
+    int error = 0;
+
+    switch (job->kind) {
+    case JOB_OPEN:
+        error = machine->open(machine->context, &job->position);
+        job->has_open = error == 0;
+        break;
+    case JOB_APPLY:
+        return machine->apply(machine->context, job->entries, job->count);
+    case JOB_SYNC:
+        return job_sync(job);
+    case JOB_DIGEST:
+        job->number = job->digest == NULL ? 0 : job->digest(job->digest_context);
+        break;
+    case JOB_SAVE_BEGIN:
+        error = machine->save_begin(machine->context, &job->number);
+        job->has_save = error == 0;
+        break;
+    case JOB_SAVE_NEXT:
+        return job_save_next(job);
+    case JOB_SAVE_END:
+        if (job->has_save)
+            machine->save_end(machine->context);
+        job->has_save = false;
+        break;
+    case JOB_LOAD_BEGIN:
+        error = machine->load_begin(machine->context);
+        job->has_load = error == 0;
+        break;
+    case JOB_LOAD_NEXT:
+        return machine->load_next(machine->context, job->buffer, job->size);
+    case JOB_LOAD_END:
+        return job_load_end(job);
+    case JOB_LOAD_DROP:
+        job->has_load = false;
+        return machine->load_end(machine->context, NULL);
+    }
+    return error;
+}
+
+static void job_explain(struct machine_job *job)
+{
+    static const char *const calls[] = {
+        [JOB_OPEN] = "open",           [JOB_APPLY] = "apply",
+        [JOB_SYNC] = "sync",           [JOB_SAVE_BEGIN] = "save_begin",
+        [JOB_SAVE_NEXT] = "save_next", [JOB_LOAD_BEGIN] = "load_begin",
+        [JOB_LOAD_NEXT] = "load_next", [JOB_LOAD_END] = "load_end",
+        [JOB_LOAD_DROP] = "load_end"};
+    const struct decree_disk_machine *machine = &job->machine;
+    const char *reason = machine->explain == NULL ? NULL : machine->explain(machine->context);
+
+    if (job->error > 0) {
+        reason = "it has returned a positive number instead of 0 or an error";
+        job->error = DECREE_MISUSE;
+    } else if (reason == NULL || reason[0] == '\0') {
+        reason = decree_error_text(job->error);
+    }
+    (void)snprintf(job->text, sizeof(job->text), "%s: %s", calls[job->kind], reason);
+    for (char *at = job->text; *at != '\0'; at++) /* the text becomes a field of a log line */
+        if ((unsigned char)*at < ' ' || *at == 0x7f || *at == '"')
+            *at = *at == '"' ? '\'' : ' ';
+}
+
+void machine_job_run(struct machine_job *job)
+{
+    job->number = 0;
+    job->error = job_call(job);
+    if (job->error != 0)
+        job_explain(job);
+}
+
+static void job_run_base(struct runner_job *base)
+{
+    machine_job_run((struct machine_job *)base);
+}
+
+void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine)
+{
+    *job = (struct machine_job){.base.run = job_run_base, .machine = *machine};
+}
+
+void machine_job_close(struct machine_job *job)
+{
+    const struct decree_disk_machine *machine = &job->machine;
+
+    if (job->has_save)
+        machine->save_end(machine->context);
+    if (job->has_load)
+        (void)machine->load_end(machine->context, NULL);
+    if (job->has_open && machine->close != NULL)
+        machine->close(machine->context);
+    job->has_open = job->has_save = job->has_load = false;
+}

@@ -1,0 +1,512 @@
+/* SPDX-License-Identifier: MIT */
+/* user_disk_node.c -- the user's machine on disk as the guest of a simulated node.
+ *
+ * The engine's jobs take virtual time, as on a thread. The simulator's own machine is not in the node's files: it follows
+ * the decisions, and takes those that the node skips from the run's copy of the log.
+ */
+#include "user_run.h"
+
+#include <inttypes.h>
+
+#include "array.h"
+#include "engine_machine.h"
+#include "quick_checksum.h"
+#include "random_range.h"
+#include "sim_node_inside.h"
+#include "sim_witness.h"
+
+#define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15) /* see applier.h */
+#define APPLIES_PER_TRIAL 24u
+
+static struct user_node *guest_of(const struct sim_node *node)
+{
+    return &((struct decree_sim *)node->cluster->options->guest->context)->nodes[node->id];
+}
+
+static bool guest_has_faults(const struct user_node *guest)
+{
+    const struct sim_cluster *cluster = guest->disk.node->cluster;
+
+    return cluster->world->now_ns < cluster->options->seconds;
+}
+
+/* ---- the simulator's own machine ---- */
+
+static bool is_for_machine(const struct decree_command *command)
+{
+    return command->origin != 0 && (command->incarnation & DECREE_CONFIGURES) == 0;
+}
+
+static void host_decide(struct sim_node *node, const struct decree_command *command)
+{
+    decree_slot slot = node->history.count + 1;
+
+    sim_witness_decision(node, slot, command);
+    if (is_for_machine(command))
+        (void)sim_witness_apply(node, slot, command->value->data, command->value->size);
+}
+
+static void host_follow(struct sim_node *node, decree_slot slot)
+{
+    const struct sim_state *log = &guest_of(node)->machine.sim->log;
+
+    assert(slot <= log->count);
+    while (node->history.count < slot)
+        host_decide(node, &log->decisions[node->history.count]);
+}
+
+static void guest_on_decision(void *context, decree_slot slot, const struct decree_command *command)
+{
+    struct sim_node *node = context;
+    struct decree_sim *sim = guest_of(node)->machine.sim;
+    const struct decree_value *value = command->value;
+    uint64_t history = sim->steps[sim->step_count - 1].history;
+
+    host_follow(node, slot - 1);
+    if (node->history.count < slot)
+        host_decide(node, command);
+    if (slot <= sim->log.count)
+        return;
+    sim_state_add(&sim->log, command);
+    if (!is_for_machine(command) || user_failed(sim))
+        return;
+    sim->place = (struct user_place){.step = sim->step_count};
+    sim->next_history = (history + slot) * HISTORY_FACTOR +
+                        quick_checksum(value->data, value->size);
+    user_reference_apply(sim, slot, value->data + SIM_MACHINE_COMMAND_BYTES,
+                         value->size - SIM_MACHINE_COMMAND_BYTES);
+    sim->steps[sim->step_count - 1].previous = node->machine.previous;
+}
+
+/* ---- crashes within and after a call ---- */
+
+static void guest_watch(struct user_node *guest, bool tries)
+{
+    struct user_folder *folder = &guest->disk.folder;
+
+    user_machine_enter(&guest->machine);
+    folder->moments = 0;
+    folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
+}
+
+/* Takes the files before an fsync of the call, or at its end. durable_step: as of that end. */
+static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
+{
+    struct user_disk_node *disk = &guest->disk;
+    struct decree_sim *sim = guest->machine.sim;
+    bool is_within = disk->folder.moments > 0 && prng_below(&sim->prng, 2) == 0;
+    bool loses_power = prng_below(&sim->prng, 4) != 0, tries = disk->folder.prng != NULL;
+    char when[USER_COMMAND_TEXT_BYTES];
+
+    disk->folder.prng = NULL;
+    disk->ends_within = disk->is_halting && is_within;
+    if (!disk->ends_within && !is_within)
+        disk->durable_step = durable_step;
+    if (tries && !disk->is_halting && !user_failed(sim)) {
+        if (!is_within)
+            user_folder_copy(&disk->folder, &disk->folder.moment);
+        if (loses_power)
+            folder_model_lose_power(&disk->folder.moment, &sim->prng);
+        (void)snprintf(when, sizeof(when), "after %s %s %s",
+                       loses_power ? "a power cut" : "a crash",
+                       is_within ? "within" : "at the end of", call);
+        user_try_crash(&guest->machine, &disk->folder.moment, disk->durable_step, when);
+    }
+    if (!disk->ends_within)
+        disk->durable_step = durable_step;
+}
+
+/* ---- the machine for the engine; the context is a struct user_node ---- */
+
+/* An operator who empties a data directory deletes the machine's files too. */
+static int guest_open(void *context, struct decree_position *ret_position)
+{
+    struct user_node *guest = context;
+    struct user_disk_node *disk = &guest->disk;
+    uint64_t owner = disk_journal_folder_id(disk->node->journal.journal);
+
+    if (owner != disk->owner) {
+        user_folder_restore(&disk->folder, &(struct folder_model){.files = NULL});
+        folder_model_release(&disk->backup);
+        disk->durable_step = 0;
+    }
+    guest->machine.owner = disk->owner = owner;
+    guest_watch(guest, true);
+    if (user_disk_reopen(&guest->machine, disk->durable_step, "after a restart", ret_position) != 0)
+        return DECREE_CLOSED;
+    user_trace(guest->machine.sim, guest->machine.node, "open finds slot %" PRIu64,
+               ret_position->slot);
+    guest_try_call(guest, "open", disk->durable_step);
+    return 0;
+}
+
+static void guest_close(void *context)
+{
+    user_disk_close(&((struct user_node *)context)->machine);
+}
+
+static void guest_expect_position(struct user_machine *machine, size_t step,
+                                  const struct decree_position *given)
+{
+    struct decree_position known = {.slot = 0};
+
+    if (step < machine->sim->step_count)
+        known = user_disk_position(machine, step);
+    if (memcmp(given, &known, sizeof(known)) != 0)
+        user_fail(machine->sim, USER_CAUSE_DECREE, "the machine gets slot %" PRIu64 " out of turn",
+                  given->slot);
+}
+
+static int guest_apply(void *context, struct decree_entry *entries, uint32_t count)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+    struct user_disk_node *disk = &guest->disk;
+    struct decree_sim *sim = machine->sim;
+    char text[USER_COMMAND_TEXT_BYTES];
+
+    guest_watch(guest, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
+    ARRAY_EXTEND(disk->entries, disk->entry_room, count);
+    ARRAY_EXTEND(disk->previous, disk->previous_room, count);
+    for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
+        guest_expect_position(machine, machine->step + 1 + i, &entries[i].position);
+        if (user_traces(sim))
+            user_trace(sim, machine->node, "apply slot %" PRIu64 ", %u of %u: %s",
+                       entries[i].position.slot, i + 1, count,
+                       user_describe(sim, entries[i].data + SIM_MACHINE_COMMAND_BYTES,
+                                     entries[i].size - SIM_MACHINE_COMMAND_BYTES, text));
+        disk->entries[i] = (struct decree_entry){.is_awaited = entries[i].is_awaited};
+    }
+    if (user_disk_apply(machine, disk->entries, count) != 0)
+        return DECREE_CLOSED;
+    disk->entry_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        disk->previous[i] = sim->steps[machine->step + 1 + i - count].previous;
+        entries[i].result = &disk->previous[i];
+    }
+    sim->result->applies += count;
+    sim->result->applies_during_saves += machine->save != NULL ? count : 0;
+    user_machine_enter(machine);
+    user_compare(
+        machine, "after apply",
+        "apply works differently in a batch, or uses a field that open or load_end has not set");
+    user_machine_check(machine);
+    guest_try_call(guest, "apply", disk->durable_step);
+    return 0;
+}
+
+static int guest_sync(void *context)
+{
+    struct user_node *guest = context;
+    struct user_disk_node *disk = &guest->disk;
+    struct decree_sim *sim = guest->machine.sim;
+
+    guest_watch(guest, prng_below(&sim->prng, 2) == 0);
+    user_trace(sim, guest->machine.node, "sync");
+    if (user_disk_sync(&guest->machine) != 0)
+        return DECREE_CLOSED;
+    guest_try_call(guest, "sync", guest->machine.step);
+    if (disk->is_halting)
+        return 0;
+    disk->is_set_back = false;
+    if (disk->backup.file_count == 0 && prng_below(&sim->prng, 4) == 0)
+        user_folder_copy(&disk->folder, &disk->backup);
+    sim_witness_state(disk->node);
+    return 0;
+}
+
+static int guest_save_begin(void *context, uint64_t *ret_bytes)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+
+    user_machine_enter(machine);
+    user_try_state(machine);
+    user_trace(machine->sim, machine->node, "save_begin");
+    guest->refuses = !user_machine_save_begin(machine);
+    *ret_bytes = machine->save_bytes;
+    return guest->refuses ? DECREE_FULL : 0;
+}
+
+/* An empty portion ends the job, so that commands come in between. */
+static int guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+    struct byte_buffer bytes = {0};
+    int more = 1;
+
+    user_machine_enter(machine);
+    if (prng_below(&machine->sim->prng, 4) != 0)
+        more = user_machine_save_next(machine, &bytes);
+    assert(bytes.size <= size);
+    if (bytes.size > 0)
+        memcpy(data, bytes.data, bytes.size);
+    *ret_size = bytes.size;
+    machine->sim->result->saves += more == 0;
+    byte_buffer_release(&bytes);
+    return more;
+}
+
+static void guest_save_end(void *context)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+
+    user_trace(machine->sim, machine->node, "save_end");
+    user_machine_save_end(machine);
+}
+
+static int guest_load_begin(void *context)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+
+    user_machine_enter(machine);
+    user_trace(machine->sim, machine->node, "load_begin");
+    user_machine_load_begin(machine);
+    return machine->load != NULL ? 0 : DECREE_CLOSED;
+}
+
+static int guest_judge_load(struct user_node *guest, const char *call, int error)
+{
+    if (error != 0)
+        user_fail(guest->machine.sim, "the load depends on the present files",
+                  "%s returns %d (%s) for bytes that save_next wrote", call, error,
+                  decree_error_name(error));
+    guest_try_call(guest, call, guest->disk.durable_step);
+    return error;
+}
+
+static int guest_load_next(void *context, const uint8_t *data, size_t size)
+{
+    struct user_node *guest = context;
+
+    guest_watch(guest, true);
+    return guest_judge_load(guest, "load_next",
+                            user_machine_load_next(&guest->machine, data, size, true));
+}
+
+static int guest_load_end(void *context, const struct decree_position *position)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+    struct decree_sim *sim = machine->sim;
+    size_t step = sim->step_count - 1;
+
+    if (position == NULL) {
+        user_trace(sim, machine->node, "load_end, dropped");
+        (void)user_machine_load_end(machine, false, 0);
+        return 0;
+    }
+    while (step > 0 && sim->steps[step].slot != position->slot)
+        step--;
+    guest_watch(guest, true);
+    guest_expect_position(machine, step, position);
+    user_trace(sim, machine->node, "load_end with the state of slot %" PRIu64, position->slot);
+    if (step < guest->disk.durable_step)
+        guest->disk.durable_step = step;
+    host_follow(guest->disk.node, position->slot);
+    if (guest_judge_load(guest, "load_end", user_machine_load_end(machine, true, step)) != 0)
+        return DECREE_CLOSED;
+    sim->result->loads++;
+    user_compare(machine, "after a load", "the load keeps a part of the present state");
+    user_machine_check(machine);
+    if (!guest->disk.is_halting)
+        sim_witness_state(guest->disk.node);
+    return 0;
+}
+
+static uint64_t guest_digest(void *context)
+{
+    return ((struct user_node *)context)->machine.step + 1;
+}
+
+/* ---- the runner ---- */
+
+static void runner_on_time(void *context, uint64_t life, void *memory)
+{
+    struct sim_node *node = context;
+    struct user_disk_node *disk = &guest_of(node)->disk;
+    struct sim_cluster *cluster = node->cluster;
+
+    (void)memory;
+    if (life != node->life)
+        return;
+    if (node->state == SIM_NODE_FROZEN) {
+        world_at(cluster->world, cluster->world->now_ns + cluster->options->heartbeat,
+                 runner_on_time, node, life, NULL);
+        return;
+    }
+    disk->job->run(disk->job);
+    disk->job = NULL;
+    sim_node_turn_soon(node);
+}
+
+static void runner_start(void *context, struct runner_job *job)
+{
+    struct user_node *guest = context;
+    struct sim_node *node = guest->disk.node;
+    const struct sim_options *options = node->cluster->options;
+    struct prng *prng = &guest->machine.sim->prng;
+    bool stalls = guest_has_faults(guest) && prng_below(prng, 32) == 0;
+    uint64_t ns = stalls ? random_magnitude(prng, options->heartbeat, 4 * options->election)
+                         : random_magnitude(prng, 1, options->heartbeat / 4 + 1);
+
+    guest->disk.job = job;
+    world_at(node->cluster->world, node->cluster->world->now_ns + ns, runner_on_time, node,
+             node->life, NULL);
+}
+
+static bool runner_is_done(void *context)
+{
+    return ((struct user_node *)context)->disk.job == NULL;
+}
+
+static void runner_wait(void *context)
+{
+    ((struct user_node *)context)->disk.job = NULL;
+}
+
+/* ---- the functions of struct sim_guest ---- */
+
+/* A second engine of one start begins with the first slot again. */
+static void guest_configure(void *context, struct sim_node *node, struct engine_config *config,
+                            struct engine_checks *checks)
+{
+    struct decree_sim *sim = context;
+    struct user_node *guest = guest_of(node);
+
+    sim_state_release(&node->history);
+    sim_witness_load(node);
+    guest->disk.calls = (struct decree_disk_machine){sizeof(guest->disk.calls),
+                                                     guest,
+                                                     guest_open,
+                                                     guest_close,
+                                                     guest_apply,
+                                                     guest_sync,
+                                                     guest_save_begin,
+                                                     guest_save_next,
+                                                     guest_save_end,
+                                                     guest_load_begin,
+                                                     guest_load_next,
+                                                     guest_load_end,
+                                                     NULL};
+    config->hooks.on_decision = guest_on_decision;
+    config->disk = (struct engine_disk){.machine = &guest->disk.calls,
+                                        .queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256),
+                                        .batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32)};
+    if (prng_below(&sim->prng, 4) != 0)
+        config->disk.runner = (struct machine_runner){guest, runner_start, runner_is_done,
+                                                      runner_wait};
+    *checks = (struct engine_checks){.context = guest, .digest = guest_digest};
+}
+
+static void guest_start(void *context, struct sim_node *node)
+{
+    struct decree_sim *sim = context;
+    struct user_node *guest = &sim->nodes[node->id];
+
+    sim->cluster = node->cluster;
+    sim->place = (struct user_place){.node = node->id};
+    if (guest->disk.node == NULL)
+        user_folder_open(&guest->disk.folder);
+    guest->disk.node = node;
+    guest->disk.folder.is_modelled = true;
+    guest->disk.entry_count = 0;
+    guest->refuses = false;
+    guest->machine = (struct user_machine){.sim = sim, .node = node->id};
+    user_disk_make(&guest->machine, &guest->disk.folder);
+}
+
+static void guest_follow(void *context, struct sim_node *node)
+{
+    struct decree_sim *sim = context;
+
+    host_follow(node, engine_applied(node->engine));
+    if (engine_lacks_state(node->engine) && !guest_of(node)->disk.is_set_back) {
+        user_machine_enter(&guest_of(node)->machine);
+        user_fail(sim, USER_CAUSE_DECREE, "the journal is cut beyond the machine's state");
+    }
+}
+
+static uint64_t guest_turn(void *context, struct sim_node *node)
+{
+    guest_follow(context, node);
+    return UINT64_MAX;
+}
+
+/* Another member must be left with a state that is recent enough. */
+static bool guest_may_set_back(struct decree_sim *sim, const struct user_node *guest)
+{
+    for (unsigned id = 1; id <= SIM_NODES_MAX; id++)
+        if (sim->nodes[id].disk.is_set_back)
+            return false;
+    return sim->sets_back && guest_has_faults(guest) && prng_below(&sim->prng, 3) == 0;
+}
+
+/* The machine's close runs later, and frees its memory. What it writes does not count. */
+static void guest_halt(void *context, struct sim_node *node)
+{
+    struct decree_sim *sim = context;
+    struct user_node *guest = guest_of(node);
+    struct user_disk_node *disk = &guest->disk;
+
+    disk->is_halting = true;
+    disk->ends_within = false;
+    if (disk->job != NULL && prng_below(&sim->prng, 2) == 0)
+        disk->job->run(disk->job);
+    if (!disk->ends_within)
+        user_folder_copy(&disk->folder, &disk->folder.moment);
+    disk->folder.prng = NULL;
+    if (node->power_lost)
+        folder_model_lose_power(&disk->folder.moment, &sim->prng);
+    if (!guest_may_set_back(sim, guest))
+        return;
+    user_trace(sim, node->id, "the machine's files are %s",
+               disk->backup.file_count > 0 ? "replaced with an old copy" : "deleted");
+    folder_model_release(&disk->folder.moment);
+    disk->folder.moment = disk->backup;
+    disk->backup = (struct folder_model){.files = NULL};
+    disk->durable_step = 0;
+    disk->is_set_back = true;
+    sim->result->disk_faults++;
+}
+
+static void guest_stop(void *context, struct sim_node *node)
+{
+    struct user_disk_node *disk = &guest_of(node)->disk;
+
+    user_node_stop(context, node);
+    if (disk->is_halting)
+        user_folder_restore(&disk->folder, &disk->folder.moment);
+    disk->is_halting = false;
+}
+
+static struct decree_machine guest_no_machine(void *context, struct sim_node *node)
+{
+    (void)context, (void)node;
+    return (struct decree_machine){.context = NULL};
+}
+
+void user_disk_nodes_init(struct sim_guest *guest)
+{
+    guest->start = guest_start;
+    guest->started = guest_follow;
+    guest->stop = guest_stop;
+    guest->halt = guest_halt;
+    guest->turn = guest_turn;
+    guest->machine = guest_no_machine;
+    guest->configure = guest_configure;
+}
+
+void user_disk_nodes_release(struct decree_sim *sim)
+{
+    for (unsigned id = 1; id <= SIM_NODES_MAX; id++) {
+        struct user_disk_node *disk = &sim->nodes[id].disk;
+
+        if (disk->node != NULL)
+            user_folder_close(&disk->folder);
+        folder_model_release(&disk->backup);
+        free(disk->entries);
+        free(disk->previous);
+    }
+    sim_state_release(&sim->log);
+}

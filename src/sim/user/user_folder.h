@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* user_folder.h -- a real folder for a user's machine on disk, and a model of what a crash leaves of it.
+ *
+ * The machine uses the folder with any library. The model looks at it in each decree_sim_fsync(), and notes what is
+ * durable from then on: the bytes of that file, or the names of the folder. After a loss of power,
+ *
+ *     the folder has the names of any look since its last fsync, and
+ *     each file has any size between the durable and the present one, and each sector has either contents.
+ *
+ * An open descriptor keeps each known file's inode from being used again.
+ */
+#ifndef DECREE_SIM_USER_FOLDER_H
+#define DECREE_SIM_USER_FOLDER_H
+
+#include <sys/types.h>
+
+#include "byte_buffer.h"
+#include "prng.h"
+
+#define FOLDER_PATH_BYTES 512u
+#define FOLDER_NAME_BYTES 256u
+
+struct folder_file {
+    int descriptor; /* -1: the file is only in the model */
+    ino_t inode;
+    struct byte_buffer durable, present;
+};
+
+struct folder_name {
+    size_t look, file;
+    char text[FOLDER_NAME_BYTES];
+};
+
+struct
+    folder_model { /* all zero: empty. Look 0 has the durable names, and last_look the present ones */
+    struct folder_file *files;
+    size_t file_count, file_room;
+    struct folder_name *names; /* by look, then by text */
+    size_t name_count, name_room;
+    size_t last_look;
+};
+
+struct user_folder {
+    char path[FOLDER_PATH_BYTES];
+    struct folder_model model;
+    bool is_modelled;
+    const char *mistake; /* the first thing that has failed, or that the model cannot follow */
+    uint64_t fsyncs;
+    struct prng *prng; /* not NULL: moment becomes a copy of the model before a random fsync */
+    struct folder_model moment;
+    uint64_t moments;
+};
+
+/* Makes an empty folder in TMPDIR; and deletes it. */
+void user_folder_open(struct user_folder *folder);
+void user_folder_close(struct user_folder *folder);
+
+/* This thread's decree_sim_fsync() is about this folder from now on; NULL: about none. */
+void user_folder_enter(struct user_folder *folder);
+
+/* Replaces the copy with the folder as it is now. */
+void user_folder_copy(struct user_folder *folder, struct folder_model *copy);
+
+/* Gives the folder the files of the copy, which becomes empty. */
+void user_folder_restore(struct user_folder *folder, struct folder_model *copy);
+
+void folder_model_lose_power(struct folder_model *model, struct prng *prng);
+void folder_model_release(struct folder_model *model);
+
+#endif

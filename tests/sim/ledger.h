@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* ledger.h -- a machine on disk for tests: one file with a record for each command. It can have one mistake. */
+#ifndef DECREE_TESTS_LEDGER_H
+#define DECREE_TESTS_LEDGER_H
+
+#include <sys/types.h>
+
+#include <decree/disk.h>
+
+enum ledger_flaw {
+    LEDGER_SOUND = 0,
+    LEDGER_NEVER_SYNCS,
+    LEDGER_SYNCS_NO_FILE,
+    LEDGER_SYNCS_NO_NEW_NAME,
+    LEDGER_POSITION_APART,
+    LEDGER_TRUSTS_TORN_RECORDS,
+    LEDGER_KEEPS_TORN_END,
+    LEDGER_STORES_ONLY_SLOT,
+    LEDGER_COUNTS_BATCHES,
+    LEDGER_SAVES_LATER_COMMANDS,
+    LEDGER_LOADS_IN_PLACE,
+    LEDGER_RENAMES_BEFORE_SYNC,
+    LEDGER_SYNCS_NO_RENAME,
+    LEDGER_KEEPS_PEERS_POSITION
+};
+
+struct ledger {
+    const char *path; /* of its folder */
+    enum ledger_flaw flaw;
+    int folder, file, incoming;
+    off_t end, saved, save_end;
+    uint64_t count, sum; /* of the commands; the result of each is the address of count */
+};
+
+extern const struct decree_disk_machine ledger_machine; /* without a context */
+
+uint64_t ledger_digest(void *context);
+
+#endif

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: MIT */
+/* test_user_disk.c -- decree_sim_run_disk() passes a sound machine, and names each typical mistake. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include <decree/sim.h>
+
+#include "ledger.h"
+
+int fsync(int descriptor)
+{
+    return decree_sim_fsync(descriptor);
+}
+
+static struct decree_sim_result result;
+static unsigned lines_of_lost_files;
+
+static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
+{
+    struct ledger *ledger = calloc(1, sizeof(*ledger));
+
+    (void)sim, (void)node;
+    *ledger = (struct ledger){.path = folder, .flaw = *(enum ledger_flaw *)context};
+    return ledger;
+}
+
+static void release(void *context, void *state)
+{
+    (void)context;
+    free(state);
+}
+
+static size_t command(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
+                      size_t size)
+{
+    (void)context, (void)client;
+    return (size_t)snprintf((char *)data, size, "%u", (unsigned)decree_sim_random(sim, 1000));
+}
+
+static uint64_t digest(void *context, void *state)
+{
+    (void)context;
+    return ledger_digest(state);
+}
+
+static void done(void *context, struct decree_sim *sim, const struct decree_sim_outcome *outcome)
+{
+    (void)context;
+    if (outcome->error == 0 && !outcome->is_query &&
+        outcome->result != &((struct ledger *)outcome->state)->count)
+        decree_sim_fail(sim, "the result is not that of apply");
+}
+
+static void count_lines(void *context, const char *line)
+{
+    (void)context;
+    lines_of_lost_files += strstr(line, "the machine's files are") != NULL;
+}
+
+static int run(enum ledger_flaw flaw, struct decree_sim_options options)
+{
+    options.context = &flaw;
+    options.close = release;
+    options.command = options.query = command;
+    options.digest = digest;
+    options.done = done;
+    options.command_bytes_max = 16;
+    return decree_sim_run_disk(&options, &ledger_machine, make, &result);
+}
+
+static void a_sound_machine_passes(void **state)
+{
+    (void)state;
+    if (run(LEDGER_SOUND, (struct decree_sim_options){.seeds = 24,
+                                                      .trace = DECREE_SIM_TRACE_MACHINE,
+                                                      .log = count_lines}) != 0)
+        fail_msg("%s", result.text);
+    print_message("%s\n", result.text);
+    assert_true(result.transfers > 0 && result.saves > 0 && result.queries > 0 &&
+                result.member_changes > 0);
+    assert_true(lines_of_lost_files > 0);
+}
+
+static void each_mistake_is_named(void **state)
+{
+    static const struct {
+        enum ledger_flaw flaw;
+        const char *words;
+    } cases[] = {{LEDGER_NEVER_SYNCS, "no fsync has reached the simulator"},
+                 {LEDGER_SYNCS_NO_FILE, "was synced"},
+                 {LEDGER_SYNCS_NO_NEW_NAME, "the folder without fsync"},
+                 {LEDGER_POSITION_APART, "one atomic step"},
+                 {LEDGER_TRUSTS_TORN_RECORDS, "open trusts a torn write"},
+                 {LEDGER_KEEPS_TORN_END, "in place"},
+                 {LEDGER_STORES_ONLY_SLOT, "store all of its bytes"},
+                 {LEDGER_COUNTS_BATCHES, "differently in a batch"},
+                 {LEDGER_SAVES_LATER_COMMANDS, "later applies leak into the save"},
+                 {LEDGER_LOADS_IN_PLACE, "load_next"},
+                 {LEDGER_RENAMES_BEFORE_SYNC, "load_end"},
+                 {LEDGER_SYNCS_NO_RENAME, "made or renamed"},
+                 {LEDGER_KEEPS_PEERS_POSITION, "store the given position"}};
+    unsigned missed = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        int error = run(cases[i].flaw, (struct decree_sim_options){.nodes = 3});
+
+        if (error == DECREE_CONFLICT && strstr(result.text, cases[i].words) != NULL)
+            continue;
+        missed++;
+        print_message("mistake %d, '%s': %s\n", cases[i].flaw, cases[i].words, result.text);
+    }
+    assert_int_equal(missed, 0);
+}
+
+static void wrong_options_are_explained(void **state)
+{
+    struct decree_sim_options options = {.command = command};
+    struct decree_disk_machine machine = ledger_machine;
+
+    (void)state;
+    assert_int_equal(decree_sim_run_disk(&options, &machine, make, &result), DECREE_INVALID);
+    assert_non_null(strstr(result.text, "needs the options command and digest"));
+    machine.load_end = NULL;
+    assert_int_equal(decree_sim_run_disk(&options, &machine, make, &result), DECREE_INVALID);
+    assert_non_null(strstr(result.text, "load_end"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_sound_machine_passes),
+        cmocka_unit_test(each_mistake_is_named),
+        cmocka_unit_test(wrong_options_are_explained),
+    };
+
+#ifdef CASES
+    cmocka_set_test_filter(CASES);
+#endif
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
