@@ -16,3 +16,9 @@ example_consensus = executable('consensus', 'consensus.c', include_directories: 
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
   dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+
+sqlite_dep = dependency('sqlite3', version: '>=3.31', required: false) # only this example needs it
+if sqlite_dep.found()
+  example_sqlite = executable('sqlite_shell', 'sqlite_shell.c', 'sqlite_machine.c', include_directories: public_inc,
+    dependencies: [node_dep.partial_dependency(link_args: true, links: true), sqlite_dep, thread_dep])
+endif

@@ -8,3 +8,14 @@ test('broadcast-examples', import('python').find_installation(), suite: ['exampl
     example_consensus])
 test('example-sim_bank', import('python').find_installation(), suite: 'examples', timeout: 120,
   args: [files('test_sim_bank.py'), example_sim_bank])
+
+if sqlite_dep.found()
+  sqlite_simulation = executable('test_sqlite_machine', 'test_sqlite_machine.c', '../../examples/sqlite_machine.c',
+    c_args: '-DMILLION_STEPS_MAX=1', include_directories: '../../examples', dependencies: [sim_dep, sqlite_dep, thread_dep])
+  test('example-sqlite-simulated', sqlite_simulation, suite: 'examples', timeout: 120)
+  test('example-sqlite-simulated-long', sqlite_simulation, args: '60', suite: 'slow', timeout: 600)
+  test('example-sqlite', import('python').find_installation(), suite: ['examples', 'processes', 'threads'], timeout: 120,
+    args: [files('test_sqlite.py'), example_sqlite])
+else
+  test('example-sqlite', find_program('sh'), suite: 'examples', args: ['-c', 'echo "it needs libsqlite3-dev"; exit 77'])
+endif

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: MIT */
+/* sqlite_shell.c -- a replicated SQLite, with the machine of sqlite_machine.c. Each member runs in a terminal:
+ *
+ *     CLUSTER=n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003
+ *     ./sqlite_shell n1 $CLUSTER       ./sqlite_shell n2 $CLUSTER       ./sqlite_shell n3 $CLUSTER
+ *
+ * Enter SQL at any of them. A query sees all writes that any member has confirmed. The statements from BEGIN to COMMIT
+ * run together at COMMIT, and an error undoes all of them. A member keeps its files in ./sqlite-NAME.
+ *
+ *     cc -o sqlite_shell sqlite_shell.c sqlite_machine.c $(pkg-config --cflags --libs decree sqlite3)
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <sqlite3.h>
+
+#include "sqlite_machine.h"
+
+#define TIMEOUT_MS 60000
+#define HELP                                                                       \
+    "usage: sqlite_shell NAME CLUSTER [join]\n"                                    \
+    "  SQL;                  runs a statement\n"                                   \
+    "  .members              lists the members\n"                                  \
+    "  .add NAME=HOST:PORT   adds one; start it with `join`, and with a CLUSTER\n" \
+    "                        of itself and a running member\n"                     \
+    "  .remove NAME          removes one\n"
+
+struct shell {
+    struct decree_node *node;
+    struct database *database;
+    sqlite3 *parser;          /* an empty database that only classifies statements */
+    char verb[16];            /* of the last one: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, or empty */
+    sqlite3_str *transaction; /* the statements since BEGIN; NULL: outside of one */
+    int changed[2];           /* a pipe for the end of a change of members */
+    bool has_failed;
+};
+
+static void say(struct shell *shell, const char *text)
+{
+    shell->has_failed = shell->has_failed || strncmp(text, "Error: ", 7) == 0;
+    fputs(text, stdout);
+    fflush(stdout);
+}
+
+static void say_error(struct shell *shell, const char *reason)
+{
+    say(shell, "Error: ");
+    say(shell, reason);
+    say(shell, "\n");
+}
+
+/* ---- SQL ---- */
+
+/* The result is only valid during this call. */
+static void copy_result(void *argument, void *result)
+{
+    *(char **)argument = strdup(result);
+}
+
+static void propose(struct shell *shell, const char *sql)
+{
+    size_t size = SQL_HEAD_BYTES + strlen(sql);
+    uint8_t *command = malloc(size);
+    char *answer = NULL;
+    int error = DECREE_NOMEM;
+
+    if (command != NULL) {
+        database_write_head(command);
+        memcpy(command + SQL_HEAD_BYTES, sql, size - SQL_HEAD_BYTES);
+        error = decree_node_propose_wait(shell->node, command, size, TIMEOUT_MS, copy_result,
+                                         &answer);
+    }
+    if (answer != NULL)
+        say(shell, answer);
+    else
+        say_error(shell, decree_error_text(error != 0 ? error : DECREE_NOMEM));
+    free(answer);
+    free(command);
+}
+
+/* After the read, this member has all earlier writes. So a query needs neither a command nor the disk of a peer. */
+static void run_alone(struct shell *shell, const char *sql)
+{
+    int error = decree_node_read_wait(shell->node, TIMEOUT_MS, NULL, NULL);
+    char *answer = error == 0 ? database_query(shell->database, sql) : NULL;
+
+    if (error != 0)
+        say_error(
+            shell,
+            "the statement has not run: this member has no majority, is behind, or has ended");
+    else if (answer != NULL)
+        say(shell, answer);
+    else
+        propose(shell, sql);
+    sqlite3_free(answer);
+}
+
+static int note_verb(void *context, int action, const char *verb, const char *second,
+                     const char *schema, const char *trigger)
+{
+    struct shell *shell = context;
+
+    (void)second, (void)schema, (void)trigger;
+    if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT)
+        snprintf(shell->verb, sizeof(shell->verb), "%s",
+                 action == SQLITE_SAVEPOINT ? "SAVEPOINT" : verb);
+    return SQLITE_DENY;
+}
+
+static void run_statement(struct shell *shell, const char *sql)
+{
+    sqlite3_str *open = shell->transaction;
+    bool commits;
+
+    shell->verb[0] = '\0';
+    sqlite3_exec(shell->parser, sql, NULL, NULL, NULL);
+    commits = strcmp(shell->verb, "COMMIT") == 0;
+    if (open == NULL && shell->verb[0] == '\0') {
+        run_alone(shell, sql);
+    } else if (open == NULL && strcmp(shell->verb, "BEGIN") == 0) {
+        shell->transaction = sqlite3_str_new(NULL);
+    } else if (open == NULL) {
+        say_error(shell, "no transaction is active; use BEGIN");
+    } else if (commits || strcmp(shell->verb, "ROLLBACK") == 0) {
+        if (commits && sqlite3_str_errcode(open) != SQLITE_OK)
+            say_error(shell, "the transaction is too large");
+        else if (commits && sqlite3_str_length(open) > 0)
+            propose(shell, sqlite3_str_value(open));
+        sqlite3_free(sqlite3_str_finish(open));
+        shell->transaction = NULL;
+    } else {
+        sqlite3_str_appendall(open, sql);
+    }
+}
+
+/* Runs the complete statements of the text, and returns the rest. */
+static const char *run_statements(struct shell *shell, char *text)
+{
+    for (char *end = strchr(text, ';'); end != NULL; end = strchr(end, ';')) {
+        char next = *++end;
+
+        *end = '\0';
+        if (sqlite3_complete(text)) {
+            run_statement(shell, text);
+            text = end;
+        }
+        *end = next;
+    }
+    return text;
+}
+
+/* ---- members ---- */
+
+static void on_changed(void *argument, int error, decree_node_id added, const char *text)
+{
+    struct shell *shell = argument;
+
+    (void)added;
+    if (error != 0)
+        say_error(shell, text);
+    if (write(shell->changed[1], "", 1) != 1)
+        abort();
+}
+
+static void run_dot_command(struct shell *shell, char *line)
+{
+    static const char *const roles[] = {"", "voter", "learner", "joining", "leaving"};
+    struct decree_change change = {.kind = DECREE_CHANGE_REMOVE};
+    struct decree_member_list list;
+    int error;
+
+    line[strcspn(line, "\r\n")] = '\0';
+    decree_node_members(shell->node, &list);
+    for (const struct decree_member *member = list.members; member < list.members + list.count;
+         member++)
+        if (strcmp(line, ".members") == 0)
+            printf("%s|%s|%s|%" PRIu64 "\n", member->name, member->address, roles[member->role],
+                   member->applied);
+        else if (strncmp(line, ".remove ", 8) == 0 && strcmp(line + 8, member->name) == 0)
+            change.member = member->id;
+    if (strncmp(line, ".add ", 5) == 0)
+        change = (struct decree_change){.kind = DECREE_CHANGE_ADD, .to = line + 5};
+    if (change.member == 0 && change.to == NULL)
+        say(shell, strcmp(line, ".members") == 0 ? "" : "Error: no such command or member\n" HELP);
+    else if ((error = decree_node_change(shell->node, &change, on_changed, shell)) != 0)
+        say_error(shell, decree_error_text(error));
+    else if (read(shell->changed[0], line, 1) != 1)
+        abort();
+}
+
+/* ---- the program ---- */
+
+/* The prompt shows that the last line is done. */
+static void read_input(struct shell *shell)
+{
+    char *line = NULL, *pending = sqlite3_mprintf("%s", ""), *text;
+    size_t room = 0;
+
+    while (pending != NULL) {
+        bool is_blank = pending[strspn(pending, " \t\r\n")] == '\0';
+
+        say(shell, !isatty(STDIN_FILENO)                    ? ""
+                   : is_blank && shell->transaction == NULL ? "sql> "
+                                                            : "...> ");
+        if (getline(&line, &room, stdin) < 0)
+            break;
+        if (is_blank && line[0] == '.') {
+            run_dot_command(shell, line);
+        } else if (!is_blank || strncmp(line, "--", 2) != 0) {
+            text = sqlite3_mprintf("%z%s", pending, line);
+            pending = text == NULL ? NULL : sqlite3_mprintf("%s", run_statements(shell, text));
+            sqlite3_free(text);
+        }
+    }
+    if (pending == NULL || pending[strspn(pending, " \t\r\n")] != '\0' ||
+        shell->transaction != NULL)
+        say_error(shell,
+                  "the input ends without its last semicolon or COMMIT; that part has not run");
+    sqlite3_free(sqlite3_str_finish(shell->transaction));
+    sqlite3_free(pending);
+    free(line);
+}
+
+int main(int argc, char **argv)
+{
+    char folder[128], data_dir[160], *why = NULL;
+    struct shell shell = {.node = NULL};
+    struct decree_disk_machine machine;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    /* A cut of the journal costs only a sync of the database, so the journal can be short. */
+    struct decree_node_options options = {
+        .data_dir = data_dir, .journal_bytes = 4 << 20, .members.join = argc == 4};
+
+    if (argc < 3 || argc > 4 || (argc == 4 && strcmp(argv[3], "join") != 0)) {
+        fputs(HELP, stderr);
+        return 2;
+    }
+    options.name = argv[1];
+    options.cluster = argv[2];
+    snprintf(folder, sizeof(folder), "sqlite-%s", options.name);
+    snprintf(data_dir, sizeof(data_dir), "%s/journal", folder);
+    setenv("TZ", "UTC0", 1); /* 'localtime' must be the same at all members */
+    tzset();
+    if ((mkdir(folder, 0700) != 0 && errno != EEXIST) ||
+        (shell.database = database_new(folder)) == NULL || pipe(shell.changed) != 0 ||
+        sqlite3_open(":memory:", &shell.parser) != SQLITE_OK) {
+        perror(folder);
+        return 1;
+    }
+    sqlite3_set_authorizer(shell.parser, note_verb, &shell);
+    machine = database_machine(shell.database);
+    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0)
+        read_input(&shell);
+    else
+        fprintf(stderr, "sqlite_shell: %s\n", why);
+    decree_node_close(shell.node);
+    database_free(shell.database);
+    sqlite3_close(shell.parser);
+    free(why);
+    return shell.node == NULL || shell.has_failed;
+}

@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: MIT */
+/* test_disk_machine.c -- nodes with a machine on disk: slow, failing, and with files that are not the right ones. */
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <spawn.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include <decree/member.h>
+
+#include "ledger.h"
+
+#define PLACES 3
+#define TIMEOUT_MS 40000
+#define FLOOD 40000u /* commands; more than the queue holds */
+
+#define WAIT_UNTIL(condition)                                                   \
+    for (uint64_t began_ns = uv_hrtime(); !(condition); (void)poll(NULL, 0, 2)) \
+    assert_true(uv_hrtime() - began_ns < TIMEOUT_MS * UINT64_C(1000000))
+
+static struct place {
+    struct ledger ledger; /* first */
+    char name[4], folder[64], data_dir[80], file[80];
+    struct decree_node *node;
+    pthread_mutex_t gate; /* apply waits for it */
+    pthread_t thread;     /* of the last apply */
+    atomic_uint applied, loads, waiting;
+    atomic_bool fails, errs;
+} places[PLACES];
+
+static char directory[32], *why;
+static const char *cluster;
+static struct decree_hub *hub;
+static atomic_uint completed;
+
+/* ---- the machine ---- */
+
+static int apply(void *context, struct decree_entry *entries, uint32_t count)
+{
+    struct place *place = context;
+
+    place->waiting++;
+    pthread_mutex_lock(&place->gate);
+    pthread_mutex_unlock(&place->gate);
+    place->waiting--;
+    place->thread = pthread_self();
+    place->applied += count;
+    place->ledger.sum += atomic_exchange(&place->errs, false);
+    return place->fails ? DECREE_IO : ledger_machine.apply(context, entries, count);
+}
+
+static int load_end(void *context, const struct decree_position *position)
+{
+    ((struct place *)context)->loads += position != NULL;
+    return ledger_machine.load_end(context, position);
+}
+
+static const char *explain(void *context)
+{
+    (void)context;
+    return "the disk is\non fire";
+}
+
+/* ---- the bed ---- */
+
+static int open_with(int at, bool has_loop_thread)
+{
+    struct place *place = &places[at];
+    struct decree_disk_machine machine = ledger_machine;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    struct decree_node_options options = {.name = place->name,
+                                          .cluster = cluster,
+                                          .data_dir = place->data_dir,
+                                          .hub = hub,
+                                          .heartbeat_ms = 20,
+                                          .election_ms = 200,
+                                          .journal_bytes = 1u << 20,
+                                          .log_level = DECREE_LOG_ERROR};
+
+    machine.context = place;
+    machine.apply = apply;
+    machine.load_end = load_end;
+    machine.explain = explain;
+    place->applied = 0;
+    free(why);
+    why = NULL;
+    return (has_loop_thread ? decree_node_open_with : decree_member_open)(&place->node, &options,
+                                                                          &extras, &why);
+}
+
+static void open_node(int at)
+{
+    if (open_with(at, true) != 0)
+        fail_msg("%s", why);
+}
+
+static void close_node(int at)
+{
+    decree_node_close(places[at].node);
+    places[at].node = NULL;
+}
+
+static void expect_refusal(int at, int error, const char *words)
+{
+    assert_int_equal(open_with(at, true), error);
+    if (strstr(why, words) == NULL)
+        fail_msg("%s", why);
+}
+
+static void run(const char *program, const char *option, const char *first, const char *second)
+{
+    char *arguments[] = {(char *)program, (char *)option, (char *)first, (char *)second, NULL};
+    int status;
+    pid_t child;
+
+    assert_int_equal(posix_spawnp(&child, program, NULL, NULL, arguments, environ), 0);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    snprintf(directory, sizeof(directory), "/tmp/decree-disk-XXXXXX");
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(decree_hub_new(&hub), 0);
+    memset(places, 0, sizeof(places));
+    for (int at = 0; at < PLACES; at++) {
+        struct place *place = &places[at];
+
+        snprintf(place->name, sizeof(place->name), "n%d", at + 1);
+        snprintf(place->folder, sizeof(place->folder), "%s/n%d", directory, at + 1);
+        snprintf(place->data_dir, sizeof(place->data_dir), "%s/n%d/data", directory, at + 1);
+        snprintf(place->file, sizeof(place->file), "%s/n%d/ledger", directory, at + 1);
+        assert_int_equal(mkdir(place->folder, 0700), 0);
+        place->ledger.path = place->folder;
+        pthread_mutex_init(&place->gate, NULL);
+    }
+    cluster = "n1";
+    completed = 0;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    for (int at = 0; at < PLACES; at++)
+        close_node(at);
+    decree_hub_free(hub);
+    run("rm", "-r", directory, NULL);
+    return 0;
+}
+
+static void open_three(void)
+{
+    cluster = "n1,n2,n3";
+    for (int at = 0; at < PLACES; at++)
+        open_node(at);
+}
+
+static void take_count(void *argument, void *result)
+{
+    *(uint64_t *)argument = *(uint64_t *)result;
+}
+
+static void take_ledger(void *argument, void *result)
+{
+    *(struct ledger *)argument = *(struct ledger *)result;
+}
+
+static void count_done(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)argument, (void)slot, (void)result;
+    completed += error == 0;
+}
+
+/* Returns the number of commands so far. */
+static uint64_t propose(int at, size_t size)
+{
+    static const uint8_t zeros[300000];
+    uint64_t count = 0;
+
+    assert_int_equal(
+        decree_node_propose_wait(places[at].node, zeros, size, TIMEOUT_MS, take_count, &count), 0);
+    return count;
+}
+
+static struct ledger read_ledger(int at)
+{
+    struct ledger ledger;
+
+    assert_int_equal(decree_node_read_wait(places[at].node, TIMEOUT_MS, take_ledger, &ledger), 0);
+    return ledger;
+}
+
+static struct decree_metrics metrics(int at)
+{
+    struct decree_metrics now = {.struct_size = sizeof(now)};
+
+    assert_int_equal(decree_node_metrics(places[at].node, &now), 0);
+    return now;
+}
+
+static void cut_journal(int at)
+{
+    WAIT_UNTIL(propose(at, 300000) > 0 && metrics(at).checkpoints > 0);
+}
+
+static const char *await_fate(int at, enum decree_fate fate)
+{
+    const char *text;
+
+    WAIT_UNTIL(decree_node_fate(places[at].node, NULL, &text) != 0);
+    assert_int_equal(decree_node_fate(places[at].node, NULL, &text), fate);
+    return text;
+}
+
+/* ---- one member ---- */
+
+static void a_restart_brings_only_later_commands(void **state)
+{
+    uint64_t count;
+
+    (void)state;
+    open_node(0);
+    cut_journal(0);
+    count = propose(0, 1);
+    close_node(0);
+    assert_int_equal(truncate(places[0].file, places[0].ledger.end - 1), 0);
+    open_node(0);
+    assert_int_equal(read_ledger(0).count, count);
+    assert_int_equal(places[0].applied, 1);
+    close_node(0);
+    assert_int_equal(decree_node_recover(places[0].data_dir, NULL, NULL), 0);
+    open_node(0);
+    assert_int_equal(propose(0, 1), count + 1);
+    close_node(0);
+    assert_int_equal(rename(places[0].file, places[1].file), 0);
+    expect_refusal(0, DECREE_CORRUPT, "Put back the machine's latest files");
+    assert_int_equal(rename(places[1].file, places[0].file), 0);
+    open_node(0);
+    assert_int_equal(read_ledger(0).count, count + 1);
+}
+
+static void a_failure_ends_the_node_with_its_reason(void **state)
+{
+    int system_errno;
+
+    (void)state;
+    open_node(0);
+    assert_int_equal(propose(0, 1), 1);
+    places[0].fails = true;
+    assert_int_equal(decree_node_propose_wait(places[0].node, "x", 1, TIMEOUT_MS, NULL, NULL),
+                     DECREE_LOST);
+    assert_non_null(
+        strstr(await_fate(0, DECREE_FATE_FAILED),
+               "after slot 1, the state machine of n1 has failed in apply: the disk is on fire."));
+    (void)decree_node_fate(places[0].node, &system_errno, NULL);
+    assert_int_equal(system_errno, EIO);
+    close_node(0);
+    expect_refusal(0, DECREE_IO, "has failed in apply: the disk is on fire");
+    places[0].fails = false;
+    open_node(0);
+    assert_int_equal(read_ledger(0).count, 2);
+}
+
+static void files_of_another_history_are_refused(void **state)
+{
+    (void)state;
+    open_node(0);
+    assert_int_equal(propose(0, 1), 1);
+    close_node(0);
+    run("cp", "-r", places[0].data_dir, places[1].data_dir);
+    open_node(0);
+    assert_int_equal(propose(0, 2), 2);
+    close_node(0);
+    run("rm", "-r", places[0].data_dir, NULL);
+    expect_refusal(0, DECREE_IDENTITY, "of another member or cluster");
+    run("rm", "-rf", places[0].data_dir, NULL);
+    run("cp", "-r", places[1].data_dir, places[0].data_dir);
+    open_node(0);
+    assert_int_equal(decree_node_read_wait(places[0].node, TIMEOUT_MS, NULL, NULL), DECREE_LOST);
+    assert_non_null(strstr(await_fate(0, DECREE_FATE_FOREIGN),
+                           "is at slot 2, with commands that its cluster does not have"));
+    close_node(0);
+    open_node(0);
+    assert_int_equal(decree_node_propose_wait(places[0].node, "other", 5, TIMEOUT_MS, NULL, NULL),
+                     DECREE_LOST);
+    close_node(0);
+    expect_refusal(0, DECREE_IDENTITY, "with commands that its cluster does not have");
+    assert_int_equal(places[0].applied, 0);
+}
+
+static void a_member_without_threads_applies_on_its_loop(void **state)
+{
+    (void)state;
+    assert_int_equal(open_with(0, false), 0);
+    assert_int_equal(decree_node_propose(places[0].node, "x", 1, count_done, NULL), 0);
+    WAIT_UNTIL(decree_member_run(places[0].node) >= 0 && completed == 1);
+    assert_true(pthread_equal(places[0].thread, pthread_self()));
+}
+
+/* ---- three members ---- */
+
+static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
+{
+    uint64_t messages;
+    int stuck, other;
+
+    (void)state;
+    open_three();
+    assert_int_equal(propose(0, 1), 1);
+    WAIT_UNTIL((stuck = (int)metrics(0).leader - 1) >= 0);
+    other = (stuck + 1) % PLACES;
+    assert_int_equal(read_ledger(stuck).count, 1);
+    pthread_mutex_lock(&places[stuck].gate);
+    assert_int_equal(propose(other, 1), 2);
+    WAIT_UNTIL(places[stuck].waiting == 1);
+    assert_int_equal(decree_node_read_wait(places[stuck].node, 100, NULL, NULL), DECREE_LOST);
+    messages = metrics(stuck).messages_sent;
+    WAIT_UNTIL(metrics(stuck).messages_sent > messages + 10);
+    for (unsigned i = 0; i < FLOOD; i++)
+        WAIT_UNTIL(decree_node_propose(places[other].node, "x", 1, count_done, NULL) == 0);
+    WAIT_UNTIL(completed == FLOOD);
+    assert_true(metrics(stuck).applied < FLOOD * 3 / 4);
+    pthread_mutex_unlock(&places[stuck].gate);
+    assert_int_equal(read_ledger(stuck).count, FLOOD + 2);
+}
+
+static void lost_and_wrong_states_are_replaced(void **state)
+{
+    struct ledger right;
+
+    (void)state;
+    open_three();
+    cut_journal(2);
+    close_node(2);
+    assert_int_equal(unlink(places[2].file), 0);
+    open_node(2);
+    assert_int_equal(read_ledger(2).sum, read_ledger(0).sum);
+    assert_int_equal(places[2].loads, 1);
+
+    for (int at = 0; at < PLACES; at++)
+        decree_node_compare_states(places[at].node, ledger_digest, 1);
+    places[2].errs = true;
+    (void)propose(0, 1);
+    (void)await_fate(2, DECREE_FATE_DIVERGED);
+    close_node(2);
+    open_node(2);
+    right = read_ledger(0);
+    assert_int_equal(read_ledger(2).sum, right.sum);
+    assert_int_equal(propose(2, 1), right.count + 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_restart_brings_only_later_commands, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failure_ends_the_node_with_its_reason, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(files_of_another_history_are_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_member_without_threads_applies_on_its_loop, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_stuck_machine_holds_up_only_its_own_requests, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(lost_and_wrong_states_are_replaced, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

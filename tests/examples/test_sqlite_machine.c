@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: MIT */
+/* test_sqlite_machine.c [SEEDS] -- the SQLite of the example in the simulator, with the real library and its files. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <sqlite3.h>
+
+#include <decree/sim.h>
+
+#include "checksum.h"
+#include "sqlite_machine.h"
+
+int fsync(int descriptor)
+{
+    return decree_sim_fsync(descriptor);
+}
+
+int fdatasync(int descriptor)
+{
+    return decree_sim_fsync(descriptor);
+}
+
+static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
+{
+    (void)context, (void)sim, (void)node;
+    return database_new(folder);
+}
+
+static void release(void *context, void *state)
+{
+    (void)context;
+    database_free(state);
+}
+
+static size_t command(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
+                      size_t size)
+{
+    static const char *const statements[] = {
+        "INSERT INTO t DEFAULT VALUES",
+        "INSERT INTO t(v) VALUES (hex(randomblob(9))), (julianday('now'))",
+        "INSERT INTO t DEFAULT VALUES; UPDATE t SET v = changes() WHERE id = last_insert_rowid()",
+        "INSERT INTO t(v) VALUES (last_insert_rowid())",
+        "INSERT INTO t DEFAULT VALUES; INSERT OR ROLLBACK INTO t(id) SELECT max(id) FROM t",
+        "DELETE FROM t WHERE id = (SELECT id FROM t ORDER BY random() LIMIT 1)",
+        "CREATE TEMP TABLE t(v); INSERT INTO t VALUES (1)",
+        "INSERT INTO t(id) VALUES (9223372036854775807), (NULL)",
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) DELETE FROM t WHERE id = (SELECT max(i) FROM n)"};
+    bool is_endless = decree_sim_random(sim, 400) == 0;
+
+    (void)context, (void)client;
+    for (unsigned i = 0; i < SQL_HEAD_BYTES; i++)
+        data[i] = (uint8_t)decree_sim_random(sim, 256);
+    return SQL_HEAD_BYTES +
+           (size_t)snprintf(
+               (char *)data + SQL_HEAD_BYTES, size - SQL_HEAD_BYTES,
+               "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v DEFAULT (random() || CURRENT_TIMESTAMP)); %s",
+               statements[is_endless ? 8 : decree_sim_random(sim, 8)]);
+}
+
+static uint64_t digest(void *context, void *state)
+{
+    char *rows = database_query(state, "SELECT * FROM t");
+    uint64_t sum = checksum(rows, strlen(rows), 0);
+
+    (void)context;
+    sqlite3_free(rows);
+    return sum;
+}
+
+int main(int argc, char **argv)
+{
+    struct decree_sim_options options = {.command = command,
+                                         .digest = digest,
+                                         .close = release,
+                                         .nodes = 3,
+                                         .requests = 40,
+                                         .command_bytes_max = 300,
+                                         .seeds = argc > 1 ? strtoull(argv[1], NULL, 10) : 2};
+    struct decree_disk_machine machine = database_machine(NULL);
+
+    return decree_sim_run_disk(&options, &machine, make, NULL) != 0;
+}
