@@ -16,7 +16,8 @@
  *
  * THREADS. The node makes one call at a time, on a thread beside its loop, so a call may take long. Only the calls
  * during its open and close come from another thread. Completions run on the loop thread, between two calls. So they
- * may read the machine without a lock, but must not block.
+ * may read the machine without a lock, but must not block. A node of member.h makes all calls on its owner's thread,
+ * unless extras.disk_threads is set.
  *
  * ERRORS. Functions return 0 or a negative error, such as DECREE_IO. An error means that this member cannot go on: the
  * node ends with DECREE_FATE_FAILED, or its open fails. Only an error of a save is harmless. To refuse a command is no

@@ -6,7 +6,7 @@
  *             12  8  its history (applier.h). Numbers are little-endian
  *
  * The machine's part of a checkpoint is the head alone. A stream for a peer is the head, and then all that save_next
- * writes. Commit FIRSTCOMMIT is the first that writes them.
+ * writes. Commit 41dc3896 is the first that writes them.
  *
  * The switch to a peer's state only joins the queue, so it never holds the loop. Later commands, reads, and the sync of
  * the next checkpoint wait behind it.

@@ -390,9 +390,9 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
                                                      guest_load_end,
                                                      NULL};
     config->hooks.on_decision = guest_on_decision;
-    config->disk = (struct engine_disk){.machine = &guest->disk.calls,
-                                        .queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256),
-                                        .batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32)};
+    config->disk.machine = &guest->disk.calls;
+    config->disk.queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256);
+    config->disk.batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32);
     if (prng_below(&sim->prng, 4) != 0)
         config->disk.runner = (struct machine_runner){guest, runner_start, runner_is_done,
                                                       runner_wait};

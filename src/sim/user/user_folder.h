@@ -5,7 +5,7 @@
  * durable from then on: the bytes of that file, or the names of the folder. After a loss of power,
  *
  *     the folder has the names of any look since its last fsync, and
- *     each file has any size between the durable and the present one, and each sector has either contents.
+ *     each file has its durable or its present size, or has grown in part; each sector has either contents.
  *
  * An open descriptor keeps each known file's inode from being used again.
  */
