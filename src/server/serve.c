@@ -34,6 +34,7 @@
 #include "log_service.h"
 #include "machines.h"
 #include "member_annex.h"
+#include "member_exchange.h"
 #include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
@@ -63,6 +64,7 @@ struct member {
     struct log_backend log_backend;
     struct annex_source annex;
     struct machines machines;
+    struct member_exchange exchange;
     struct store_checks checks;
     struct serve_learners learners;
     struct host *host;
@@ -383,6 +385,8 @@ static int member_open_node(struct member *member, char *error_text)
         .more_listen_count = serve_more_peers(options, more_listen),
         .value_bytes_max = value_bytes_max(options),
         .machine = machines_all(&member->machines),
+        .exchange = member_exchange_init(&member->exchange, &member->machines,
+                                         &member->store.backend),
         .checks = store_checks_init(&member->checks, &member->store, &member->log_backend,
                                     &options->settings),
         .prepare_quorum = options->settings.prepare_quorum,

@@ -51,3 +51,10 @@ test('mutants-synod', import('python').find_installation(), suite: 'mutants', ti
 test('mutants-migration', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('migration.txt'), 'tests/server/test_mover'],
   depends: test_mover)
+test('mutants-streams', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('streams.txt'),
+    'tests/member/test_engine_streams'],
+  depends: test_engine_streams)
+test('mutants-delta', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('delta.txt'), 'tests/machines/kv/delta_test'],
+  depends: delta_test)

@@ -87,3 +87,9 @@ test('register-scenario-killed_in_turn', simulate, args: ['--registers', '--scen
 foreach wire : ['1', '2']
   test('register-seeds-wire-' + wire, simulate, args: ['--registers', '--wire', wire, '--seeds', '501..520'], suite: unsanitized, timeout: 180)
 endforeach
+
+# Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
+test('sim-streams-1..30', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..30', '--exchange', '90%',
+  '--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+test('sim-etcd-streams-1..60', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..60', '--exchange', '100%',
+  '--checkpoint-bytes', '4k', '--partition', '500ms', '--compact', '200ms'])

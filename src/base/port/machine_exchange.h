@@ -21,8 +21,7 @@
  * then tells the engine this slot (machine_slot in engine_members.h), and ignores the older checkpoint. The engine
  * applies no command up to that slot, and needs only the core's part from a peer that is not further.
  *
- * All functions get the context of the struct decree_machine, are called on its thread, and should return within a
- * millisecond. Only an engine with a roster uses them.
+ * All functions are called on the machine's thread, and should return within a millisecond. Only an engine with a roster uses them.
  */
 #ifndef DECREE_PORT_MACHINE_EXCHANGE_H
 #define DECREE_PORT_MACHINE_EXCHANGE_H
@@ -48,6 +47,8 @@ struct exchange_hint { /* its meaning is the machine's; size 0 asks for the whol
 };
 
 struct machine_exchange { /* all zero: the machine's checkpoints go to peers as they are */
+    void *context;        /* NULL: that of the struct decree_machine */
+
     /* ---- checkpoints ---- */
 
     /* As save_begin, but of a local checkpoint. The machine's save_next and save_end follow, and its load_begin takes

@@ -326,6 +326,11 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats)
         .file_bytes = kv->store.file_bytes,
         .leases = kv->leases.count,
     };
+    if (kv->shown.end == 0)
+        return;
+    ret_stats->keys = kv->shown.keys;
+    ret_stats->changes = kv->shown.changes;
+    ret_stats->record_bytes = kv->shown.record_bytes;
 }
 
 const char *kv_error_text(enum kv_error error)

@@ -104,7 +104,7 @@ uint64_t kv_digest(const struct kv *kv)
 {
     uint64_t digest = 0;
 
-    if (!digest_is_trimmed(kv) || kv->scrub.rot != NULL)
+    if (!digest_is_trimmed(kv) || kv->scrub.rot != NULL || kv->shown.end != 0)
         return 0;
     for (uint32_t i = 0; i < kv->store.slab_count; i++) {
         const struct slab *slab = &kv->store.slabs[i];

@@ -38,6 +38,12 @@ struct kv_scrub {
     int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
 };
 
+struct kv_shown { /* what readers see while the store takes a delta (delta.h); all zero otherwise */
+    uint64_t end; /* the records from this position on belong to a later state ... */
+    bool is_switching; /* ... and the index has some of them */
+    uint64_t keys, changes, record_bytes;
+};
+
 struct kv {
     struct allocator allocator;
     struct store store;
@@ -65,6 +71,7 @@ struct kv {
     struct migration migration;
     struct kv_counters counters;
     struct kv_scrub scrub;
+    struct kv_shown shown;
     /* Of the last command: */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
@@ -73,6 +80,23 @@ struct kv {
     uint8_t *path; /* for each txn, nested ones too, in order: whether its compares hold */
     size_t path_count, path_capacity;
 };
+
+/* The position before which a reader finds the present state. */
+static inline uint64_t kv_moment(const struct kv *kv)
+{
+    return kv->shown.end != 0 ? kv->shown.end : store_end(&kv->store);
+}
+
+/* Finds the put that a key has now. */
+static inline bool kv_present_put(const struct kv *kv, struct key_index key_index,
+                                  uint64_t *ret_position)
+{
+    if (kv->shown.is_switching)
+        return key_index_get(key_index, &kv->store, &(struct horizon){.end = kv->shown.end},
+                             ret_position);
+    *ret_position = key_index_last(key_index);
+    return key_index_alive(key_index);
+}
 
 /* ---- kv_auth.c ---- */
 

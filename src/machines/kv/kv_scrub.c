@@ -132,6 +132,8 @@ struct scrub_slice kv_scrub(struct kv *kv, uint64_t work)
     uint64_t done = 0;
 
     assert(kv->sub == 0);
+    if (kv->shown.end != 0) /* the index lacks the records of a delta */
+        return (struct scrub_slice){scrub->rot, 0, 1};
     if (scrub->slab == scrub->end) {
         scrub->slab = 0;
         scrub->end = kv->store.slab_count;

@@ -71,7 +71,7 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
     if (span_at(kv, span) == NULL)
         return false;
     reader->count += span_count(kv, span);
-    reader->request.moment = store_end(&kv->store);
+    reader->request.moment = kv_moment(kv);
     return reader->left > 0;
 }
 
@@ -144,6 +144,8 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
     assert(reader->request.count_only || visit != NULL);
     if (!span_find(kv, key, reader->request.range_end, &span))
         return false;
+    if (kv->shown.is_switching && is_now(kv, &reader->request))
+        reader->request.moment = kv_moment(kv);
     more = is_now(kv, &reader->request) ? read_now(reader, &span, &slice)
                                         : read_past(reader, &span, &slice);
     if (more)

@@ -157,6 +157,26 @@ void store_release(struct store *store)
     *store = (struct store){.allocator = store->allocator};
 }
 
+void store_seal(struct store *store)
+{
+    store->gap_end = store->slab_count;
+}
+
+void store_truncate(struct store *store, uint32_t first_slab)
+{
+    if (store->writing)
+        (void)finish_writing(store, true);
+    for (uint32_t i = first_slab; i < store->slab_count; i++) {
+        store->record_count -= store->slabs[i].record_count;
+        store->record_bytes -= store->slabs[i].used;
+    }
+    (void)store_release_some(store, store->slab_count - first_slab);
+    if (store->next_to_write > first_slab)
+        store->next_to_write = first_slab;
+    store->mark_count = 0;
+    store_seal(store);
+}
+
 /* ---- records ---- */
 
 static uint32_t next_slab_size(const struct store *store, uint64_t needed)

@@ -85,6 +85,12 @@ uint64_t store_append(struct store *store, const struct record *record);
 /* The position after the last record; all that are added later are there or behind it. */
 uint64_t store_end(const struct store *store);
 
+/* The next record begins a slab. */
+void store_seal(struct store *store);
+
+/* Frees the slabs from this one on, which have no waste. */
+void store_truncate(struct store *store, uint32_t first_slab);
+
 /* ---- gaps: slabs that get their records later, see store_gap.c ---- */
 
 #define STORE_GAP_SLAB_BYTES_MAX (UINT64_C(0xe0) << 24) /* offsets have 32 bits */

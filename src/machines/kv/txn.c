@@ -68,9 +68,11 @@ static bool compare_holds(const struct kv *kv, const struct command_compare *com
     if (!span_find(kv, compare->key, compare->range_end, &span))
         return compare->target != COMPARE_VALUE && pair_holds(&missing, compare);
     for (; (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
-        if (!key_index_alive(*key_index))
+        uint64_t position;
+
+        if (!kv_present_put(kv, *key_index, &position))
             continue;
-        store_read(&kv->store, key_index_last(*key_index), &record);
+        store_read(&kv->store, position, &record);
         pair = kv_pair_of(&record);
         if (!pair_holds(&pair, compare))
             return false;
@@ -195,7 +197,7 @@ static void perform_range(struct kv *kv, const struct command_range *range,
                                        .revision = (int64_t)range->revision,
                                        .keys_only = range->keys_only,
                                        .count_only = range->count_only};
-    uint64_t moment = store_end(&kv->store);
+    uint64_t moment = kv_moment(kv);
     struct kv_range_result outcome;
     struct kv_reader reader;
     enum kv_error error = kv_reader_init(&reader, kv, &request);

@@ -47,7 +47,7 @@ bool saver_begin(struct saver *saver, bool is_local)
     *saving = (struct saving){.is_local = is_local, .next_ns = saver->view->now_ns + RETRY_NS};
     if (!saving_new_piece(saving))
         return false;
-    saving->save = is_local ? saver->exchange->local_begin(saver->machine->context)
+    saving->save = is_local ? saver->exchange->local_begin(saver->exchange->context)
                             : saver->machine->save_begin(saver->machine->context);
     saver->refusals = saving->save == NULL ? saver->refusals + 1 : 0;
     if (saver->refusals == REFUSALS_MAX)

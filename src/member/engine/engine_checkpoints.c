@@ -75,7 +75,7 @@ void engine_turn_saver(struct engine *engine)
 static void engine_tell_machine_of_checkpoint(struct engine *engine)
 {
     if (engine->exchange.on_checkpoint != NULL)
-        engine->exchange.on_checkpoint(engine->machine.context);
+        engine->exchange.on_checkpoint(engine->exchange.context);
 }
 
 void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)

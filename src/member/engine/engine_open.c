@@ -31,7 +31,7 @@ static void engine_connect_parts(struct engine *engine)
     engine->steward.prng = engine->repair.prng = &engine->prng;
     engine->saver.machine = engine->transfer.machine = &engine->machine;
     engine->holder.view = &engine->view;
-    engine->holder.machine = engine->giver.machine = engine->taker.machine = &engine->machine;
+    engine->holder.machine = engine->taker.machine = &engine->machine;
     engine->saver.exchange = engine->giver.exchange = engine->taker.exchange = &engine->exchange;
     engine->giver.peers = engine->taker.peers = &engine->peers;
     engine->transfer.loader = engine->taker.loader = &engine->loader;
@@ -103,6 +103,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine_connect_sinks(engine);
     engine->machine = config->machine;
     engine->exchange = config->exchange;
+    if (engine->exchange.context == NULL)
+        engine->exchange.context = engine->machine.context;
     engine->hooks = config->hooks;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->view.level = FEATURES_OWN;

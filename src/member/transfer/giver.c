@@ -52,7 +52,7 @@ static void giving_confirm(struct giving *giving, uint64_t index)
 static void giver_end_making(struct giver *giver, struct giving *giving)
 {
     if (giving->give != NULL)
-        giver->exchange->give_end(giver->machine->context, giving->give);
+        giver->exchange->give_end(giver->exchange->context, giving->give);
     giving->give = NULL;
 }
 
@@ -166,7 +166,7 @@ static void giver_keep(struct giver *giver, struct giving *giving, struct decree
 
     giving->bytes += size;
     if (giving->give != NULL)
-        giving->estimate = giver->exchange->give_size(giver->machine->context, giving->give);
+        giving->estimate = giver->exchange->give_size(giver->exchange->context, giving->give);
     message.number = giving->estimate = max_u64(giving->estimate, giving->bytes);
     stream_seal(piece, &message);
     assert(giving->made - giving->confirmed < STREAM_PIECES_MAX);
@@ -187,7 +187,7 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     }
     piece = value_new(PIECE_BYTES);
     if (piece != NULL && needs_machine)
-        giving->give = giver->exchange->give_begin(giver->machine->context, &giving->hint);
+        giving->give = giver->exchange->give_begin(giver->exchange->context, &giving->hint);
     if (piece == NULL || (needs_machine && giving->give == NULL)) {
         decree_value_unref(piece);
         giver_fail(giver, giving);
@@ -207,7 +207,7 @@ static bool giver_make(struct giver *giver, struct giving *giving)
     struct decree_value *piece = value_new(PIECE_BYTES);
     size_t size = 0;
     int step = piece == NULL ? EXCHANGE_WAIT
-                             : giver->exchange->give_next(giver->machine->context, giving->give,
+                             : giver->exchange->give_next(giver->exchange->context, giving->give,
                                                           value_room(piece) + STREAM_HEAD_BYTES,
                                                           STREAM_BODY_BYTES, &size);
 

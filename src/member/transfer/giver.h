@@ -20,7 +20,6 @@ struct giver {
     const struct view *view;
     struct effects *out;
     const struct peers *peers;
-    const struct decree_machine *machine;
     const struct machine_exchange *exchange;
 
     struct giving *streams[DECREE_MEMBERS_MAX]; /* by seat; NULL: none */

@@ -14,7 +14,7 @@
 
 static void *taker_context(const struct taker *taker)
 {
-    return taker->machine->context;
+    return taker->exchange->context;
 }
 
 static bool taking_expects_pieces(const struct taking *taking)

@@ -76,9 +76,13 @@ static void member_reload(struct etcd_member *member)
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;
+    uint64_t received, bytes;
 
     if (!etcd_member_serves(member) || (!member->is_busy && member->turn_step == member->step))
         return;
+    if (member->members->options->exchange != 0 &&
+        engine_transfer_progress(member->node->engine, &received, &bytes) != 0)
+        return; /* the store may be taking a delta */
     watch_hub_stats(etcd_services(member->etcd)->watch_hub, &stats);
     if (stats.watchers == 0 ||
         prng_below(&member->prng, member->is_busy && stats.behind > 0 ? 3 : 24) != 0)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "etcd_fakes.h"
+#include "kv_exchange.h"
 #include "random_range.h"
 #include "services.h"
 
@@ -365,6 +366,64 @@ static struct decree_machine guest_machine(void *context, struct sim_node *node)
                                    .load_end = member_load_end};
 }
 
+/* ---- streams: the simulator's own state goes beside the store's ---- */
+
+static struct etcd_member *member_of(struct sim_node *node)
+{
+    return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
+}
+
+static int own_load_end(void *context, void *load, bool accept)
+{
+    struct etcd_member *member = member_of(context);
+    struct etcd_checks *checks = member->members->checks;
+    int error = sim_state_machine(context).load_end(context, load, accept);
+
+    if (error != 0 || !accept)
+        return error;
+    member->step = model_step_at(&checks->model, member->node->history.count);
+    check_store(checks, member->node->id, member->step, member->backend.stores.kv);
+    return 0;
+}
+
+/* Small portions let commands and faults come between them. */
+static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
+{
+    struct etcd_member *member = list_owner(context, struct etcd_member, backend);
+    size_t most = random_magnitude(&member->prng, 64, 1u << 14);
+
+    return kv_exchange_port(context).give_next(context, give, data, size < most ? size : most,
+                                               ret_size);
+}
+
+/* Until the last slice, the store must show the state of its old slot. */
+static int store_take_switch(void *context, void *take, decree_slot slot)
+{
+    struct etcd_member *member = list_owner(context, struct etcd_member, backend);
+    int step = kv_exchange_port(context).take_switch(context, take, slot);
+
+    if (step <= EXCHANGE_DONE)
+        return step;
+    if (prng_below(&member->prng, 4) != 0)
+        return step;
+    check_store(member->members->checks, member->node->id, member->step, member->backend.stores.kv);
+    return EXCHANGE_WAIT;
+}
+
+static struct machine_exchange guest_exchange(void *context, struct sim_node *node)
+{
+    struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
+
+    member->joint = (struct joint_exchange){.store = kv_exchange_port(&member->backend),
+                                            .other = sim_state_machine(node),
+                                            .local_begin = member_save_begin,
+                                            .owner = member};
+    member->joint.store.give_next = store_give_next;
+    member->joint.store.take_switch = store_take_switch;
+    member->joint.other.load_end = own_load_end;
+    return joint_exchange_port(&member->joint);
+}
+
 /* ---- a member's life ---- */
 
 static uint64_t small_or(struct etcd_member *member, uint64_t low, uint64_t high, uint64_t other)
@@ -542,6 +601,7 @@ void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster
                                                .halt = guest_halt,
                                                .stop = guest_stop,
                                                .machine = guest_machine,
+                                               .exchange = guest_exchange,
                                                .turn = guest_turn},
                                      .cluster = cluster,
                                      .options = options,

@@ -12,6 +12,7 @@
 
 #include "etcd.h"
 #include "etcd_checks.h"
+#include "joint_exchange.h"
 #include "kv_backend.h"
 #include "memory_budget.h"
 #include "sim_cluster.h"
@@ -25,6 +26,7 @@ struct etcd_member {
     /* Of one life: */
     struct etcd *etcd; /* NULL: the node is down */
     struct kv_backend backend;
+    struct joint_exchange joint;
     struct backend_ops ops; /* the backend's, but commands get the simulator's envelope */
     const struct backend_ops *own_ops;
     struct member_memory memory;

@@ -5,6 +5,8 @@ foreach name : ['auth_model', 'auth_snapshot', 'command', 'compaction', 'deletio
   test(name, executable(name + '_test', name + '_test.c', dependencies: [kv_help_dep, cmocka_dep]),
     suite: 'kv', timeout: 60)
 endforeach
+delta_test = executable('delta_test', 'delta_test.c', dependencies: [kv_help_dep, cmocka_dep])
+test('delta', delta_test, suite: 'kv', timeout: 60)
 auth_stories = executable('auth_test', 'auth_test.c', dependencies: [kv_help_dep, cmocka_dep])
 test('auth_stories', auth_stories, suite: 'kv', timeout: 60)
 test('kv_history', executable('kv_history_test', 'kv_history_test.c', 'kv_history_image.c', 'kv_history_reader.c', 'kv_history_snapshot.c', 'kv_history_txn.c', dependencies: [kv_help_dep, cmocka_dep]),

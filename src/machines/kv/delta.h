@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: MIT */
+/* delta.h -- what a store lacks of a later state of the same history. It takes that in place, beside its readers.
+ *
+ *     writer:  new -> read ... read, until it is done -> free
+ *     taker:   new -> add ... add -> check ... -> switch ... -> free
+ *
+ * Records never change, and members have them in different slabs. So a delta speaks of revisions: it has the records
+ * after the receiver's revision. If a compaction has passed that revision, the tombstones that tell of deletions may be
+ * gone. The delta then also lists the older records that remain, with about one byte for each.
+ *
+ * THE TAKER works in three steps, and readers see the old state until the end of the last one.
+ *
+ *     add      appends the records behind the store's own, where no index leads to them. Each key whose last record is
+ *              not in the list gets a tombstone before them. Its revision is compacted, so no reader ever sees it
+ *     check    compares the sum of the records that would remain (slab_sums.h) with the writer's. Until here, the
+ *              taker can be freed, and the store is as before
+ *     switch   puts the records into the index, while readers use their horizon as for the past. The last slice sets
+ *              the revision, the leases and the users, in about 100 ns for each lease. kv_tidy() then frees what is dead
+ *
+ * Numbers are little-endian. The stream that carries a delta has the checksums. Commit FIRSTCOMMIT is the first that
+ * writes one.
+ *
+ * CHUNK, one after the other
+ *      0  1  kind: 1 rest, 2 kept, 3 records, 4 end; in this order
+ *      1  4  bytes of its contents, at least 1
+ *      5     the contents
+ *
+ *     rest      the next part of a snapshot without records (snapshot.h)
+ *     kept      whole runs of revisions, in their order. A run is a varint: its first main revision less the last one of
+ *               the run before, times 2. It is then one record, whose sub is 0. If 1 is added, two varints follow: the
+ *               first sub; and the number of records times 2, plus 1 if their subs rise instead of their main revisions
+ *     records   whole records (kv_record.h), in their order; none that compaction has given up
+ *     end       8 bytes: the sum of all records that the writer's store can read
+ */
+#ifndef DECREE_KV_DELTA_H
+#define DECREE_KV_DELTA_H
+
+#include "kv.h"
+
+struct delta_base { /* what the receiver has */
+    int64_t revision, compacted;
+    uint64_t migration; /* a checksum of its state, which a delta does not carry */
+};
+
+/* Returns false if the store needs a whole state: it is empty, or a migration is under way. */
+bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
+
+/* ---- writing ---- */
+
+/* Returns true if a delta leads from the base, which may be any numbers, to this store. */
+bool delta_can_write(const struct kv *kv, const struct delta_base *base);
+
+/* The functions are as those of image.h. */
+struct delta_writer;
+struct delta_writer *delta_writer_new(const struct kv *kv, const struct delta_base *base);
+void delta_writer_free(struct delta_writer *writer); /* NULL is fine */
+bool delta_writer_read(struct delta_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
+bool delta_writer_is_done(const struct delta_writer *writer);
+
+/* About the size of the delta; with revision 0, of the whole store. */
+uint64_t delta_bytes(const struct kv *kv, int64_t revision);
+
+/* ---- taking ---- */
+
+/* The store must get no command until the taker is freed. Returns NULL when out of memory. */
+struct delta_taker;
+struct delta_taker *delta_taker_new(struct kv *kv);
+
+/* NULL is fine. If the switch has begun and is not done, it is completed first. */
+void delta_taker_free(struct delta_taker *taker);
+
+/* Takes the next bytes, which may be anything, or does a slice of work for earlier ones. Returns how many it took. */
+size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size);
+
+/* After the last byte; and after a check without a fault. Each does a slice, and returns true if there is more to do. */
+bool delta_taker_check(struct delta_taker *taker);
+bool delta_taker_switch(struct delta_taker *taker);
+
+/* Returns NULL, or what is wrong. After a fault the taker can only be freed. */
+const char *delta_taker_fault(const struct delta_taker *taker);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* delta_inside.h -- what the files of delta.h share.
+ *
+ *     delta_write.c   delta_take.c       the writer; the taker up to its check
+ *       delta_sum.c   delta_switch.c     the sum of the records that can be read; the taker's last step
+ */
+#ifndef DECREE_KV_DELTA_INSIDE_H
+#define DECREE_KV_DELTA_INSIDE_H
+
+#include "delta.h"
+#include "kv_inside.h"
+
+#define DELTA_HEAD_BYTES 5u
+#define DELTA_CHUNK_BYTES (64u << 10) /* a chunk with so many is complete */
+
+enum delta_kind { DELTA_REST = 1, DELTA_KEPT, DELTA_RECORDS, DELTA_END };
+
+struct delta_run { /* of revisions */
+    struct revision first;
+    uint64_t count;
+    bool rises_in_sub;
+};
+
+static inline struct revision delta_run_last(const struct delta_run *run)
+{
+    int64_t more = (int64_t)run->count - 1;
+
+    return run->rises_in_sub ? (struct revision){run->first.main, run->first.sub + more}
+                             : (struct revision){run->first.main + more, run->first.sub};
+}
+
+struct delta_walk {       /* over the records of a pinned store */
+    uint64_t next, place; /* of the next record, and of this one */
+    struct record record;
+    struct kv_bytes raw;
+};
+
+/* Returns false, and stays, if the next record is later than the revision, or there is none. */
+bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revision);
+
+/* ---- delta_sum.c ---- */
+
+struct delta_sum {
+    int64_t revision, compacted;
+    int64_t
+        untrimmed; /* the index may have records that those from this revision on have replaced */
+    uint64_t end;
+    uint32_t slab;
+    bool walks;
+    struct delta_walk walk;
+    uint64_t sum;
+};
+
+/* Of the records that the store has now, and that a compaction to this revision leaves. The store stays pinned. */
+void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted);
+
+/* Returns true if there is more to do. */
+bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
+
+uint64_t delta_sum_of_record(const struct kv *kv, uint64_t position);
+
+/* ---- delta_switch.c ---- */
+
+struct delta_switch {
+    struct kv
+        *rest; /* the new state, without records; afterwards it has what is left of the old one */
+    struct delta_walk walk;
+    bool has_begun;
+};
+
+/* Returns true if there is more to do. */
+bool delta_switch_some(struct delta_switch *state, struct kv *kv);
+
+#endif

@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: MIT */
+/* delta_take.c -- the taker of delta.h: from bytes to whole chunks, and from these to records behind the store's own. */
+#include "byte_buffer.h"
+#include "delta_inside.h"
+#include "snapshot_format.h"
+
+#define CONTENTS_MAX (2ull * COMMAND_BYTES_MAX)
+#define NO_MEMORY "out of memory"
+#define NO_SENSE "a chunk makes no sense"
+
+enum taker_phase {
+    TAKER_READS_REST = 1,
+    TAKER_SUMS, /* its own records */
+    TAKER_READS_KEPT,
+    TAKER_READS_RECORDS,
+    TAKER_HAS_END,
+    TAKER_HAS_SWITCHED
+};
+
+struct delta_taker {
+    struct kv *kv;
+    enum taker_phase phase;
+    const char *fault;
+    struct snapshot_loader *loader;
+    struct delta_switch next;
+
+    struct byte_buffer chunk; /* with its head */
+    struct reader contents;   /* of a complete chunk: what is not taken yet */
+    enum delta_kind kind;     /* of that chunk; 0: it is not complete */
+
+    struct delta_sum sum; /* of the store's own records that remain */
+    struct delta_walk walk;
+    struct delta_run run; /* count 0: the next one is needed */
+    struct revision last; /* of the last run, and then of the last record */
+    uint32_t first_slab;  /* of the new records */
+    uint64_t tombstones_sum;
+};
+
+struct delta_taker *delta_taker_new(struct kv *kv)
+{
+    struct delta_taker *taker = calloc(1, sizeof(*taker));
+    const struct kv_options options = {.context = kv->allocator.context,
+                                       .resize = kv->allocator.resize,
+                                       .out_of_memory = kv->allocator.out_of_memory,
+                                       .seed = kv->leases.seed};
+
+    if (taker == NULL || (taker->loader = snapshot_loader_new(&options)) == NULL) {
+        free(taker);
+        return NULL;
+    }
+    taker->kv = kv;
+    taker->phase = TAKER_READS_REST;
+    kv_pin(kv);
+    return taker;
+}
+
+void delta_taker_free(struct delta_taker *taker)
+{
+    if (taker == NULL)
+        return;
+    while (taker->next.has_begun && delta_taker_switch(taker)) {}
+    if (taker->kv->shown.end != 0)
+        store_truncate(&taker->kv->store, taker->first_slab);
+    taker->kv->shown = (struct kv_shown){.end = 0};
+    kv_unpin(taker->kv);
+    snapshot_loader_free(taker->loader);
+    kv_free(taker->next.rest);
+    byte_buffer_release(&taker->chunk);
+    free(taker);
+}
+
+const char *delta_taker_fault(const struct delta_taker *taker)
+{
+    return taker->fault;
+}
+
+static bool taker_has_list(const struct delta_taker *taker)
+{
+    return taker->next.rest->compacted > taker->kv->revision;
+}
+
+/* Of all that the taker has appended. */
+static uint64_t taker_added_sum(const struct delta_taker *taker)
+{
+    const struct store *store = &taker->kv->store;
+    uint64_t sum = 0;
+
+    for (uint32_t i = taker->first_slab; i < store->slab_count; i++)
+        sum += store->slabs[i].sum;
+    return sum;
+}
+
+/* ---- the rest ---- */
+
+static void taker_add_rest(struct delta_taker *taker)
+{
+    size_t size = reader_left(&taker->contents);
+    uint64_t offset;
+
+    if (snapshot_loader_add(taker->loader, read_bytes(&taker->contents, size), size) != SNAPSHOT_OK)
+        taker->fault = snapshot_loader_reason(taker->loader, &offset);
+}
+
+static void taker_end_rest(struct delta_taker *taker)
+{
+    const struct kv *kv = taker->kv, *rest;
+    uint64_t offset;
+
+    if (snapshot_loader_finish(taker->loader, &taker->next.rest) != SNAPSHOT_OK) {
+        taker->fault = snapshot_loader_reason(taker->loader, &offset);
+        return;
+    }
+    rest = taker->next.rest;
+    if (rest->store.slab_count > 0 || rest->revision < kv->revision ||
+        rest->compacted < kv->compacted) {
+        taker->fault = "it is no later state of this store";
+        return;
+    }
+    delta_sum_init(&taker->sum, kv, taker_has_list(taker) ? kv->compacted : rest->compacted);
+    taker->phase = TAKER_SUMS;
+}
+
+/* The sum has waited for the tombstones of large deletions, so nothing else is added to the store from now on. */
+static void taker_begin_adding(struct delta_taker *taker)
+{
+    struct kv *kv = taker->kv;
+
+    store_seal(&kv->store);
+    taker->first_slab = kv->store.slab_count;
+    taker->next.walk.next = (uint64_t)taker->first_slab << 32;
+    kv->shown = (struct kv_shown){.end = taker->next.walk.next,
+                                  .keys = kv->index.alive,
+                                  .changes = kv->store.record_count,
+                                  .record_bytes = kv->store.record_bytes};
+    assert(kv->shown.end != 0);
+    taker->phase = TAKER_READS_KEPT;
+}
+
+/* ---- the records that remain ---- */
+
+static void taker_read_run(struct delta_taker *taker)
+{
+    uint64_t step = read_varint(&taker->contents), sub = 0, count = 2;
+    uint64_t room = (uint64_t)(taker->kv->revision - taker->last.main);
+
+    if ((step & 1) != 0) {
+        sub = read_varint(&taker->contents);
+        count = read_varint(&taker->contents);
+    }
+    if (taker->contents.failed || step >> 1 > room || count < 2 ||
+        (sub | count) >= (uint64_t)SNAPSHOT_NUMBER_MAX || !taker_has_list(taker)) {
+        taker->fault = NO_SENSE;
+        return;
+    }
+    taker->run = (struct delta_run){
+        {taker->last.main + (int64_t)(step >> 1), (int64_t)sub}, count >> 1, (count & 1) != 0};
+    taker->last = delta_run_last(&taker->run);
+    if (taker->last.main > taker->kv->revision)
+        taker->fault = NO_SENSE;
+}
+
+/* The writer has compacted this record. If its compaction is at the very next revision, it sends all tombstones. */
+static void taker_drop_record(struct delta_taker *taker)
+{
+    struct kv *kv = taker->kv;
+    const struct delta_walk *walk = &taker->walk;
+    struct record tombstone = {
+        .revision = {kv->revision + 1, 0}, .key = walk->record.key, .tombstone = true};
+    struct index_cursor cursor;
+
+    if (!kv_is_needed(kv, tombstone.key, walk->place, kv->compacted))
+        return;
+    index_find(&kv->index, tombstone.key, &cursor);
+    if (!walk->record.tombstone && key_index_last(*index_at(&kv->index, &cursor)) == walk->place &&
+        taker->next.rest->compacted > tombstone.revision.main)
+        (void)store_append(&kv->store, &tombstone);
+    taker->sum.sum -= delta_sum_of_record(kv, walk->place);
+}
+
+static bool run_has(const struct delta_run *run, struct revision revision)
+{
+    return revision_compare(revision, run->first) >= 0 &&
+           (run->rises_in_sub ? revision.main == run->first.main : revision.sub == run->first.sub);
+}
+
+/* Holds the store's records against the runs. After the list, all that are left are dropped. Returns false if it needs
+ * the next chunk, or has reached the last record. */
+static bool taker_walk_some(struct delta_taker *taker, bool has_list_ended)
+{
+    struct delta_walk *walk = &taker->walk;
+
+    for (uint32_t i = 0; i < taker->kv->keys_per_step && taker->fault == NULL; i++) {
+        bool has_record;
+        int order = -1;
+
+        if (taker->run.count == 0 && !has_list_ended && reader_left(&taker->contents) == 0)
+            return false;
+        if (taker->run.count == 0 && !has_list_ended)
+            taker_read_run(taker);
+        has_record = taker->fault == NULL && delta_walk_next(walk, taker->kv, taker->kv->revision);
+        if (!has_record && has_list_ended)
+            return false;
+        if (!has_list_ended)
+            order = has_record ? revision_compare(walk->record.revision, taker->last) : 1;
+        if (order > 0 && taker->fault == NULL)
+            taker->fault = "this store lacks a record that it should have";
+        else if (order <= 0 && (has_list_ended || walk->record.tombstone ||
+                                !run_has(&taker->run, walk->record.revision)))
+            taker_drop_record(taker);
+        else if (order == 0)
+            taker->run.count = 0;
+    }
+    return true;
+}
+
+/* ---- the new records ---- */
+
+static void taker_add_records(struct delta_taker *taker)
+{
+    struct reader *contents = &taker->contents;
+    struct record record;
+
+    for (uint32_t i = 0; i < taker->kv->keys_per_step && reader_left(contents) > 0; i++) {
+        const uint8_t *next = kv_record_check(contents->at, contents->end, &record);
+
+        if (next == NULL || revision_compare(record.revision, taker->last) <= 0 ||
+            record.revision.main > taker->next.rest->revision) {
+            taker->fault = "a record makes no sense";
+            return;
+        }
+        taker->last = record.revision;
+        (void)store_append(&taker->kv->store, &record);
+        contents->at = next;
+    }
+}
+
+static void taker_take_end(struct delta_taker *taker)
+{
+    uint64_t sum = read_u64(&taker->contents);
+
+    taker->phase = TAKER_HAS_END;
+    if (!reader_done(&taker->contents))
+        taker->fault = NO_SENSE;
+    else if (sum != taker->sum.sum + taker_added_sum(taker) - taker->tombstones_sum)
+        taker->fault = "the records would differ from the sender's";
+}
+
+/* ---- chunks ---- */
+
+static void taker_work_on_list(struct delta_taker *taker)
+{
+    if (taker->kind == DELTA_KEPT) {
+        if (!taker_walk_some(taker, false))
+            taker->kind = 0;
+    } else if (!taker_has_list(taker) || !taker_walk_some(taker, true)) {
+        taker->tombstones_sum = taker_added_sum(taker);
+        taker->last = (struct revision){taker->kv->revision, INT64_MAX};
+        taker->phase = TAKER_READS_RECORDS;
+    }
+}
+
+/* Does a slice for the complete chunk: first what ends the kinds before it. */
+static void taker_work(struct delta_taker *taker)
+{
+    enum delta_kind kind = taker->kind;
+
+    if (taker->phase == TAKER_READS_REST && kind != DELTA_REST) {
+        taker_end_rest(taker);
+    } else if (taker->phase == TAKER_SUMS) {
+        if (!delta_sum_some(&taker->sum, taker->kv))
+            taker_begin_adding(taker);
+    } else if (taker->phase == TAKER_READS_KEPT && kind != DELTA_REST) {
+        taker_work_on_list(taker);
+    } else {
+        if (taker->phase == TAKER_READS_REST)
+            taker_add_rest(taker);
+        else if (taker->phase == TAKER_READS_RECORDS && kind == DELTA_RECORDS)
+            taker_add_records(taker);
+        else if (taker->phase == TAKER_READS_RECORDS && kind == DELTA_END)
+            taker_take_end(taker);
+        else
+            taker->fault = NO_SENSE;
+        taker->kind = reader_left(&taker->contents) > 0 ? kind : 0;
+    }
+    if (taker->kind == 0)
+        byte_buffer_reset(&taker->chunk, 4 * DELTA_CHUNK_BYTES);
+    kv_move_slab(taker->kv);
+}
+
+/* Returns how many bytes it took. Memory is asked for only as bytes come. */
+static size_t taker_gather(struct delta_taker *taker, const uint8_t *data, size_t size)
+{
+    struct byte_buffer *chunk = &taker->chunk;
+    size_t wanted = DELTA_HEAD_BYTES;
+    uint8_t kind = 0;
+
+    if (chunk->size >= DELTA_HEAD_BYTES) {
+        struct reader head;
+        uint32_t bytes;
+
+        reader_init(&head, chunk->data, DELTA_HEAD_BYTES);
+        kind = read_u8(&head);
+        bytes = read_u32(&head);
+        if (kind < DELTA_REST || kind > DELTA_END || bytes == 0 || bytes > CONTENTS_MAX) {
+            taker->fault = NO_SENSE;
+            return 0;
+        }
+        wanted += bytes;
+    }
+    size = size < wanted - chunk->size ? size : wanted - chunk->size;
+    byte_buffer_append(chunk, data, size);
+    if (chunk->failed) {
+        taker->fault = NO_MEMORY;
+    } else if (chunk->size == wanted && kind != 0) {
+        taker->kind = (enum delta_kind)kind;
+        reader_init(&taker->contents, chunk->data + DELTA_HEAD_BYTES, wanted - DELTA_HEAD_BYTES);
+    }
+    return size;
+}
+
+size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size)
+{
+    size_t taken = 0;
+
+    while (taker->fault == NULL && taken < size) {
+        if (taker->kind == 0) {
+            taken += taker_gather(taker, data + taken, size - taken);
+            continue;
+        }
+        taker_work(taker);
+        if (taker->kind != 0)
+            break;
+    }
+    return taken;
+}
+
+bool delta_taker_check(struct delta_taker *taker)
+{
+    if (taker->fault == NULL && taker->kind != 0)
+        taker_work(taker);
+    else if (taker->fault == NULL && (taker->phase != TAKER_HAS_END || taker->chunk.size > 0))
+        taker->fault = "it does not end with its end";
+    else
+        return false;
+    return taker->fault == NULL;
+}
+
+bool delta_taker_switch(struct delta_taker *taker)
+{
+    assert(taker->fault == NULL && taker->phase >= TAKER_HAS_END);
+    if (taker->phase == TAKER_HAS_END && !delta_switch_some(&taker->next, taker->kv))
+        taker->phase = TAKER_HAS_SWITCHED;
+    return taker->phase == TAKER_HAS_END;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* member_exchange.h -- the port machine_exchange.h for all machines of a server. The store has files of its own; the
+ * other machines are saved whole, in checkpoints and in streams.
+ */
+#ifndef DECREE_SERVER_MEMBER_EXCHANGE_H
+#define DECREE_SERVER_MEMBER_EXCHANGE_H
+
+#include "joint_exchange.h"
+#include "kv_backend.h"
+#include "machines.h"
+
+struct member_exchange {
+    const struct machines *all;
+    struct machines local;  /* the same, but the store begins a local checkpoint */
+    struct machines others; /* without the store */
+    struct joint_exchange joint;
+};
+
+/* After all machines are added. All three are borrowed. */
+struct machine_exchange member_exchange_init(struct member_exchange *exchange,
+                                             const struct machines *machines,
+                                             struct kv_backend *store);
+
+#endif
