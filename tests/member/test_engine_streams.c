@@ -40,6 +40,9 @@ struct node {
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
     uint64_t taken;
+    decree_slot machine_slot;
+    uint8_t checkpoint[4096];
+    size_t checkpoint_bytes;
 };
 
 struct letter {
@@ -86,8 +89,11 @@ static bool wants_checkpoint(struct journal *journal, bool is_needed)
 
 static void write_checkpoint(struct journal *journal, struct decree_value *piece, bool first)
 {
-    (void)piece, (void)first;
-    ((struct node *)journal)->has_order = true;
+    struct node *node = (struct node *)journal;
+
+    assert_true(first && piece->size <= sizeof(node->checkpoint));
+    memcpy(node->checkpoint, piece->data, node->checkpoint_bytes = piece->size);
+    node->has_order = true;
 }
 
 static void finish_checkpoint(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes)
@@ -181,9 +187,19 @@ static void save_end(void *context, void *save)
 
 static void *load_begin(void *context)
 {
-    (void)context;
-    fail();
-    return NULL;
+    return context;
+}
+
+static int load_next(void *context, void *load, const uint8_t *data, size_t size)
+{
+    (void)context, (void)load;
+    return size == 1 && data[0] == 0 ? 0 : DECREE_CORRUPT;
+}
+
+static int load_end(void *context, void *load, bool accept)
+{
+    (void)context, (void)load, (void)accept;
+    return 0;
 }
 
 static void on_checkpoint(void *context)
@@ -378,13 +394,14 @@ static void propose(unsigned count)
         assert_int_equal(propose_at(&nodes[0]), 0);
 }
 
-static void start(struct node *node)
+static void open_engine(struct node *node)
 {
     decree_node_id id = node->standing.self;
     struct engine_members_config members = {
         .standing = &node->standing,
         .contact = &node->standing.roster.members[id - 1].contact,
-        .folder = 100 + id};
+        .folder = 100 + id,
+        .machine_slot = node->machine_slot};
     struct engine_config config = {
         .core = {.heartbeat_every_ns = SECOND_NS / 10,
                  .suspect_after_ns = SECOND_NS,
@@ -397,7 +414,9 @@ static void start(struct node *node)
                     .save_begin = save_begin,
                     .save_next = save_next,
                     .save_end = save_end,
-                    .load_begin = load_begin},
+                    .load_begin = load_begin,
+                    .load_next = load_next,
+                    .load_end = load_end},
         .exchange = {.local_begin = node->is_released ? NULL : local_begin,
                      .on_checkpoint = on_checkpoint,
                      .give_begin = give_begin,
@@ -411,22 +430,29 @@ static void start(struct node *node)
                      .take_end = take_end,
                      .lacks_state = lacks_state,
                      .mend_begin = mend_begin}};
-    struct journal_members kept;
 
     assert_int_equal(engine_open(&node->engine, &config), 0);
     engine_set_now(node->engine, now_ns);
+}
+
+static void start(struct node *node)
+{
+    struct journal_members kept;
+
+    open_engine(node);
     assert_int_equal(engine_prepare(node->engine, &kept), 0);
     decree_value_unref(kept.contents);
     engine_start(node->engine, &node->journal, &transport);
 }
 
-/* With a state, n5 is of a kind without the port. */
+/* The state says how n5 differs, if it does. */
 static int start_all(void **state)
 {
     memset(nodes, 0, sizeof(nodes));
     now_ns = SECOND_NS;
     on_letter = NULL;
-    n5->is_released = n5->is_cut_off = *state != NULL;
+    n5->is_released = n5->is_cut_off = *state == &n5->is_released;
+    n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
     for (uint32_t i = 0; i < NODES; i++) {
         struct roster *roster = &nodes[i].standing.roster;
 
@@ -474,6 +500,15 @@ static bool has_caught_up(const struct node *node)
            node->commands == nodes[0].commands;
 }
 
+static void offer_to_n5(decree_node_id from)
+{
+    struct packed offer = stream_pack(
+        5, stream_encode(&(struct stream_message){.kind = STREAM_OFFER, .number = 1000}), false);
+
+    deliver(packed_seal(&offer, from));
+    packed_release(&offer);
+}
+
 /* ---- tests ---- */
 
 static void the_core_follows_only_after_a_local_checkpoint(void **state)
@@ -498,6 +533,7 @@ static void a_stream_continues_after_a_break_or_a_wait(void **state)
     n5->is_cut_off = true;
     run(20 * SECOND_NS);
     n5->is_cut_off = false;
+    offer_to_n5(sender == n4 ? 1 : 4);
     n5->waits = true;
     run(70 * SECOND_NS);
     assert_int_equal(sender->open_gives, 1);
@@ -599,6 +635,23 @@ static void a_late_member_without_the_port_gets_a_whole_checkpoint(void **state)
     RUN_UNTIL(pieces_read() > 0);
 }
 
+static void a_machine_that_is_further_keeps_its_state_and_its_slot(void **state)
+{
+    (void)state;
+    n5->is_cut_off = true;
+    propose(40);
+    n5->is_cut_off = false;
+    RUN_UNTIL(engine_applied(n5->engine) >= 40);
+    assert_int_equal(nodes[0].gives + nodes[1].gives + nodes[2].gives + n4->gives, 0);
+    engine_close(n5->engine);
+    n5->machine_slot = 0;
+    open_engine(n5);
+    assert_int_equal(engine_load(n5->engine, n5->checkpoint, n5->checkpoint_bytes), 0);
+    assert_int_equal(engine_load_end(n5->engine), 0);
+    assert_int_equal(engine_applied(n5->engine), engine_applied(nodes[0].engine));
+    assert_int_equal(engine_machine_slot(n5->engine), 1000);
+}
+
 static void commands_wait_for_a_part(void **state)
 {
     int outcome = 1;
@@ -642,7 +695,11 @@ int main(void)
         CASE(a_refused_stream_is_followed_by_a_whole_one),
         CASE(damaged_and_foreign_pieces_are_ignored),
         cmocka_unit_test_prestate_setup_teardown(
-            a_late_member_without_the_port_gets_a_whole_checkpoint, start_all, stop_all, nodes),
+            a_late_member_without_the_port_gets_a_whole_checkpoint, start_all, stop_all,
+            &nodes[4].is_released),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_machine_that_is_further_keeps_its_state_and_its_slot, start_all, stop_all,
+            &nodes[4].machine_slot),
         CASE(commands_wait_for_a_part),
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
     };
