@@ -55,3 +55,10 @@ test('mutants-applier', import('python').find_installation(), suite: 'mutants', 
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('applier.txt'),
     'tests/sim/test_sim_applier'],
   depends: test_sim_applier)
+test('mutants-streams', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('streams.txt'),
+    'tests/member/test_engine_streams'],
+  depends: test_engine_streams)
+test('mutants-delta', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('delta.txt'), 'tests/machines/kv/delta_test'],
+  depends: delta_test)
