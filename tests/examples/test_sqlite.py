@@ -88,7 +88,7 @@ class SqliteTest(unittest.TestCase):
             ("CREATE TABLE c(t REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (9);", "FOREIGN KEY"),
             ("INSERT INTO t(v) VALUES (randomblob(1e9));", "too big"),
             ("COMMIT;", "no transaction"),
-            ("ALTER TABLE t RENAME v TO w; SELECT group_concat(w) FROM t, json_each('[1]');", ["5,a;b"]),
+            ("ALTER TABLE t RENAME v TO w; SELECT w FROM t, json_each('[1]') ORDER BY t.id;", ["a;b", "5"]),
         ]:
             with self.subTest(sql):
                 answer = member.ask(sql)
@@ -125,6 +125,7 @@ class SqliteTest(unittest.TestCase):
             os.remove(path)
         for member in members:
             member.start()
+        self.assertEqual(members[2].ask("SELECT count(*) FROM t;"), ["30"])
         self.assertEqual(members[2].ask(f".add {entries[3]}"), [])
         members.append(self.member("n4", f"{entries[3]},{entries[0]}", "join"))
         self.assertEqual(members[3].ask("INSERT INTO t(n) VALUES (30);"), [])

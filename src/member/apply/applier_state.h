@@ -19,6 +19,6 @@
 
 /* For the engine; apply and save_begin are NULL. */
 struct decree_machine applier_machine(struct applier *applier);
-struct machine_exchange applier_exchange(void);
+struct machine_exchange applier_exchange(struct applier *applier);
 
 #endif

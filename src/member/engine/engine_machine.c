@@ -41,7 +41,7 @@ int engine_open_applier(struct engine *engine, const struct engine_disk *disk)
                                 .compare = &engine->compare};
     engine->applier = applier;
     engine->machine = applier_machine(applier);
-    engine->exchange = applier_exchange();
+    engine->exchange = applier_exchange(applier);
     engine->view.machine_slot = 0;
     applier_open(applier, disk);
     return 0;
