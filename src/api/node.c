@@ -399,7 +399,8 @@ static int choose_disk_machine(struct decree_node *node)
     host->disk_machine = &node->disk_machine;
     host->machine.context = node->disk_machine.context;
     error = host->writes_on_loop ? 0 : machine_threads_open(&host->machine_threads, 1);
-    return error == 0 ? 0 : sentence_fail(node->sentence, error, "cannot start the machine's thread");
+    return error == 0 ? 0
+                      : sentence_fail(node->sentence, error, "cannot start the machine's thread");
 }
 
 static int init_loop(struct decree_node *node)

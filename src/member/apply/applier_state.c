@@ -269,7 +269,8 @@ struct decree_machine applier_machine(struct applier *applier)
 
 struct machine_exchange applier_exchange(struct applier *applier)
 {
-    return (struct machine_exchange){.context = applier, .local_begin = local_begin,
+    return (struct machine_exchange){.context = applier,
+                                     .local_begin = local_begin,
                                      .give_begin = give_begin,
                                      .give_next = give_next,
                                      .give_size = give_size,
