@@ -65,7 +65,7 @@ struct decree_disk_machine {
      * journal. Called rarely. May be NULL if open and apply leave nothing that is not durable. */
     int (*sync)(void *context);
 
-    /* The rest runs only when a member needs commands that the journals no longer have. A machine has at most one
+    /* The rest runs only when a member needs commands that the journals have deleted. A machine has at most one
      * save or one load at a time. */
 
     /* Begins to save the state as it is now, and sets about how many bytes it has. apply and sync are called between

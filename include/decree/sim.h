@@ -188,7 +188,7 @@ static inline int decree_sim_run_disk(const struct decree_sim_options *options,
                                      sizeof(*ret_result));
 }
 
-/* Tells the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
+/* Reports to the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
  * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
 int decree_sim_fsync(int descriptor);
 

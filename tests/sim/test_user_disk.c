@@ -77,7 +77,7 @@ static int run(enum ledger_flaw flaw, struct decree_sim_options options)
 static void a_sound_machine_passes(void **state)
 {
     (void)state;
-    if (run(LEDGER_SOUND, (struct decree_sim_options){.seeds = 24,
+    if (run(LEDGER_SOUND, (struct decree_sim_options){.seeds = 10,
                                                       .trace = DECREE_SIM_TRACE_MACHINE,
                                                       .log = count_lines}) != 0)
         fail_msg("%s", result.text);

@@ -195,6 +195,15 @@ static void log_wrong_folder(const struct host *host, const char *event, const c
         host->name, peer, reason, start_replace_command(host->members.wording), peer);
 }
 
+static void note_versions_lost(const struct host *host, uint64_t count)
+{
+    log_error(host->logger, "register_versions_lost",
+              "node=%s versions=%" PRIu64
+              " reason=\"their values were damaged at all members; requests for"
+              " them fail until they are compacted or deleted\"",
+              host->name, count);
+}
+
 void host_on_event(void *context, const struct engine_event *event)
 {
     struct host *host = context;
@@ -231,11 +240,7 @@ void host_on_event(void *context, const struct engine_event *event)
         note_repair_fails(host, event->slot);
         break;
     case ENGINE_EVENT_VERSIONS_LOST:
-        log_error(host->logger, "register_versions_lost",
-                  "node=%s versions=%" PRIu64
-                  " reason=\"their values were damaged at all members; requests for"
-                  " them fail until they are compacted or deleted\"",
-                  host->name, event->slot);
+        note_versions_lost(host, event->slot);
         break;
     case ENGINE_EVENT_REPAIRED:
         note_repaired(host, event->slot, "from the records of all members");
