@@ -214,7 +214,9 @@ static struct decree_metrics metrics(int at)
 
 static void cut_journal(int at)
 {
-    WAIT_UNTIL(propose(at, 300000) > 0 && metrics(at).checkpoints > 0);
+    for (int i = 0; i < 5; i++) /* enough for one checkpoint, and not for two */
+        (void)propose(at, 300000);
+    WAIT_UNTIL(metrics(at).checkpoints > 0);
 }
 
 static const char *await_fate(int at, enum decree_fate fate)

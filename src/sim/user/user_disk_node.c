@@ -346,7 +346,7 @@ static void runner_start(void *context, struct runner_job *job)
     struct sim_node *node = guest->disk.node;
     const struct sim_options *options = node->cluster->options;
     struct prng *prng = &guest->machine.sim->prng;
-    bool stalls = guest_has_faults(guest) && prng_below(prng, 32) == 0;
+    bool stalls = guest_has_faults(guest) && prng_below(prng, 8) == 0;
     uint64_t ns = stalls ? random_magnitude(prng, options->heartbeat, 4 * options->election)
                          : random_magnitude(prng, 1, options->heartbeat / 4 + 1);
 
