@@ -50,9 +50,9 @@ static void say(struct shell *shell, const char *text)
 
 static void say_error(struct shell *shell, const char *reason)
 {
-    say(shell, "Error: ");
-    say(shell, reason);
-    say(shell, "\n");
+    shell->has_failed = true;
+    printf("Error: %s\n", reason);
+    fflush(stdout);
 }
 
 /* ---- SQL ---- */
@@ -205,9 +205,9 @@ static void read_input(struct shell *shell)
     while (pending != NULL) {
         bool is_blank = pending[strspn(pending, " \t\r\n")] == '\0';
 
-        say(shell, !isatty(STDIN_FILENO)                    ? ""
-                   : is_blank && shell->transaction == NULL ? "sql> "
-                                                            : "...> ");
+        if (isatty(STDIN_FILENO))
+            fputs(is_blank && shell->transaction == NULL ? "sql> " : "...> ", stdout);
+        fflush(stdout);
         if (getline(&line, &room, stdin) < 0)
             break;
         if (is_blank && line[0] == '.') {
