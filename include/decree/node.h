@@ -269,8 +269,10 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
      * may both believe that they lead. */
     void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
     void *context;
-    const struct decree_storage *storage; /* instead of the files in data_dir */
+    const struct decree_storage *storage;           /* instead of the files in data_dir */
     const struct decree_disk_machine *disk_machine; /* instead of options.machine */
+    /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
+    const char *lead;
 };
 
 /* decree_node_open() with further options; extras may be NULL. */

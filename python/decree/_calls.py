@@ -26,7 +26,7 @@ from ._node import Node
 from ._objects import Objects
 from ._session import RETRY_SECONDS, UNANSWERED, Request
 from ._threads import real, start_thread
-from ._values import Codec, attributes_of
+from ._values import Codec
 from ._waiting import Deadline, Future, Outcome, check_may_block
 
 T = TypeVar("T")
@@ -59,7 +59,7 @@ def hang_up(end: Any) -> None:
 def encode_error(codec: Codec, error: BaseException) -> bytes:
     kinds = [(kind.__module__, kind.__qualname__) for kind in type(error).__mro__]
     try:
-        return codec.encode((kinds, error.args, attributes_of(error)))
+        return codec.encode((kinds, error.args, vars(error)))
     except (TypeError, ValueError):
         return codec.encode((kinds, (str(error),), {}))
 
@@ -146,9 +146,10 @@ class Parent:
                 if error is not None:
                     raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
             try:
-                return convert(self._objects.codec.encode(result))
-            except TypeError as error:
+                data = self._objects.codec.encode(result)
+            except (TypeError, ValueError) as error:
                 raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
+            return convert(data)
 
         if is_read:
             return Request(library().decree_node_read, (self.session.node,), finish)

@@ -3,7 +3,9 @@
 
 A call is the value (target, method, arguments, keywords, fence) of _values.py. target is "object", "dicts" or "locks".
 fence is None, or the name and token of a lock that must still be held. The saved state is the value (1, attributes of the
-object, names of its first attributes, locks), a line feed, and the dicts as JSON.
+object, names of its first attributes, (last token or renewal, {name of a lock: (owner, token, renewal, ttl)})), a line feed,
+and the JSON {name of a dict: {encoded key: encoded value}}. The object itself is the value with the number 0. Commit 6e11e43a
+is the first that writes both.
 """
 import inspect
 import json
@@ -36,6 +38,14 @@ def methods_of(target: object) -> dict[str, Callable[..., Any]]:
 
 def text_of(data: bytes) -> str:
     return data.decode(errors="surrogatepass")
+
+
+def has_types(parts: Any, *kinds: type) -> bool:
+    return type(parts) is tuple and tuple(map(type, parts)) == kinds
+
+
+def is_table(table: Any, is_value: Callable[[Any], bool] = lambda value: True) -> bool:
+    return type(table) is dict and all(type(key) is str and is_value(value) for key, value in table.items())
 
 
 class Dicts:
@@ -111,10 +121,10 @@ class Locks:
         self.heard: dict[str, float] = {}  # not replicated
 
     def _hold(self, name: str, owner: str, token: int | None, ttl: float) -> int:
-        self.holders[name] = owner, token or self.last + 1, self.last + 1, float(ttl)
+        self.holders[str(name)] = str(owner), token or self.last + 1, self.last + 1, float(ttl)
         self.last += 1
         self.heard[name] = time.monotonic()
-        return self.holders[name][1]
+        return token or self.last
 
     @reads
     def watch(self, name: str) -> tuple[int, float]:
@@ -152,12 +162,13 @@ class Objects:
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
             target, name, arguments, keywords, fence = self.codec.decode(call)
-            if target not in self.methods or str.startswith(name, "_") or (type(arguments), type(keywords)) != (tuple, dict):
+            if target not in self.methods or str.startswith(name, "_") or type(arguments) is not tuple or not is_table(keywords):
                 raise ValueError("it names no public method")
-            is_fenced_off = fence is not None and self._locks.holders.get(fence[0], (0, 0))[1] != fence[1]
-        except (ValueError, TypeError, LookupError) as error:
+            if fence is not None and not (has_types(fence, str, int) and fence[1].bit_length() <= 64):
+                raise ValueError("its lock is malformed")
+        except (ValueError, TypeError) as error:
             raise Rejected(f"the command is no call of a replicated object: {error}") from None
-        if is_fenced_off:
+        if fence is not None and self._locks.holders.get(fence[0], (0, 0))[1] != fence[1]:
             raise LockLostError(f"token {fence[1]} no longer holds the lock {fence[0]!r}, so the call has changed nothing")
         return target, name, arguments, keywords
 
@@ -194,15 +205,27 @@ class Objects:
             raise NotSaved from None
         return head + b"\n" + json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
 
+    def _parse_state(self, state: bytes) -> tuple[Any, ...]:
+        head, _, rest = state.partition(b"\n")
+        try:
+            version, *parts = self.codec.decode(head, self.target)
+            if type(version) is int and version > STATE_VERSION:
+                raise Unknown("the saved state is of a later release of decree")
+            attributes, known, (last, holders) = parts
+            tables = json.loads(text_of(rest))
+            if not (has_types((version, known, last), int, list, int) and version == STATE_VERSION
+                    and (hasattr(self.target, "__setstate__") or is_table(attributes))
+                    and is_table(holders, lambda holder: has_types(holder, str, int, int, float))
+                    and is_table(tables, lambda table: is_table(table, lambda text: type(text) is str))):
+                raise ValueError("a part is malformed")
+        except (ValueError, TypeError, RecursionError) as error:
+            raise ValueError(f"the saved state is not that of a decree.Replicated: {error}") from None
+        return attributes, known, last, holders, tables
+
     def load(self, state: bytes) -> None:
         """An attribute that the saving program did not know yet gets its first value."""
-        head, _, tables = state.partition(b"\n")
-        version, *parts = self.codec.decode(head, self.target)
-        if version != STATE_VERSION:
-            raise Unknown("the saved state is of a later release of decree")
-        attributes, known, (self._locks.last, self._locks.holders) = parts
+        attributes, known, self._locks.last, self._locks.holders, self._dicts.tables = self._parse_state(state)
         self._locks.heard = dict.fromkeys(self._locks.holders, time.monotonic())
-        self._dicts.tables = json.loads(text_of(tables))
         if not hasattr(self.target, "__setstate__"):
             first = self.codec.decode(self._first, self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The keyword options of Node, Log and Broadcast."""
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -63,7 +63,8 @@ class Options:
     register_versions: int | None = None
     logger: logging.Logger | None = None
     listen: str | None = None
-    ids_by_name: bool | None = None
+    ids_by_name: bool = False
+    lead: str = "normal"
     on_leader: Callable[[int | None, bool], object] | None = None
 
 
@@ -116,8 +117,8 @@ def fill_extras(options: Options, session: Session) -> None:
         session.callbacks.attach(session.extras, "leader_changed", on_leader_changed)
     if options.listen is not None:
         session.extras.listen = to_text("listen", options.listen)
-    is_by_name = isinstance(options.cluster, Mapping) and options.hub is None
-    session.extras.ids_by_name = is_by_name if options.ids_by_name is None else to_flag("ids_by_name", options.ids_by_name)
+    session.extras.lead = to_text("lead", options.lead)
+    session.extras.ids_by_name = to_flag("ids_by_name", options.ids_by_name)
 
 
 def options_struct(options: Options, session: Session) -> _abi.decree_node_options:

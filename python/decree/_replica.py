@@ -44,8 +44,9 @@ class Replica(Options):
     join_as             the same on a hub: the id that change() returned; cluster lists the founders
     on_members          a callback that receives the Members at the start and after each change
     on_leader           a callback that receives the leader's id or None, and whether this member leads, at each change
+    lead                "first": this member leads whenever it is well; "last": only while no other can; or "normal"
     listen              "host:port" to listen on, such as "0.0.0.0:7101"; default: this member's address in cluster
-    ids_by_name         a new cluster orders its founders by name, so their lists may differ in order; default: for a dict
+    ids_by_name         a new cluster orders its founders by name, so their lists may differ in order; default: in Replicated
     prepare_quorum, vote_quorum     default: majorities
     heartbeat, election_timeout     in seconds
     value_bytes_max     of one command; at most 40 MiB; default: 2 MiB

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from ._calls import Caller
 from ._node import Node
 from ._objects import Objects
-from ._values import Codec
+from ._values import BUILT_IN, Codec
 from ._waiting import Deadline, Future
 
 
@@ -77,6 +77,9 @@ class Replicated:
                  **options: Any) -> None:
         if isinstance(target, type):
             raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
+        if isinstance(target, tuple(BUILT_IN.values())) and not hasattr(target, "__setstate__"):
+            raise TypeError(f"only attributes are saved, so the contents of a {type(target).__name__} would be lost; "
+                            "keep them in an attribute of a plain class, or use decree.Dict")
         Deadline(timeout)
         logger = options.get("logger") or logging.getLogger("decree")
         objects = Objects(Nothing() if target is None else target, Codec(types), logger)

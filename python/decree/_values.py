@@ -5,6 +5,11 @@ The bytes are JSON in UTF-8. null, booleans, numbers and strings stand for thems
 name of its type and its parts: ["list", 1, 2], ["dict", key, value, ...]. The classes that the program has listed have the
 names "class:NAME". Mutable values get numbers as they begin, from 0, and ["ref", N] repeats one. So two names for one
 list are still that after a load, as they are at a member that has never loaded.
+
+The parts of the other types: the text in TEXTS; maxlen and then the items of a deque; the name of the factory or null, and
+then the keys and values of a defaultdict; the bytes of a bytearray; the value of an enum; the items of a named tuple; the
+dict of attributes of another class, or what its __getstate__ returns if it has __setstate__. Commit 6e11e43a is the first
+that writes these bytes.
 """
 import base64
 import collections
@@ -35,7 +40,7 @@ BUILT_IN = {kind.__name__: kind
 
 
 class Unknown(Exception):
-    """The bytes are well-formed, but name a class or method that this program lacks."""
+    """The bytes are well-formed, but need a class, method or field that this program lacks."""
 
 
 def attributes_of(value: Any) -> Any:
@@ -69,9 +74,15 @@ class Codec:
         self.names = {kind: name for name, kind in self.kinds.items()}
 
     def encode(self, value: object, *known: object) -> bytes:
-        """known are objects that the reader has already."""
+        """known are objects that the reader has already. Raises TypeError or ValueError."""
         tree = Writer(self.names, known).write(value, 0)
-        return json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
+        data = json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
+        if b'["class:' in data:  # The program's classes may fail to read it, and such bytes would stop all members for ever.
+            try:
+                self.decode(data, *known)
+            except (Unknown, ValueError) as error:
+                raise ValueError(f"a value cannot be replicated, because its copy fails: {error.__cause__!r}") from None
+        return data
 
     def decode(self, data: bytes, *known: object) -> Any:
         """Raises Unknown, or ValueError for malformed bytes."""
@@ -80,7 +91,7 @@ class Codec:
         except (Unknown, MemoryError):
             raise
         except Exception as error:
-            raise ValueError(f"the bytes are no value of decree.Replicated: {error}") from None
+            raise ValueError(f"the bytes are no value of decree.Replicated: {error}") from error
 
 
 class Writer:
@@ -126,6 +137,16 @@ class Writer:
         return head + [part for item in value.items() for part in item]
 
 
+def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
+    """The writer has read its own bytes. So it has another version of the class, and to skip its call would be wrong."""
+    try:
+        return function(*arguments)
+    except MemoryError:
+        raise
+    except Exception as error:
+        raise Unknown(f"another member has another version of the class {kind.__name__}; upgrade this program") from error
+
+
 class Reader:
     def __init__(self, kinds: dict[str, Any], known: Iterable[object]) -> None:
         self.kinds = kinds
@@ -148,9 +169,11 @@ class Reader:
         if kind in TEXTS:
             return TEXTS[kind][1](tree[1])
         if issubclass(kind, enum.Enum):
-            return kind(next(parts))
-        if issubclass(kind, (tuple, frozenset)):
-            return getattr(kind, "_make", kind)(parts)
+            return build(kind, kind, next(parts))
+        if hasattr(kind, "_make"):
+            return build(kind, kind._make, list(parts))
+        if kind in (tuple, frozenset):
+            return kind(parts)
         if kind is collections.deque:
             value = kind(maxlen=next(parts))
         elif kind is collections.defaultdict:
@@ -167,5 +190,6 @@ class Reader:
         elif kind.__name__ == tree[0]:
             value.extend(bytes.__bytes__(next(parts)) if kind is bytearray else parts)
         else:
-            set_attributes(value, next(parts))
+            state = next(parts)
+            build(kind, set_attributes, value, state if hasattr(value, "__setstate__") else dict(state.items()))
         return value

@@ -61,6 +61,7 @@ struct decree_node {
     struct decree_node_extras extras;  /* likewise */
     struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
+    pthread_mutex_t driving; /* a thread runs the driven node, or measures it */
     struct peer_certificates certificates;
     bool lacks_memory; /* its machine does */
     int error;
@@ -206,7 +207,9 @@ static void drive(struct decree_node *node, void (*step)(struct decree_node *nod
 
     node_of_thread = node;
     node->loop_thread = &node_of_thread;
+    pthread_mutex_lock(&node->driving);
     step(node);
+    pthread_mutex_unlock(&node->driving);
     node_of_thread = outer;
     if (holds_signal)
         pipe_signal_drop();
@@ -361,6 +364,13 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
             return DECREE_INVALID;
         host->listen_host = node->listen_host;
     }
+    if (extras->lead == NULL || strcmp(extras->lead, "normal") == 0)
+        return 0;
+    if (strcmp(extras->lead, "first") != 0 && strcmp(extras->lead, "last") != 0)
+        return sentence_fail(node->sentence, DECREE_INVALID,
+                             "invalid lead '%.64s'; it must be first, normal or last",
+                             extras->lead);
+    host->members.rank = strcmp(extras->lead, "first") == 0 ? ENGINE_RANK_FIRST : ENGINE_RANK_LAST;
     return 0;
 }
 
@@ -422,6 +432,7 @@ static int start(struct decree_node *node)
     node->options.fs = node->files;
     fork_guard_start();
     if (node->is_driven) {
+        node->driving = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         drive(node, open_driven);
         return node->error;
     }
@@ -590,9 +601,15 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
     host_status(node->host, ret_status);
 }
 
+/* The thread of a driven node's last run may not be that of the next, which can begin at any moment. */
 int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
 {
-    return node_watch_metrics(&node->watch, node_is_loop_thread(node), ret_metrics);
+    bool rests = node->is_driven && pthread_mutex_trylock(&node->driving) == 0;
+    int error = node_watch_metrics(&node->watch, rests || node_of_thread == node, ret_metrics);
+
+    if (rests)
+        pthread_mutex_unlock(&node->driving);
+    return error;
 }
 
 enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text)

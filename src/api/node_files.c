@@ -19,10 +19,17 @@ static int guarded_lock(struct fs *fs, const char *path, int *ret_file)
     return result;
 }
 
+static void guarded_close(struct fs *fs, int file)
+{
+    fork_guard_remove(file);
+    fs_system()->ops->close(fs, file);
+}
+
 static void guarded_init(void)
 {
     guarded_ops = *fs_system()->ops;
     guarded_ops.lock = guarded_lock;
+    guarded_ops.close = guarded_close;
 }
 
 int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence)

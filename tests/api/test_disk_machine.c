@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_disk_machine.c -- nodes with a machine on disk: slow, failing, and with files that are not the right ones. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -304,6 +305,84 @@ static void files_of_another_history_are_refused(void **state)
     assert_int_equal(places[0].applied, 0);
 }
 
+/* It takes any bytes for a state. */
+static void *apply_nothing(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)slot, (void)data, (void)size;
+    return context;
+}
+
+static int save_a_word(void *context, void **ret_data, size_t *ret_size)
+{
+    (void)context;
+    *ret_data = strdup("word");
+    *ret_size = 4;
+    return 0;
+}
+
+static int load_anything(void *context, const void *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+    return 0;
+}
+
+DECREE_MACHINE(trusting_machine, apply_nothing, save_a_word, load_anything)
+
+static int open_in_memory(int at)
+{
+    struct decree_node_options options = {.data_dir = places[at].data_dir,
+                                          .machine = trusting_machine(&places[at].ledger.count),
+                                          .journal_bytes = 1u << 20};
+
+    return decree_node_open(&places[at].node, &options, &why);
+}
+
+static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
+{
+    (void)state;
+    open_node(0);
+    cut_journal(0);
+    close_node(0);
+    assert_int_equal(open_in_memory(0), DECREE_IDENTITY);
+    assert_non_null(strstr(why, "it belongs to a state machine on disk"));
+    open_node(0);
+    assert_int_equal(read_ledger(0).count, 5);
+    close_node(0);
+
+    run("rm", "-r", places[0].data_dir, places[0].file);
+    assert_int_equal(open_in_memory(0), 0);
+    cut_journal(0);
+    close_node(0);
+    expect_refusal(0, DECREE_IDENTITY, "it belongs to a state machine in memory");
+    assert_int_equal(open_in_memory(0), 0);
+}
+
+/* The node's lock had one of these descriptors, and the same inode. */
+static void a_child_keeps_the_programs_own_files(void **state)
+{
+    int files[32], status;
+    struct stat found;
+    char path[96];
+    pid_t child;
+
+    (void)state;
+    open_node(0);
+    close_node(0);
+    snprintf(path, sizeof(path), "%s/lock", places[0].data_dir);
+    for (int i = 0; i < 32; i++)
+        assert_true((files[i] = open(path, O_RDONLY)) >= 0);
+    if ((child = fork()) == 0) {
+        for (int i = 0; i < 32; i++)
+            if (fstat(files[i], &found) != 0 || !S_ISREG(found.st_mode))
+                _exit(1);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    for (int i = 0; i < 32; i++)
+        close(files[i]);
+}
+
 static void a_member_without_threads_applies_on_its_loop(void **state)
 {
     (void)state;
@@ -371,6 +450,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_brings_only_later_commands, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failure_ends_the_node_with_its_reason, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_of_another_history_are_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_checkpoint_of_another_kind_of_machine_is_refused,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_child_keeps_the_programs_own_files, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_without_threads_applies_on_its_loop, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_stuck_machine_holds_up_only_its_own_requests, set_up,

@@ -2,19 +2,26 @@
 """test_replicated.py -- ordinary objects, dicts and locks; forked workers, green threads, and the order of founders."""
 import asyncio
 import collections
+import contextlib
 import dataclasses
 import datetime
+import decimal
 import enum
+import itertools
+import logging
 import os
 import pickle
+import re
 import subprocess
 import sys
+import threading
 
 import pytest
 
 import decree
 from bed import NAMES, QUICK, WAIT, run_python
-from decree._values import Codec
+from decree._objects import Objects
+from decree._values import Codec, Unknown
 from ports import free_ports
 
 Colour = enum.Enum("Colour", "RED GREEN")
@@ -95,6 +102,70 @@ def test_no_command_names_other_code(tmp_path):
     shop.close()
 
 
+def damaged(data):
+    """Yields the bytes with other values in the place of some."""
+    pieces = [b"null", b"-1", b"1e999", b'""', b"{}", b"[]", b'["ref",0]', b'["ref",-1]', b'["Decimal","sNaN"]', b'["dict",1,2]',
+              b'["int","0x' + b"f" * 5000 + b'"]', b'["tuple"]', b'["bytearray",99999999999]', b"[" * 5000, b"\xff"]
+    places = re.finditer(rb'"[^"]*"|\d+|\[[^][]*\]', data)
+    for place, piece in itertools.product(places, pieces):
+        yield data[:place.start()] + piece + data[place.end():]
+    yield from (data[:size] for size in range(0, len(data), 7))
+
+
+def test_hostile_bytes_are_refused():
+    def new_objects():
+        return Objects(Shop(), Codec([Order, Colour]), logging.getLogger("test"))
+
+    objects = new_objects()
+    calls = [objects.codec.encode(call) for call in (
+        ("locks", "take", ("l", "me", 1.5, 0), {}, None), ("dicts", "swap", ("d", "1", "2"), {}, ("l", 1)),
+        ("object", "place", (Order("tea", Colour.RED),), {"padding": 1}, ("l", 1)))]
+    assert [objects.apply(call)[1] for call in calls] == [None] * 3
+    state = objects.save()
+    assert state == (b'["tuple",1,["dict","orders",["list",["class:Order",["list","tea",["class:Colour",1]]]],'
+                     b'"same_orders",["ref",2]],["list","orders","same_orders"],["tuple",1,["dict","l",["tuple","me",1,1,1.5]]]]'
+                     b'\n{"d": {"1": "2"}}')
+    for data in damaged(state):
+        other = new_objects()
+        try:
+            other.load(data)
+        except (ValueError, Unknown):
+            assert other.save() == new_objects().save()
+        else:
+            assert other.apply(calls[0])[1] is None and other.save()
+    for data in damaged(calls[2]):
+        with contextlib.suppress(decree.Rejected, Unknown):
+            objects.apply(data)
+    for keywords, fence in (({1: 2}, None), ({}, ("l", decimal.Decimal("sNaN"))), ({}, ("l", 1 << 20_000))):
+        with pytest.raises(decree.Rejected):
+            objects.apply(objects.codec.encode(("object", "count", (), keywords, fence)))
+
+
+def test_a_newer_class_stops_the_member():
+    """To refuse the call would let it differ from the members that are upgraded."""
+    newer = enum.Enum("Colour", "RED GREEN BLUE")
+    with pytest.raises(Unknown, match="another version of the class Colour"):
+        Objects(Shop(), Codec([Colour]), None).apply(Codec([newer]).encode(("object", "place", (newer.BLUE,), {}, None)))
+
+
+def test_what_a_load_would_lose_is_refused():
+    class Stack(list):
+        pass
+
+    class Town:
+        def __init__(self):
+            self.name = "a"
+            self.near = {self}
+
+        def __hash__(self):
+            return hash(self.name)
+
+    with pytest.raises(TypeError, match="contents of a Stack"):
+        decree.Replicated(Stack())
+    with pytest.raises(ValueError, match="its copy fails"):
+        Codec([Town]).encode(Town())
+
+
 def test_a_silent_holder_is_fenced_off(monkeypatch):
     with decree.Replicated() as cluster:
         lock, table = decree.Lock(cluster, ttl=0.2), decree.Dict(cluster)
@@ -132,9 +203,9 @@ PREFORKING = """
             threads = [threading.Thread(target=work) for _ in range(2)]
             [thread.start() for thread in threads], [thread.join() for thread in threads]
             try:
-                table.add("n", "text")
-            except TypeError:
-                sys.exit(7)
+                decree.Dict(pair[0], "other").popitem()
+            except KeyError as error:
+                sys.exit(7 if error.args == ("the dict is empty",) else 1)
     print(*(os.waitstatus_to_exitcode(os.wait()[1]) for _ in range(2)), flush=True)
     if os.fork() == 0:  # An idle child keeps no port, lock or connection.
         sys.exit(len(os.read(ear, 1)))
@@ -155,13 +226,24 @@ def test_a_preforking_server(patch, tmp_path):
     assert (done.returncode, done.stdout) == (0, "7 7\n1\n20\n"), done.stderr
 
 
-@pytest.mark.parametrize("form, ids", [(dict, [2, 1]), (lambda items: [f"{name}={at}" for name, at in items], [1, 2])])
-def test_founders_in_any_order(form, ids, tmp_path):
+@pytest.mark.parametrize("options, ids", [({"ids_by_name": True}, [2, 1]), ({}, [1, 2])])
+def test_founders_in_any_order(options, ids, tmp_path):
+    """Without the option, the ids are the places in the list of the first founder, as in the releases."""
     items = [(name, f"127.0.0.1:{port}") for name, port in zip("ba", free_ports(2))]
     for count in (1, 2):  # The second time, each finds the order in its folder.
-        with (decree.Log(name="b", cluster=form(items), data_dir=tmp_path / "b", **QUICK) as b,
-              decree.Log(name="a", cluster=form(items[::-1]), data_dir=tmp_path / "a", **QUICK) as a):
+        with (decree.Log(name="b", cluster=dict(items), data_dir=tmp_path / "b", **options, **QUICK) as b,
+              decree.Log(name="a", cluster=dict(items[::-1]), data_dir=tmp_path / "a", **options, **QUICK) as a):
             assert a.append(b"", timeout=WAIT) == count and [b.id, a.id] == ids
+
+
+def test_the_preferred_member_takes_the_lead(on_hub):
+    with pytest.raises(decree.InvalidError, match="first, normal or last"):
+        decree.Log(lead="always")
+    leads = threading.Event()
+    with decree.Log(name="a", **on_hub) as a, decree.Log(name="b", **on_hub):
+        a.append(b"", timeout=WAIT)
+        with decree.Log(name="c", lead="first", on_leader=lambda _, is_self: is_self and leads.set(), **on_hub):
+            assert leads.wait(WAIT)
 
 
 def test_a_lone_node_names_the_silent_member(tmp_path):

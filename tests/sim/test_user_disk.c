@@ -11,6 +11,7 @@
 
 #include <decree/sim.h>
 
+#include "applier.h"
 #include "ledger.h"
 
 int fsync(int descriptor)
@@ -87,6 +88,54 @@ static void a_sound_machine_passes(void **state)
     assert_true(lines_of_lost_files > 0);
 }
 
+static int open_empty(void *context, struct decree_position *ret_position)
+{
+    (void)context, (void)ret_position;
+    return 0;
+}
+
+static void count_commands(void *context, struct runner_job *job)
+{
+    *(uint32_t *)context = ((struct machine_job *)job)->count;
+}
+
+/* Decides slots 1 to 40, whose votes have these lsns too. Returns the size of the first batch. */
+static uint32_t first_batch(decree_lsn persisted)
+{
+    struct decree_disk_machine machine = {.open = open_empty};
+    struct view view = {.is_started = true};
+    struct applier applier = {.view = &view};
+    uint32_t count = 0;
+
+    applier_open(&applier,
+                 &(struct engine_disk){.machine = &machine,
+                                       .runner = {.context = &count, .start = count_commands}});
+    for (decree_slot slot = 1; slot <= 40; slot++) {
+        struct decree_record vote = {
+            .type = DECREE_RECORD_ACCEPT,
+            .pvalue = {.slot = slot, .command = {.origin = 2, .value = decree_value_copy("x", 1)}}};
+
+        assert_true(applier_on_records(&applier, &vote, 1, slot));
+        applier_on_command(&applier, &vote.pvalue);
+        decree_value_unref(vote.pvalue.command.value);
+    }
+    view.persisted = persisted;
+    assert_int_equal(applier_is_due(&applier), persisted > 0);
+    applier_turn(&applier);
+    applier_close(&applier);
+    return count;
+}
+
+/* The applier merges the appends that it has no room for, so their commands wait for the last of them. */
+static void a_sound_applier_waits_for_durable_votes(void **state)
+{
+    (void)state;
+    assert_int_equal(first_batch(0), 0);
+    assert_int_equal(first_batch(3), 3);
+    assert_in_range(first_batch(30), APPLIER_VOTES_MAX - 1, 30);
+    assert_int_equal(first_batch(40), 40);
+}
+
 static void each_mistake_is_named(void **state)
 {
     static const struct {
@@ -135,6 +184,7 @@ static void wrong_options_are_explained(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_sound_applier_waits_for_durable_votes),
         cmocka_unit_test(a_sound_machine_passes),
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(wrong_options_are_explained),

@@ -27,6 +27,7 @@ struct host_start {              /* needed only while the host opens */
     uint64_t began_ns;             /* the present step */
     uint64_t done, reported_ns;    /* bytes or records of that step; when they were last reported */
     struct roster answer;          /* of a peer */
+    const char *other_kind;        /* why the checkpoint is not for this kind of machine */
     struct roster other_order;     /* an answer with the founders in another order; count 0: none */
     char tls_reason[PEER_LINKS_ERROR_BYTES];
 };

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "host_inside.h"
+#include "loader.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
 
@@ -150,10 +151,28 @@ static int host_salvage(void *context, const struct decree_record *record)
     return error;
 }
 
+/* A user's machine in memory might take the position of one on disk for a whole state. Returns NULL if all is well. */
+static const char *explain_other_kind(const struct host_options *options, bool is_local)
+{
+    if (options->members.wording != REFUSAL_IN_LIBRARY || options->is_offline ||
+        options->exchange.local_begin != NULL || is_local == (options->disk_machine != NULL))
+        return NULL;
+    return is_local
+               ? "it belongs to a state machine on disk, and this node has one in memory. The "
+                 "state is in that machine's files; open the node with it, or use another data "
+                 "directory"
+               : "it belongs to a state machine in memory, and this node has one on disk; open "
+                 "the node with the former machine, or use another data directory";
+}
+
 static int host_load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
 {
     struct host_start *start = context;
 
+    if (start->done == 0)
+        start->other_kind = explain_other_kind(&start->options, loader_peek_mark(data, size));
+    if (start->other_kind != NULL)
+        return DECREE_IDENTITY;
     start->done += size;
     report_progress(start, start->done * 100 / bytes, "% of the checkpoint");
     return engine_load(start->host->engine, data, size);
@@ -279,6 +298,18 @@ static int start_journal(struct host *host, const struct host_start *start, char
     return host_common_start_journal(&host->common, &thread, error_text);
 }
 
+static int refuse_folder(const struct host *host, struct host_start *start, char *error_text)
+{
+    struct start_refusal *refusal = &start->run.plan.refusal;
+
+    if (start->other_kind != NULL) {
+        refusal->cause = DECREE_IDENTITY;
+        refusal->detail = start->other_kind;
+        (void)start_refuse(refusal, REFUSAL_CHECKPOINT_UNUSABLE);
+    }
+    return start_refusal_write(refusal, host->members.wording, error_text);
+}
+
 int host_start_parts(struct host *host, struct host_start *start, char *error_text)
 {
     const struct start_refusal *refusal = &start->run.plan.refusal;
@@ -302,6 +333,6 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
     if (error != 0)
         return error;
     if (start_read(&start->run) != 0)
-        return start_refusal_write(refusal, host->members.wording, error_text);
+        return refuse_folder(host, start, error_text);
     return start_journal(host, start, error_text);
 }

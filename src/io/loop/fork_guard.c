@@ -95,6 +95,14 @@ void fork_guard_add(int descriptor)
     guard_drop_lock();
 }
 
+void fork_guard_remove(int descriptor)
+{
+    guard_take_lock();
+    if ((size_t)descriptor < guarded_count)
+        guarded[descriptor].inode = 0;
+    guard_drop_lock();
+}
+
 void fork_guard_add_socket(const uv_tcp_t *socket)
 {
     uv_os_fd_t descriptor;

@@ -13,8 +13,11 @@
 /* Switches the guard on for this process. Until then, the other functions do nothing. */
 void fork_guard_start(void);
 
-/* The guard remembers the identity of the file, so the owner closes it as usual. Without memory, a child keeps it. */
+/* The guard remembers the identity of the file, so the owner closes a socket as usual. Without memory, a child keeps it. */
 void fork_guard_add(int descriptor);
 void fork_guard_add_socket(const uv_tcp_t *socket);
+
+/* Call this before the close of a file. Unlike a socket's, its identity may go to a later file of the program. */
+void fork_guard_remove(int descriptor);
 
 #endif

@@ -91,6 +91,13 @@ decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, s
     return slot;
 }
 
+bool loader_peek_mark(const uint8_t *data, size_t size)
+{
+    size_t at = loader_begins_with_sum(data, size) ? LOADER_SUM_BYTES : 0;
+
+    return size >= at + MARK_BYTES && memcmp(data + at, MARK_MAGIC, 4) == 0;
+}
+
 /* Takes bytes until there are size of them; returns how many it took. */
 static size_t loader_fill(struct loader *loader, const uint8_t *data, size_t size, size_t wanted)
 {

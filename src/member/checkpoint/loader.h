@@ -56,6 +56,9 @@ int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, con
 /* Returns the slot of the checkpoint with this first piece; 0: it is damaged, or local. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
+/* Returns true if the checkpoint with this first piece has the mark. */
+bool loader_peek_mark(const uint8_t *data, size_t size);
+
 /* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load), NOMEM, or the machine's.
  * After an error, drop it. */
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
