@@ -268,8 +268,10 @@ static int connection_run(struct connection *connection, const uint8_t *head, co
             code = SQLITE_AUTH;
     }
     connection->is_guarded = false;
+    /* The DELETE fails if a foreign key now refers to the table, which would stop all later commands. */
     if (code == SQLITE_OK && !sqlite3_get_autocommit(connection->db))
-        code = sqlite3_exec(connection->db, "COMMIT", NULL, NULL, NULL);
+        code = sqlite3_exec(connection->db, "DELETE FROM decree_position WHERE 0; COMMIT", NULL,
+                            NULL, NULL);
     if (answer != NULL && code != SQLITE_OK)
         sqlite3_str_appendf(answer, "Error: %s\n",
                             connection->refusal != NULL ? connection->refusal

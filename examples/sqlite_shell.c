@@ -196,6 +196,16 @@ static void run_dot_command(struct shell *shell, char *line)
 
 /* ---- the program ---- */
 
+/* Returns true if the text has only spaces and whole comments. */
+static bool has_no_sql(const char *text)
+{
+    char *probe = sqlite3_mprintf(";%s", text);
+    bool is_blank = probe != NULL && sqlite3_complete(probe);
+
+    sqlite3_free(probe);
+    return is_blank;
+}
+
 /* The prompt shows that the last line is done. */
 static void read_input(struct shell *shell)
 {
@@ -203,7 +213,7 @@ static void read_input(struct shell *shell)
     size_t room = 0;
 
     while (pending != NULL) {
-        bool is_blank = pending[strspn(pending, " \t\r\n")] == '\0';
+        bool is_blank = has_no_sql(pending);
 
         if (isatty(STDIN_FILENO))
             fputs(is_blank && shell->transaction == NULL ? "sql> " : "...> ", stdout);
@@ -212,14 +222,13 @@ static void read_input(struct shell *shell)
             break;
         if (is_blank && line[0] == '.') {
             run_dot_command(shell, line);
-        } else if (!is_blank || strncmp(line, "--", 2) != 0) {
+        } else {
             text = sqlite3_mprintf("%z%s", pending, line);
             pending = text == NULL ? NULL : sqlite3_mprintf("%s", run_statements(shell, text));
             sqlite3_free(text);
         }
     }
-    if (pending == NULL || pending[strspn(pending, " \t\r\n")] != '\0' ||
-        shell->transaction != NULL)
+    if (pending == NULL || !has_no_sql(pending) || shell->transaction != NULL)
         say_error(shell,
                   "the input ends without its last semicolon or COMMIT; that part has not run");
     sqlite3_free(sqlite3_str_finish(shell->transaction));

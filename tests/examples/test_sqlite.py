@@ -82,6 +82,7 @@ class SqliteTest(unittest.TestCase):
             ("CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; END;", "cannot be replicated"),
             ("DROP TABLE Decree_Position;", "private"),
             ("INSERT INTO t(v) SELECT owner FROM decree_position;", "private"),
+            ("CREATE TABLE child(v REFERENCES decree_position);", "foreign key mismatch"),
             ("INSERT INTO t(id) VALUES (9223372036854775807);", "largest rowid"),
             ("CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES (1); "
              "UPDATE sqlite_sequence SET seq = 9223372036854775807; INSERT INTO a VALUES (NULL);", "full"),

@@ -46,6 +46,7 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
         "DELETE FROM t WHERE id = (SELECT id FROM t ORDER BY random() LIMIT 1)",
         "CREATE TEMP TABLE t(v); INSERT INTO t VALUES (1)",
         "INSERT INTO t(id) VALUES (9223372036854775807), (NULL)",
+        "CREATE TABLE child(v REFERENCES decree_position)",
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) DELETE FROM t WHERE id = (SELECT max(i) FROM n)"};
     bool is_endless = decree_sim_random(sim, 400) == 0;
 
@@ -56,7 +57,7 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
            (size_t)snprintf(
                (char *)data + SQL_HEAD_BYTES, size - SQL_HEAD_BYTES,
                "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v DEFAULT (random() || CURRENT_TIMESTAMP)); %s",
-               statements[is_endless ? 8 : decree_sim_random(sim, 8)]);
+               statements[is_endless ? 9 : decree_sim_random(sim, 9)]);
 }
 
 static uint64_t digest(void *context, void *state)
