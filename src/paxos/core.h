@@ -9,6 +9,7 @@
 #include "election.h"
 #include "leader.h"
 #include "numbers.h"
+#include "pages.h"
 #include "peer_settings.h"
 #include "reads.h"
 #include "replica.h"
@@ -23,6 +24,7 @@ struct
 
 struct decree_paxos {
     struct decree_config config;
+    const struct pages *pages; /* see rest.h; may be NULL */
     bool started;
     bool speaking; /* the BOOT record is durable, so this node may send messages of its own */
     bool passive;  /* see repair.h */

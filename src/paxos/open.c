@@ -1,14 +1,23 @@
 /* SPDX-License-Identifier: MIT */
 /* open.c -- opens and closes a core: checks its configuration, fills in defaults, and allocates all
- * its memory. */
+ * its memory. A core with pages can give most of it back for a while; see rest.h. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core.h"
+#include "rest.h"
 
 #define MS_NS UINT64_C(1000000)
 #define MIB (1024u * 1024u)
+#define TABLES 12u
+#define TABLE_ALIGNMENT 64u
+
+struct table {
+    void *field; /* the address of its pointer */
+    size_t bytes;
+    bool is_queue; /* needs no zeros: its entries are written before they are read */
+};
 
 static bool core_is_power_of_two(uint32_t number)
 {
@@ -52,23 +61,16 @@ static int core_check_config(const struct decree_config *config)
     return 0;
 }
 
-static void *core_allocate(const struct decree_config *config, size_t count, size_t size)
+static void *core_allocate(const struct decree_config *config, size_t size, bool is_queue)
 {
     void *memory;
 
     if (config->alloc == NULL)
-        return calloc(count, size);
-    memory = config->alloc(config->context, count * size);
-    if (memory != NULL)
-        memset(memory, 0, count * size);
+        return is_queue ? malloc(size) : calloc(1, size);
+    memory = config->alloc(config->context, size);
+    if (memory != NULL && !is_queue)
+        memset(memory, 0, size);
     return memory;
-}
-
-/* Without zeros, for queues: their entries are written before they are read. */
-static void *core_reserve(const struct decree_config *config, size_t count, size_t size)
-{
-    return config->alloc == NULL ? malloc(count * size)
-                                 : config->alloc(config->context, count * size);
 }
 
 static void core_deallocate(const struct decree_config *config, void *memory)
@@ -79,55 +81,103 @@ static void core_deallocate(const struct decree_config *config, void *memory)
         config->dealloc(config->context, memory);
 }
 
-static bool core_allocate_requests(struct requests *requests, const struct decree_config *config)
+/* ---- the tables ---- */
+
+/* Returns their size as one block, with room to align each; SIZE_MAX if that is too large. */
+static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tables[TABLES])
 {
-    requests->width = config->proposals_max;
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
-        requests->windows[i].bits = core_allocate(config, config->proposals_max / 64,
-                                                  sizeof(uint64_t));
-        if (requests->windows[i].bits == NULL)
+    const struct decree_config *config = &paxos->config;
+    struct outbox *outbox = &paxos->outbox;
+    uint64_t total = 0;
+    uint32_t count = 0;
+
+#define TABLE(pointer, entries, is_queue)                                                       \
+    ret_tables[count++] = (struct table){&(pointer), (entries) * sizeof(*(pointer)), is_queue}, \
+    total += (uint64_t)(entries) * sizeof(*(pointer)) + TABLE_ALIGNMENT
+    TABLE(outbox->fetches, DECREE_MEMBERS_MAX, false);
+    TABLE(outbox->messages, OUTBOX_MESSAGES_MAX, true);
+    TABLE(outbox->records, outbox->records_max, true);
+    TABLE(outbox->scratch, OUTBOX_SCRATCH_MAX, true);
+    TABLE(outbox->decisions, OUTBOX_DECISIONS_MAX, true);
+    TABLE(outbox->reads, config->reads_max, false);
+    TABLE(paxos->log.pvalues, config->log_slots_max, false);
+    TABLE(paxos->scout.pvalues, paxos->scout.window, false);
+    TABLE(paxos->replica.proposals, config->proposals_max, false);
+    TABLE(paxos->leader.commander.votes, config->log_slots_max, false);
+    TABLE(paxos->reads.ring, config->reads_max, false);
+    TABLE(outbox->held, OUTBOX_HELD_MAX, true); /* the last: with it, the core has all */
+#undef TABLE
+    assert(count == TABLES);
+    return total >= SIZE_MAX / 2 ? SIZE_MAX : (size_t)total;
+}
+
+static bool core_take_tables(struct decree_paxos *paxos)
+{
+    struct table tables[TABLES];
+    size_t bytes = core_list_tables(paxos, tables);
+    uint8_t *next = paxos->pages == NULL || bytes == SIZE_MAX ? NULL : paxos->pages->take(bytes);
+
+    if (bytes == SIZE_MAX || (paxos->pages != NULL && next == NULL))
+        return false;
+    for (uint32_t i = 0; i < TABLES; i++) {
+        void *memory = next != NULL
+                           ? next
+                           : core_allocate(&paxos->config, tables[i].bytes, tables[i].is_queue);
+
+        if (memory == NULL)
             return false;
+        memcpy(tables[i].field, &memory, sizeof(memory));
+        if (next != NULL)
+            next += (tables[i].bytes / TABLE_ALIGNMENT + 1) * TABLE_ALIGNMENT;
     }
     return true;
 }
 
-static bool core_allocate_outbox(struct outbox *outbox, const struct decree_config *config)
+static void core_give_tables(struct decree_paxos *paxos)
 {
-    outbox->records_max = config->log_slots_max + OUTBOX_STEP_RECORDS;
-    outbox->records = core_reserve(config, outbox->records_max, sizeof(*outbox->records));
-    outbox->messages = core_reserve(config, OUTBOX_MESSAGES_MAX, sizeof(*outbox->messages));
-    outbox->scratch = core_reserve(config, OUTBOX_SCRATCH_MAX, sizeof(*outbox->scratch));
-    outbox->decisions = core_reserve(config, OUTBOX_DECISIONS_MAX, sizeof(*outbox->decisions));
-    outbox->reads = core_allocate(config, config->reads_max, sizeof(*outbox->reads));
-    outbox->fetches = core_allocate(config, DECREE_MEMBERS_MAX, sizeof(*outbox->fetches));
-    outbox->held = core_reserve(config, OUTBOX_HELD_MAX, sizeof(*outbox->held));
-    return outbox->records != NULL && outbox->messages != NULL && outbox->scratch != NULL &&
-           outbox->decisions != NULL && outbox->reads != NULL && outbox->fetches != NULL &&
-           outbox->held != NULL;
+    struct table tables[TABLES];
+    size_t bytes = core_list_tables(paxos, tables);
+
+    for (uint32_t i = 0; i < TABLES; i++) {
+        void *memory, *none = NULL;
+
+        memcpy(&memory, tables[i].field, sizeof(memory));
+        memcpy(tables[i].field, &none, sizeof(none));
+        if (paxos->pages == NULL)
+            core_deallocate(&paxos->config, memory);
+        else if (i == 0)
+            pages_give(paxos->pages, memory, bytes);
+    }
 }
 
-static bool core_allocate_roles(struct decree_paxos *paxos)
-{
-    const struct decree_config *config = &paxos->config;
-    struct decree_pvalue *slots = core_allocate(config, config->log_slots_max, sizeof(*slots));
+/* ---- the core itself, with the bits of its two sets of requests behind it ---- */
 
-    log_init(&paxos->log, slots, config->log_slots_max);
-    paxos->scout.window = paxos->log.window;
-    paxos->scout.pvalues = core_allocate(config, paxos->scout.window, sizeof(*slots));
-    paxos->replica.proposals = core_allocate(config, config->proposals_max, sizeof(*slots));
-    paxos->leader.commander.votes = core_allocate(config, config->log_slots_max, sizeof(uint32_t));
-    paxos->reads.capacity = config->reads_max;
-    paxos->reads.ring = core_allocate(config, config->reads_max, sizeof(*paxos->reads.ring));
-    return slots != NULL && paxos->scout.pvalues != NULL && paxos->replica.proposals != NULL &&
-           paxos->leader.commander.votes != NULL && paxos->reads.ring != NULL &&
-           core_allocate_requests(&paxos->replica.performed, config) &&
-           core_allocate_requests(&paxos->leader.proposed, config);
+static size_t core_bytes(const struct decree_config *config)
+{
+    return sizeof(struct decree_paxos) + (size_t)2 * DECREE_MEMBERS_MAX * config->proposals_max / 8;
+}
+
+/* The sets of one member are adjacent, so few members use few pages. */
+static void core_place_requests(struct decree_paxos *paxos)
+{
+    uint32_t words = paxos->config.proposals_max / 64;
+    uint64_t *bits = (uint64_t *)(void *)(paxos + 1);
+
+    paxos->replica.performed.width = paxos->leader.proposed.width = paxos->config.proposals_max;
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++, bits += (size_t)2 * words) {
+        paxos->replica.performed.windows[i].bits = bits;
+        paxos->leader.proposed.windows[i].bits = bits + words;
+    }
 }
 
 static void core_connect_roles(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
 
+    log_init(&paxos->log, NULL, paxos->config.log_slots_max);
+    paxos->scout.window = paxos->log.window;
+    paxos->reads.capacity = paxos->config.reads_max;
+    outbox->records_max = paxos->config.log_slots_max + OUTBOX_STEP_RECORDS;
     outbox->config = &paxos->config;
     prng_init(&outbox->prng, paxos->config.seed);
     for (int i = 0; i < TIMERS; i++)
@@ -143,7 +193,7 @@ static void core_connect_roles(struct decree_paxos *paxos)
 }
 
 static int core_open(struct decree_paxos **ret_paxos, const struct decree_config *config,
-                     struct membership *members)
+                     struct membership *members, const struct pages *pages)
 {
     struct decree_config full = *config;
     struct decree_paxos *paxos;
@@ -157,14 +207,17 @@ static int core_open(struct decree_paxos **ret_paxos, const struct decree_config
     error = core_check_config(&full);
     if (error != 0)
         return error;
-    paxos = core_allocate(&full, 1, sizeof(*paxos));
+    paxos = pages != NULL ? pages->take(core_bytes(&full))
+                          : core_allocate(&full, core_bytes(&full), false);
     if (paxos == NULL)
         return DECREE_NOMEM;
     paxos->outbox.members = *members;
     paxos->config = full;
+    paxos->pages = pages;
     paxos->config.members = paxos->outbox.members.ids;
     core_connect_roles(paxos);
-    if (!core_allocate_roles(paxos) || !core_allocate_outbox(&paxos->outbox, &paxos->config)) {
+    core_place_requests(paxos);
+    if (!core_take_tables(paxos)) {
         decree_paxos_close(paxos);
         return DECREE_NOMEM;
     }
@@ -172,16 +225,8 @@ static int core_open(struct decree_paxos **ret_paxos, const struct decree_config
     return 0;
 }
 
-int decree_paxos_open(struct decree_paxos **ret_paxos, const struct decree_config *config)
-{
-    struct membership members;
-
-    return membership_init(&members, config->members, config->member_count, config->self)
-               ? core_open(ret_paxos, config, &members)
-               : DECREE_INVALID;
-}
-
-int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree_config *config)
+static int core_open_guest(struct decree_paxos **ret_paxos, const struct decree_config *config,
+                           const struct pages *pages)
 {
     struct membership members;
     int error;
@@ -191,21 +236,43 @@ int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree
         membership_has(&members, config->self))
         return DECREE_INVALID;
     members.self = DECREE_MEMBERS_MAX;
-    error = core_open(ret_paxos, config, &members);
+    error = core_open(ret_paxos, config, &members, pages);
     if (error == 0)
         (*ret_paxos)->catchup.is_guest = true;
     return error;
 }
 
+int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
+                  bool is_guest, const struct pages *pages)
+{
+    struct membership members;
+
+    if (is_guest)
+        return core_open_guest(ret_paxos, config, pages);
+    return membership_init(&members, config->members, config->member_count, config->self)
+               ? core_open(ret_paxos, config, &members, pages)
+               : DECREE_INVALID;
+}
+
+int decree_paxos_open(struct decree_paxos **ret_paxos, const struct decree_config *config)
+{
+    return paxos_open_in(ret_paxos, config, false, NULL);
+}
+
+int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree_config *config)
+{
+    return paxos_open_in(ret_paxos, config, true, NULL);
+}
+
 static void core_drop_values(struct decree_paxos *paxos)
 {
-    if (paxos->outbox.held == NULL) /* open has failed: there are no values yet */
+    decree_value_unref(paxos->configuration);
+    if (paxos->outbox.held == NULL) /* open has failed, or the core rests: no table has values */
         return;
     outbox_release(&paxos->outbox);
     log_release(&paxos->log);
     scout_forget(&paxos->scout);
     replica_release(&paxos->replica, paxos->config.proposals_max);
-    decree_value_unref(paxos->configuration);
 }
 
 void decree_paxos_close(struct decree_paxos *paxos)
@@ -216,21 +283,50 @@ void decree_paxos_close(struct decree_paxos *paxos)
         return;
     config = paxos->config;
     core_drop_values(paxos);
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
-        core_deallocate(&config, paxos->replica.performed.windows[i].bits);
-        core_deallocate(&config, paxos->leader.proposed.windows[i].bits);
-    }
-    core_deallocate(&config, paxos->log.pvalues);
-    core_deallocate(&config, paxos->scout.pvalues);
-    core_deallocate(&config, paxos->replica.proposals);
-    core_deallocate(&config, paxos->leader.commander.votes);
-    core_deallocate(&config, paxos->reads.ring);
-    core_deallocate(&config, paxos->outbox.records);
-    core_deallocate(&config, paxos->outbox.messages);
-    core_deallocate(&config, paxos->outbox.scratch);
-    core_deallocate(&config, paxos->outbox.decisions);
-    core_deallocate(&config, paxos->outbox.reads);
-    core_deallocate(&config, paxos->outbox.fetches);
-    core_deallocate(&config, paxos->outbox.held);
-    core_deallocate(&config, paxos);
+    core_give_tables(paxos);
+    if (paxos->pages != NULL)
+        paxos->pages->give(paxos, core_bytes(&config));
+    else
+        core_deallocate(&config, paxos);
+}
+
+/* ---- rest ---- */
+
+bool paxos_is_calm(const struct decree_paxos *paxos)
+{
+    const struct outbox *outbox = &paxos->outbox;
+    const struct log *log = &paxos->log;
+
+    for (enum timer timer = TIMER_PREPARE; timer < TIMERS; timer++)
+        if (outbox->timers_ns[timer] != UINT64_MAX)
+            return false;
+    return paxos->speaking && (outbox->taken || outbox->held == NULL) && !paxos->scout.running &&
+           !paxos->scout.holding && log->last == log->settled && log->last == log->delivered &&
+           outbox->persisted == outbox->appended && outbox->held_first == outbox->held_end &&
+           paxos->replica.first == paxos->replica.next && paxos->replica.configured == NULL &&
+           paxos->reads.first == paxos->reads.end;
+}
+
+void paxos_rest(struct decree_paxos *paxos)
+{
+    if (paxos->pages == NULL || paxos->outbox.held == NULL || !paxos_is_calm(paxos))
+        return;
+    outbox_release(&paxos->outbox);
+    log_release(&paxos->log);
+    paxos->log.first = paxos->log.last + 1;
+    paxos->log.kept_bytes = 0;
+    core_give_tables(paxos);
+}
+
+bool paxos_rise(struct decree_paxos *paxos)
+{
+    if (paxos->outbox.held != NULL)
+        return true;
+    paxos->outbox.taken = true; /* as before the rest */
+    return core_take_tables(paxos);
+}
+
+void paxos_trim(struct decree_paxos *paxos)
+{
+    pages_trim(paxos->pages, paxos, core_bytes(&paxos->config));
 }

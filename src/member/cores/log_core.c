@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "repair.h"
+#include "rest.h"
 
 #define PROPOSALS_MAX_DEFAULT 4096u
 #define READS_MAX_DEFAULT 8192u
@@ -12,30 +13,43 @@
 int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest)
 {
     struct decree_config core = *config;
-    int error;
 
     log->proposals_max = core.proposals_max = core.proposals_max != 0 ? core.proposals_max
                                                                       : PROPOSALS_MAX_DEFAULT;
     log->reads_max = core.reads_max = core.reads_max != 0 ? core.reads_max : READS_MAX_DEFAULT;
     log->wake_at_ns = UINT64_MAX;
-    error = is_guest ? decree_paxos_open_guest(&log->paxos, &core)
-                     : decree_paxos_open(&log->paxos, &core);
-    if (error != 0)
-        return error;
-    log->proposals = calloc(log->proposals_max, sizeof(*log->proposals));
-    log->reads = calloc(log->reads_max, sizeof(*log->reads));
-    if (log->proposals == NULL || log->reads == NULL)
-        return DECREE_NOMEM;
-    for (uint32_t i = 0; i < log->reads_max; i++)
-        log->reads[i].next_free = i + 1 < log->reads_max ? i + 1 : NO_PLACE;
-    return 0;
+    log->reads_free = NO_PLACE;
+    return paxos_open_in(&log->paxos, &core, is_guest, log->pages);
+}
+
+/* Returns false without memory. */
+static bool log_core_take_waiters(const struct log_core *log, struct waiter **table, uint32_t count)
+{
+    if (*table == NULL)
+        *table = pages_take(log->pages, count * sizeof(**table));
+    return *table != NULL;
+}
+
+static void log_core_give_waiters(struct log_core *log)
+{
+    pages_give(log->pages, log->proposals, log->proposals_max * sizeof(*log->proposals));
+    pages_give(log->pages, log->reads, log->reads_max * sizeof(*log->reads));
+    log->proposals = log->reads = NULL;
+    log->reads_used = 0;
+    log->reads_free = NO_PLACE;
 }
 
 void log_core_close(struct log_core *log)
 {
     decree_paxos_close(log->paxos);
-    free(log->proposals);
-    free(log->reads);
+    log_core_give_waiters(log);
+}
+
+void log_core_rest(struct log_core *log)
+{
+    if (log->proposals_open == 0 && log->reads_open == 0)
+        log_core_give_waiters(log);
+    paxos_rest(log->paxos);
 }
 
 void log_core_step_surely(struct log_core *log, struct decree_event *event)
@@ -83,11 +97,14 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
                      void *argument)
 {
     uint64_t sequence = decree_paxos_last_sequence(log->paxos) + 1;
-    struct waiter *place = &log->proposals[sequence & (log->proposals_max - 1)];
+    struct waiter *place;
     int error;
 
     assert(log->view->is_started);
     assert(done != NULL);
+    if (!log_core_take_waiters(log, &log->proposals, log->proposals_max))
+        return log_core_refuse(log, DECREE_FULL);
+    place = &log->proposals[sequence & (log->proposals_max - 1)];
     if (place->done != NULL)
         return log_core_refuse(log, DECREE_FULL);
     error = log_core_step(log, event);
@@ -100,16 +117,28 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
     return 0;
 }
 
+/* Returns false if no place is free. */
+static bool log_core_find_read_place(struct log_core *log)
+{
+    if (log->reads_free == NO_PLACE && log->reads_used < log->reads_max &&
+        log_core_take_waiters(log, &log->reads, log->reads_max)) {
+        log->reads_free = log->reads_used++;
+        log->reads[log->reads_free].next_free = NO_PLACE;
+    }
+    return log->reads_free != NO_PLACE;
+}
+
 int log_core_read(struct log_core *log, decree_done *done, void *argument)
 {
-    struct decree_event event = {.type = DECREE_EVENT_READ, .u.read = log->reads_free};
+    struct decree_event event = {.type = DECREE_EVENT_READ};
     struct waiter *place;
     int error;
 
     assert(log->view->is_started);
     assert(done != NULL);
-    if (log->reads_free == NO_PLACE)
+    if (!log_core_find_read_place(log))
         return log_core_refuse(log, DECREE_FULL);
+    event.u.read = log->reads_free;
     error = log_core_step(log, &event);
     if (error != 0)
         return log_core_refuse(log, error);
@@ -168,7 +197,7 @@ void log_core_lose_dropped(struct log_core *log)
     uint64_t last = decree_paxos_last_sequence(log->paxos);
     uint64_t first = last < log->proposals_max ? 1 : last - log->proposals_max + 1;
 
-    for (uint64_t sequence = first; sequence <= last; sequence++) {
+    for (uint64_t sequence = first; sequence <= last && log->proposals != NULL; sequence++) {
         struct waiter *place = &log->proposals[sequence & (log->proposals_max - 1)];
 
         if (place->done == NULL || place->sequence != sequence ||
@@ -183,9 +212,9 @@ void log_core_lose_all(struct log_core *log)
 {
     uint64_t sequence = decree_paxos_last_sequence(log->paxos) + 1;
 
-    for (uint32_t i = 0; i < log->proposals_max; i++)
+    for (uint32_t i = 0; i < log->proposals_max && log->proposals_open > 0; i++)
         waiter_lose(&log->proposals[(sequence + i) & (log->proposals_max - 1)]);
-    for (uint32_t i = 0; i < log->reads_max; i++)
+    for (uint32_t i = 0; i < log->reads_used; i++)
         waiter_lose(&log->reads[i]);
     log->proposals_open = log->reads_open = 0;
 }

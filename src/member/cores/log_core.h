@@ -5,12 +5,14 @@
  * number of undecided ones, so each has its own place. If the place of the next sequence is still
  * taken, because its decision has not been handed out, the proposal is refused as FULL. Open reads
  * are in a table with a list of free places. The index of the place is the read's name in the core.
+ * Ring and table are allocated for their first request.
  */
 #ifndef DECREE_MEMBER_LOG_CORE_H
 #define DECREE_MEMBER_LOG_CORE_H
 
 #include <decree/node.h>
 
+#include "pages.h"
 #include "part.h"
 
 #define NO_PLACE UINT32_MAX
@@ -24,6 +26,7 @@ struct waiter {        /* an open proposal or read */
 
 struct log_core { /* lsns are the core's own; see lsn_map.h */
     const struct view *view;
+    const struct pages *pages; /* may be NULL */
     struct decree_paxos *paxos;
     uint64_t vote_bytes_max; /* 0: no bound */
     uint64_t wake_at_ns;
@@ -37,12 +40,16 @@ struct log_core { /* lsns are the core's own; see lsn_map.h */
     uint32_t proposals_max, proposals_open;
     struct waiter *reads; /* table of reads_max */
     uint32_t reads_max, reads_open, reads_free;
+    uint32_t reads_used; /* the places from here on are free, and not in the list */
     uint64_t proposals_made, reads_made;
 };
 
 /* Errors: as decree_paxos_open(). It needs a close after an error too. */
 int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
 void log_core_close(struct log_core *log);
+
+/* Frees what is empty; see rest.h. */
+void log_core_rest(struct log_core *log);
 
 /* Steps the core at the present time. Errors: as decree_paxos_step(). */
 static inline int log_core_step(struct log_core *log, struct decree_event *event)

@@ -125,9 +125,12 @@ bool register_core_take(struct register_core *registers,
 static void register_core_reply(struct register_core *registers,
                                 const struct decree_register_message *reply)
 {
-    struct register_call *place = &registers->calls[reply->number & (CALLS_MAX - 1)];
-    struct register_call call = *place;
+    struct register_call *place, call;
 
+    if (registers->calls == NULL)
+        return;
+    place = &registers->calls[reply->number & (CALLS_MAX - 1)];
+    call = *place;
     if (call.done == NULL || call.number != reply->number)
         return; /* the call was reported as lost */
     place->done = NULL;
@@ -158,6 +161,20 @@ void register_core_answer(struct register_core *registers,
 
 /* ---- requests ---- */
 
+/* Returns false if no place is free. */
+static bool register_core_find_place(struct register_core *registers)
+{
+    if (registers->waiters == NULL)
+        registers->waiters = pages_take(registers->pages,
+                                        registers->waiters_max * sizeof(*registers->waiters));
+    if (registers->waiters_free == NO_PLACE && registers->waiters != NULL &&
+        registers->waiters_used < registers->waiters_max) {
+        registers->waiters_free = registers->waiters_used++;
+        registers->waiters[registers->waiters_free].next_free = NO_PLACE;
+    }
+    return registers->waiters_free != NO_PLACE;
+}
+
 int register_core_request(struct register_core *registers,
                           const struct decree_register_request *request, decree_register_done *done,
                           void *argument)
@@ -171,8 +188,8 @@ int register_core_request(struct register_core *registers,
     assert(done != NULL);
     if (request->operation == DECREE_REGISTER_DELETE && registers->view->level < FEATURES_0_3)
         return DECREE_VERSION;
-    if (registers->waiters_free == NO_PLACE)
-        return DECREE_FULL;
+    if (!register_core_find_place(registers))
+        return registers->waiters == NULL ? DECREE_NOMEM : DECREE_FULL;
     event.u.request.name = registers->waiters_free;
     error = register_core_step(registers, &event);
     if (error != 0)
@@ -195,6 +212,10 @@ int register_core_call(struct register_core *registers,
 
     assert(registers->view->is_started);
     assert(done != NULL);
+    if (registers->calls == NULL)
+        registers->calls = pages_take(registers->pages, CALLS_MAX * sizeof(*registers->calls));
+    if (registers->calls == NULL)
+        return DECREE_NOMEM;
     place = &registers->calls[(registers->calls_numbered + 1) & (CALLS_MAX - 1)];
     lost = *place;
     if (lost.done != NULL && registers->view->now_ns < lost.asked_ns + CALL_LOST_AFTER_NS)
@@ -224,13 +245,21 @@ int register_core_open(struct register_core *registers,
     if (core.requests_max == 0)
         core.requests_max = REQUESTS_MAX_DEFAULT;
     registers->waiters_max = core.requests_max;
-    registers->waiters = calloc(core.requests_max, sizeof(*registers->waiters));
-    registers->calls = calloc(CALLS_MAX, sizeof(*registers->calls));
-    if (registers->waiters == NULL || registers->calls == NULL)
-        return DECREE_NOMEM;
-    for (uint32_t i = 0; i < core.requests_max; i++)
-        registers->waiters[i].next_free = i + 1 < core.requests_max ? i + 1 : NO_PLACE;
+    registers->waiters_free = NO_PLACE;
     return decree_registers_open(&registers->core, &core);
+}
+
+void register_core_rest(struct register_core *registers)
+{
+    if (registers->waiters_open > 0 || registers->calls_open > 0)
+        return;
+    pages_give(registers->pages, registers->waiters,
+               registers->waiters_max * sizeof(*registers->waiters));
+    pages_give(registers->pages, registers->calls, CALLS_MAX * sizeof(*registers->calls));
+    registers->waiters = NULL;
+    registers->calls = NULL;
+    registers->waiters_used = 0;
+    registers->waiters_free = NO_PLACE;
 }
 
 void register_core_close(struct register_core *registers)
@@ -244,8 +273,8 @@ void register_core_close(struct register_core *registers)
         if (registers->calls[i].done != NULL)
             registers->calls[i].done(registers->calls[i].argument, DECREE_LOST, NULL);
     decree_registers_close(registers->core);
-    free(registers->waiters);
-    free(registers->calls);
+    registers->waiters_open = registers->calls_open = 0;
+    register_core_rest(registers);
     *registers = (struct register_core){
         .view = registers->view, .lsns = registers->lsns, .wake_at_ns = UINT64_MAX};
 }

@@ -6,6 +6,7 @@
  * name in the core. Messages of outside proposers to this node's acceptor are in a ring, by number.
  * The core answers each when its record is durable, but it may drop one for lack of room. So a call
  * without an answer is reported as lost when its place is needed again after a while.
+ * Table and ring are allocated for their first request.
  */
 #ifndef DECREE_MEMBER_REGISTER_CORE_H
 #define DECREE_MEMBER_REGISTER_CORE_H
@@ -13,11 +14,13 @@
 #include <decree/node.h>
 
 #include "lsn_map.h"
+#include "pages.h"
 #include "part.h"
 
 struct register_core {
     const struct view *view;
     const struct lsn_map *lsns;
+    const struct pages *pages;               /* may be NULL */
     struct decree_registers *core;           /* NULL: the member has no registers */
     uint64_t records, sync_asked, persisted; /* by the registers' own numbers */
     uint64_t wake_at_ns;
@@ -25,6 +28,7 @@ struct register_core {
     bool full_reported; /* a request was refused, and none was accepted since */
     struct register_waiter *waiters;
     uint32_t waiters_max, waiters_open, waiters_free;
+    uint32_t waiters_used; /* the places from here on are free, and not in the list */
     struct register_call *calls;
     uint64_t calls_numbered;
     uint32_t calls_open;
@@ -38,6 +42,9 @@ int register_core_open(struct register_core *registers,
 void register_core_close(struct register_core *registers);
 
 /* ---- without registers, these do nothing ---- */
+
+/* Frees table and ring, unless a request is open. */
+void register_core_rest(struct register_core *registers);
 
 /* Restores the record that the map has counted last. Errors: CORRUPT, NOMEM. */
 int register_core_restore(struct register_core *registers, struct decree_value *value);

@@ -664,11 +664,14 @@ int engine_read(struct engine *engine, decree_done *done, void *argument)
 int engine_register(struct engine *engine, const struct decree_register_request *request,
                     decree_register_done *done, void *argument)
 {
+    struct decree_register_request own = *request;
     int error = DECREE_MISUSE;
 
+    if (own.deadline_ns != 0 && own.deadline_ns != UINT64_MAX)
+        own.deadline_ns -= min_u64(engine->paused_ns, own.deadline_ns - 1);
     if (engine->registers.core != NULL &&
         !abilities_lack_registers(&engine->abilities, request->operation))
-        error = register_core_request(&engine->registers, request, done, argument);
+        error = register_core_request(&engine->registers, &own, done, argument);
     engine->counters.register_requests += error == 0;
     return error;
 }

@@ -49,6 +49,7 @@
 #include "histogram.h"
 #include "journal.h"
 #include "machine.h"
+#include "pages.h"
 #include "transport.h"
 
 struct engine;
@@ -80,7 +81,8 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct engine_hooks hooks;
-    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
+    uint64_t vote_bytes_max;   /* see log_core_has_room(); 0: no bound */
+    const struct pages *pages; /* for the large tables; borrowed; NULL: the C library */
 };
 
 struct engine_counters {

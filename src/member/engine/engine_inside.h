@@ -36,6 +36,7 @@ struct engine {
     uint64_t warn_ns;          /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
     struct engine_counters counters;
+    uint64_t paused_ns; /* the owner's clock is so far ahead; see engine_rest.h */
 
     uint64_t tick_ns; /* the next turn of the parts that depend on the roster, at the latest */
     bool new_roster;  /* the registers, the peers and the owner do not have the latest roster yet */

@@ -82,17 +82,18 @@ static void engine_free(struct engine *engine)
     repair_release(&engine->repair);
     register_core_close(&engine->registers);
     log_core_close(&engine->log);
-    free(engine);
+    pages_give(engine->log.pages, engine, sizeof(*engine));
 }
 
 int engine_open(struct engine **ret_engine, const struct engine_config *config)
 {
-    struct engine *engine = calloc(1, sizeof(*engine));
+    struct engine *engine = pages_take(config->pages, sizeof(*engine));
     int error;
 
     assert(config->machine.apply != NULL);
     if (engine == NULL)
         return DECREE_NOMEM;
+    engine->log.pages = engine->registers.pages = config->pages;
     engine_connect_parts(engine);
     engine_connect_sinks(engine);
     engine->machine = config->machine;
@@ -260,8 +261,8 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
 
 void engine_set_now(struct engine *engine, uint64_t now_ns)
 {
-    assert(now_ns >= engine->view.now_ns);
-    engine->view.now_ns = now_ns;
+    assert(now_ns >= engine->view.now_ns + engine->paused_ns);
+    engine->view.now_ns = now_ns - engine->paused_ns;
 }
 
 const struct journal_sink *engine_journal_sink(struct engine *engine)

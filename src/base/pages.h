@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* pages.h -- the port to memory that costs only the pages that are written to.
+ *
+ * A member has tables for 31 members and for thousands of open commands, and mostly uses their first entries. The C
+ * library may fill such a table with zeros, which makes all of it resident. Fresh pages of the system are zeros already.
+ */
+#ifndef DECREE_BASE_PAGES_H
+#define DECREE_BASE_PAGES_H
+
+#include <stdlib.h>
+
+struct pages {
+    void *(*take)(size_t size); /* all zeros; NULL without memory */
+    void (*give)(void *memory, size_t size);
+    /* Returns the pages of a block that have only zeros to the system. No other thread may write to it meanwhile. */
+    void (*trim)(void *memory, size_t size);
+};
+
+/* In these functions, pages NULL stands for the C library. */
+static inline void *pages_take(const struct pages *pages, size_t size)
+{
+    return pages == NULL ? calloc(1, size) : pages->take(size);
+}
+
+static inline void pages_give(const struct pages *pages, void *memory, size_t size)
+{
+    if (pages == NULL)
+        free(memory);
+    else if (memory != NULL)
+        pages->give(memory, size);
+}
+
+static inline void pages_trim(const struct pages *pages, void *memory, size_t size)
+{
+    if (pages != NULL)
+        pages->trim(memory, size);
+}
+
+#endif

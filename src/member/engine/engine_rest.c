@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_rest.c -- see engine_rest.h. */
+#include "engine_rest.h"
+
+#include "engine_inside.h"
+#include "rest.h"
+
+uint64_t engine_activity(const struct engine *engine)
+{
+    return engine->view.applied + engine->log.proposals_made + engine->log.reads_made +
+           engine->counters.received[DECREE_READ] + engine->counters.register_requests +
+           engine->lsns.foreign;
+}
+
+bool engine_is_idle(const struct engine *engine)
+{
+    return engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
+           engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
+           engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
+           engine->transfer.from == 0 && engine->out.wants == 0 &&
+           engine->marks.wake_ns == UINT64_MAX && engine_wake_at(engine) > engine->view.now_ns;
+}
+
+bool engine_hears(const struct engine *engine, decree_node_id id)
+{
+    const struct peer *peer = peers_find(&engine->peers, id);
+
+    return peer != NULL && peer->heard_ns != 0 &&
+           engine->view.now_ns - peer->heard_ns < engine->view.election_ns;
+}
+
+static bool engine_is_level_with(const struct engine *engine, const struct peer *peer)
+{
+    struct engine_progress progress = engine_progress(engine, peer->id);
+
+    return progress.caught_up && progress.applied == engine->view.applied &&
+           progress.registers_behind == 0 && !peer->needs_answer &&
+           peer->greeting.applied_epoch == engine->view.applied_epoch;
+}
+
+/* The first roster of a cluster waits for absent founders by the clock, unless there is only one (steward.c). */
+bool engine_is_calm(const struct engine *engine)
+{
+    const struct roster *roster = &engine->view.standing.roster;
+
+    if (!engine_is_idle(engine) || !paxos_is_calm(engine->log.paxos) ||
+        !view_takes_part(&engine->view) || (roster->flags & ROSTER_MOVING) != 0 ||
+        (roster->identity == 0 && roster->count > 1) ||
+        engine->view.applied_epoch != roster->epoch || engine->registers.wake_at_ns != UINT64_MAX ||
+        engine_progress(engine, engine->view.self).registers_behind != 0 ||
+        compare_is_contradicted(&engine->compare))
+        return false;
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        const struct peer *peer = &engine->peers.all[i];
+
+        if (!peer->is_member ||
+            (engine_hears(engine, peer->id) && !engine_is_level_with(engine, peer)))
+            return false;
+    }
+    return true;
+}
+
+bool engine_is_untouched(const struct engine *engine)
+{
+    struct decree_status status;
+
+    engine_status(engine, &status);
+    for (uint32_t i = 0; i < engine->peers.count; i++)
+        if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.mark.run != 0)
+            return false;
+    return status.accepted == 0 && status.promised.round == 0 &&
+           engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
+           engine->marks.lineage.count == 0 && engine->lsns.foreign <= status.incarnation;
+}
+
+void engine_pause(struct engine *engine, uint64_t duration_ns)
+{
+    engine->paused_ns += duration_ns;
+}
+
+uint64_t engine_due_at(const struct engine *engine)
+{
+    uint64_t wake_ns = engine_wake_at(engine);
+
+    if (wake_ns <= engine->view.now_ns)
+        return 0;
+    return wake_ns > UINT64_MAX - engine->paused_ns ? UINT64_MAX : wake_ns + engine->paused_ns;
+}
+
+void engine_rest(struct engine *engine)
+{
+    assert(!engine->view.is_busy);
+    log_core_rest(&engine->log);
+    register_core_rest(&engine->registers);
+}
+
+bool engine_rise(struct engine *engine)
+{
+    return paxos_rise(engine->log.paxos);
+}
+
+void engine_trim(struct engine *engine)
+{
+    paxos_trim(engine->log.paxos);
+    pages_trim(engine->log.pages, engine, sizeof(*engine));
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_rest.h -- for an owner of many engines with members: which of them have nothing to do but heartbeats, so that
+ * their clocks can stop and their memory can shrink. Safety depends on no clock, so a wrong answer only delays work. */
+#ifndef DECREE_MEMBER_ENGINE_REST_H
+#define DECREE_MEMBER_ENGINE_REST_H
+
+#include "engine.h"
+
+/* A number that changes with each command, read or operation on registers that this node has a part in. */
+uint64_t engine_activity(const struct engine *engine);
+
+/* Returns true if no request is open, and no work with the journal or with a checkpoint is under way. */
+bool engine_is_idle(const struct engine *engine);
+
+/* Returns true if the node is idle, and each member that it hears has the same log, roster and registers. */
+bool engine_is_calm(const struct engine *engine);
+
+/* Returns true if the peer has sent anything within an election timeout. */
+bool engine_hears(const struct engine *engine, decree_node_id peer);
+
+/* Returns true if the node has never voted, learned a decision, or taken a peer for a member of its cluster. */
+bool engine_is_untouched(const struct engine *engine);
+
+/* The engine's clock stands still for so long: it leaves that much out of all later times and deadlines. */
+void engine_pause(struct engine *engine, uint64_t duration_ns);
+
+/* engine_wake_at() by the owner's clock; 0: at once. */
+uint64_t engine_due_at(const struct engine *engine);
+
+/* An idle engine with pages gives back what it can. Until it has risen, the owner may only read its state, and close it.
+ * engine_rise() returns false without memory. */
+void engine_rest(struct engine *engine);
+bool engine_rise(struct engine *engine);
+
+/* See pages_trim(). It takes some tens of microseconds, and is worth that after a start or a change of members. */
+void engine_trim(struct engine *engine);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* rest.h -- a core that costs little memory while it has nothing to do; in open.c.
+ *
+ * The tables of a core take 9 MB with the default limits. Such a core has them in one block of fresh pages, and can
+ * give that block back while all tables are empty. Neither changes what the core does, except that a peer then gets
+ * decided slots from the journal.
+ */
+#ifndef DECREE_PAXOS_REST_H
+#define DECREE_PAXOS_REST_H
+
+#include <decree/paxos.h>
+
+#include "pages.h"
+
+/* As decree_paxos_open() or decree_paxos_open_guest(). pages is borrowed, and may be NULL; else config.alloc is not used. */
+int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
+                  bool is_guest, const struct pages *pages);
+
+/* After a take. Returns true if nothing waits, and each slot that the node knows of is decided, delivered and durable. */
+bool paxos_is_calm(const struct decree_paxos *paxos);
+
+/* Gives the tables back if the core is calm and has pages. Then it must rise before the next step or take. */
+void paxos_rest(struct decree_paxos *paxos);
+
+/* Does nothing unless the core rests. Returns false without memory. */
+bool paxos_rise(struct decree_paxos *paxos);
+
+/* See pages_trim(). */
+void paxos_trim(struct decree_paxos *paxos);
+
+#endif
