@@ -10,14 +10,14 @@ host_needs = [start_dep, engine_dep, base_dep, journal_dep, net_dep, loop_dep, t
 host_lib = static_library('host',
   'failpoints/failpoints.c', 'failpoints/failpoints_fs.c',
   'host/host.c', 'host/host_base.c', 'host/host_common.c', 'host/host_engine.c', 'host/host_metrics.c', 'host/host_observe.c',
-  'host/host_open.c', 'host/request_queue.c', 'host/volatile_journal.c',
+  'host/host_open.c', 'host/host_order.c', 'host/late_network.c', 'host/request_queue.c', 'host/volatile_journal.c',
   'host/host_events.c', 'host/host_members.c', 'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
   'members/synod_spec.c',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
   'synod/synod_host.c', 'synod/synod_journal.c',
   'system/cpu_quota.c', 'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/slab_files.c',
   'system/memory_limit.c', 'system/spill_heap.c', 'system/unnamed_file.c',
-  include_directories: host_rooms, dependencies: host_needs, kwargs: library_rules)
+  include_directories: host_rooms, dependencies: host_needs, kwargs: cold_rules)
 host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_rooms], dependencies: host_needs)
 
 # Only the server has --auto-join.
