@@ -51,7 +51,7 @@ cold_rules = library_rules + {'c_args': library_args + cold_args}
 
 public_inc = include_directories('include')
 public_headers = []
-foreach name : ['broadcast', 'error', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage', 'synod', 'transport', 'version']
+foreach name : ['broadcast', 'error', 'groups', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage', 'synod', 'transport', 'version']
   public_headers += files('include/decree' / name + '.h')
 endforeach
 
@@ -110,6 +110,8 @@ subdir('src/member/start')
 subdir('src/proto')
 subdir('src/calls')
 subdir('src/io')
+subdir('src/groups')
+subdir('src/io/groups')
 subdir('src/api')
 subdir('src/sim')
 
@@ -118,7 +120,7 @@ subdir('src/sim')
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
 archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
 decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, start_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib, calls_lib] : [])
+  engine_lib, start_lib, host_lib, sharing_lib, groups_lib, api_lib, sim_lib] + (with_calls ? [proto_lib, calls_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.

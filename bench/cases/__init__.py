@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import calls, distance, failover, files, floods, growth, keys, library, memory, registers, watches
+from cases import calls, distance, failover, files, floods, groups, growth, keys, library, memory, registers, watches
 from harness.bench import Bench, Options
 
 
@@ -52,5 +52,6 @@ CASES = {
     "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
     "library_rate": Case(library.library_rate, False, "commands of 64 bytes at fixed rates; the highest with a p99 of 5 ms", 14, 0, 8),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
+    "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 35, 0, 6),
     "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),
 }

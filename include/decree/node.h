@@ -13,7 +13,7 @@
  *
  * A node runs a loop thread and threads for its disk. Any thread may call decree_node_propose() and
  * decree_node_read(). apply and the completions are called on the loop thread and must not block.
- * member.h opens the same node without threads.
+ * member.h opens the same node without threads, and groups.h many of them on shared threads.
  *
  * The option cluster names the first members, the founders. decree_node_change() changes the members
  * while the cluster runs; the data directories remember them, so the options of a member stay as they
@@ -349,7 +349,7 @@ enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, cons
 /* Lets the loop thread poll for up to spin_us microseconds before it sleeps, while events come that often
  * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or
  * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000;
- * MISUSE for a node of member.h. */
+ * MISUSE for a node of member.h or groups.h. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
 
 typedef uint64_t decree_digest(void *context);

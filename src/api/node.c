@@ -9,6 +9,7 @@
  *              join      <----------  ends
  *
  * A node of decree/member.h has the same loop, but its owner's thread takes these steps, and runs one iteration at a time.
+ * A node of decree/groups.h has no loop: its hosted_group runs the turns.
  */
 #include <assert.h>
 #include <errno.h>
@@ -21,6 +22,7 @@
 
 #include "fork_guard.h"
 #include "host.h"
+#include "hosted_group.h"
 #include "logger_stderr.h"
 #include "loop_part.h"
 #include "machines.h"
@@ -34,6 +36,7 @@
 #include "pipe_signal.h"
 #include "sized.h"
 #include "spinner.h"
+#include "system_pages.h"
 #include "user_transport.h"
 
 #define CLUSTER_OF_ONE "n1"
@@ -52,6 +55,8 @@ struct decree_node {
     struct node_watch watch;
     struct fs *files;
     bool is_driven; /* by its owner's thread */
+    struct hosted_group *group; /* NULL: the node has a loop */
+    const struct pages *pages;
     bool has_sockets;
     _Atomic(const void *) loop_thread; /* the address of its node_of_thread */
     struct host_options options;       /* pointers in it: while opening */
@@ -186,7 +191,7 @@ static void run(void *argument)
 
 bool node_is_loop_thread(const struct decree_node *node)
 {
-    return node->loop_thread == &node_of_thread;
+    return node->group != NULL ? node_of_thread == node : node->loop_thread == &node_of_thread;
 }
 
 void *node_machine_context(const struct decree_node *node)
@@ -423,16 +428,18 @@ static int start(struct decree_node *node)
     return node->error;
 }
 
-static struct decree_node *node_new(const struct decree_node_options *options)
+static struct decree_node *node_new(const struct decree_node_options *options, const struct pages *pages)
 {
-    struct decree_node *node = calloc(1, sizeof(*node));
+    struct decree_node *node = pages_take(pages, sizeof(*node));
 
+    if (node != NULL)
+        node->pages = pages;
     if (node != NULL && node_members_init(&node->members, options, &node->options) == 0) {
         if (node_watch_init(&node->watch, node) == 0)
             return node;
         node_members_release(&node->members);
     }
-    free(node);
+    pages_give(pages, node, sizeof(*node));
     return NULL;
 }
 
@@ -441,7 +448,7 @@ static void node_free(struct decree_node *node)
     node_files_close(node->files);
     node_watch_release(&node->watch);
     node_members_release(&node->members);
-    free(node);
+    pages_give(node->pages, node, sizeof(*node));
 }
 
 static int open_node(struct decree_node **ret_node, const struct decree_node_options *options,
@@ -452,7 +459,7 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
 
     assert(ret_node != NULL);
     assert(options != NULL);
-    node = node_new(options);
+    node = node_new(options, NULL);
     if (node == NULL) {
         if (ret_error_text != NULL)
             *ret_error_text = NULL;
@@ -503,6 +510,11 @@ void decree_node_close(struct decree_node *node)
 
     if (node == NULL)
         return;
+    if (node->group != NULL) {
+        hosted_group_close(node->group);
+        node_free(node);
+        return;
+    }
     uv_async_send(&node->stop);
     if (node->is_driven)
         drive(node, run_until_closed);
@@ -512,6 +524,91 @@ void decree_node_close(struct decree_node *node)
     assert(error == 0);
     (void)error;
     node_free(node);
+}
+
+/* ---- a group ---- */
+
+static void group_on_thread(void *context, bool is_on)
+{
+    node_of_thread = is_on ? context : NULL;
+}
+
+static void group_on_call(void *context, bool is_awake)
+{
+    struct decree_node *node = context;
+
+    if (is_awake)
+        node_members_on_call(&node->members);
+    node_watch_on_call(&node->watch, is_awake);
+}
+
+static void group_on_stop(void *context)
+{
+    struct decree_node *node = context;
+
+    node_watch_stop(&node->watch);
+    node_members_stop(&node->members);
+}
+
+static void group_close(void *context)
+{
+    decree_node_close(context);
+}
+
+/* The caller may be in a callback of another node. */
+static int open_in_group(struct decree_node *node)
+{
+    static const struct hosted_group_calls calls = {group_on_thread, group_on_call, group_on_stop,
+                                                    group_close};
+    struct decree_node *outer = node_of_thread;
+    int error;
+
+    node->options.after_turn = after_turn;
+    node->options.after_turn_context = node;
+    node_of_thread = node;
+    error = hosted_group_open(node->group, &node->options, &node->host, node->sentence);
+    if (error == 0) {
+        pages_trim(node->pages, node, sizeof(*node));
+        node->self = host_self(node->host);
+        node_watch_start(&node->watch, NULL, node->host, &node->options, &node->extras);
+        node_members_start(&node->members, NULL, node->host);
+        if (node->lacks_memory)
+            node_fail_for_memory();
+        hosted_group_run(node->group, &calls, node);
+    }
+    node_of_thread = outer;
+    return error;
+}
+
+int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
+                       const struct decree_node_options *options,
+                       const struct decree_node_extras *extras, char **ret_error_text)
+{
+    struct decree_node *node = node_new(options, pages_system());
+    int error = node == NULL ? DECREE_NOMEM : read_extras(node, extras);
+
+    if (error == 0 && (node->extras.listen != NULL || node->extras.storage != NULL))
+        error = sentence_fail(node->sentence, DECREE_INVALID,
+                              "a group has neither listen nor storage of its own");
+    if (error == 0)
+        error = read_options(node, options);
+    if (error == 0)
+        error = choose_disk_and_network(node);
+    if (error == 0) {
+        node->group = group;
+        error = open_in_group(node);
+    }
+    if (error == 0) {
+        *ret_node = node;
+        return 0;
+    }
+    if (ret_error_text != NULL)
+        *ret_error_text = strdup(node != NULL && node->sentence[0] != '\0' ? node->sentence
+                                                                           : decree_error_text(error));
+    hosted_group_close(group);
+    if (node != NULL)
+        node_free(node);
+    return error;
 }
 
 /* ---- requests ---- */
@@ -588,7 +685,7 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
 {
     if (spin_us > SPIN_US_MAX)
         return DECREE_INVALID;
-    if (node->is_driven)
+    if (node->is_driven || node->group != NULL)
         return DECREE_MISUSE;
     spinner_set_limit(&node->spinner, spin_us * UINT64_C(1000));
     return 0;

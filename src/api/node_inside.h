@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* node_inside.h -- what node.c offers to the blocking functions of node_wait.c. */
+/* node_inside.h -- what node.c offers to the blocking functions of node_wait.c, and to groups.c. */
 #ifndef DECREE_NODE_NODE_INSIDE_H
 #define DECREE_NODE_NODE_INSIDE_H
 
@@ -9,5 +9,13 @@
 bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
+
+struct hosted_group;
+
+/* decree_node_open_with() for a group that the caller has claimed; options has all that belongs to the process. The node closes
+ * the group, also after an error. */
+int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
+                       const struct decree_node_options *options,
+                       const struct decree_node_extras *extras, char **ret_error_text);
 
 #endif

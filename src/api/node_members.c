@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host_carrier.h"
 #include "member_forms.h"
 #include "user_transport.h"
 
@@ -76,6 +77,8 @@ void node_members_compare(struct node_members *members, void *context,
     members->checks = (struct engine_checks){
         .context = context, .kind = UINT64_C(1) << 32 | version, .digest = digest};
     members->has_new_checks = true;
+    if (members->carrier != NULL) /* the group may sleep */
+        members->carrier->wake(members->carrier, false, true);
     uv_mutex_unlock(&members->lock);
 }
 
@@ -136,13 +139,17 @@ static struct node_change *node_members_unasked(struct node_members *members)
 }
 
 /* Changes that completions add have woken the loop again, so the bound loses none. */
-static void node_members_on_wake(uv_async_t *wake)
+void node_members_on_call(struct node_members *members)
 {
-    struct node_members *members = wake->data;
     struct node_change *change;
 
     for (uint32_t i = 0; i < CHANGES_MAX && (change = node_members_unasked(members)) != NULL; i++)
         node_change_ask(change, members->host);
+}
+
+static void node_members_on_wake(uv_async_t *wake)
+{
+    node_members_on_call(wake->data);
 }
 
 static int node_members_enqueue(struct node_members *members, struct node_change *change)
@@ -160,7 +167,10 @@ static int node_members_enqueue(struct node_members *members, struct node_change
         error = DECREE_FULL;
     } else {
         *link = change;
-        uv_async_send(&members->wake);
+        if (members->carrier != NULL)
+            members->carrier->wake(members->carrier, true, true);
+        else
+            uv_async_send(&members->wake);
     }
     uv_mutex_unlock(&members->lock);
     return error;
@@ -248,11 +258,12 @@ void node_members_release(struct node_members *members)
 
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host)
 {
-    int error = uv_async_init(loop, &members->wake, node_members_on_wake);
+    int error = loop == NULL ? 0 : uv_async_init(loop, &members->wake, node_members_on_wake);
 
     assert(error == 0); /* only the first one of a loop needs a descriptor */
     members->wake.data = members;
     members->host = host;
+    members->carrier = host_carrier(host);
     node_members_publish(members);
 }
 
@@ -260,5 +271,6 @@ void node_members_stop(struct node_members *members)
 {
     node_members_end(members);
     members->host = NULL;
-    uv_close((uv_handle_t *)&members->wake, NULL);
+    if (members->carrier == NULL)
+        uv_close((uv_handle_t *)&members->wake, NULL);
 }

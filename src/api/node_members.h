@@ -17,6 +17,7 @@ struct node_members {
     struct decree_transport *transport; /* the program's own, or NULL */
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
+    struct host_carrier *carrier; /* of a group, instead of wake */
     atomic_bool has_ended;         /* the node takes no more changes */
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;
@@ -38,6 +39,9 @@ void node_members_release(struct node_members *members);
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
 void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);
+
+/* A group has no loop. This follows when its carrier was called. */
+void node_members_on_call(struct node_members *members);
 
 /* As decree_node_compare_states(), decree_node_members() and decree_node_change(). */
 void node_members_compare(struct node_members *members, void *context,

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "host_carrier.h"
 #include "host_metrics.h"
 #include "sized.h"
 
@@ -18,6 +19,14 @@
 static uint64_t watch_now_ms(void)
 {
     return uv_hrtime() / MS_NS;
+}
+
+static void watch_wake(struct node_watch *watch, bool stirs)
+{
+    if (watch->carrier != NULL)
+        watch->carrier->wake(watch->carrier, true, stirs);
+    else
+        (void)uv_async_send(&watch->wake);
 }
 
 /* ---- the leader ---- */
@@ -159,7 +168,7 @@ int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t t
             .done = done,
             .argument = argument};
         watch->has_hand_over = true;
-        (void)uv_async_send(&watch->wake);
+        watch_wake(watch, true);
     }
     uv_mutex_unlock(&watch->lock);
     return error;
@@ -219,7 +228,7 @@ int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
         uint64_t before = watch->measurements;
 
         watch->wants_metrics = true;
-        (void)uv_async_send(&watch->wake);
+        watch_wake(watch, false);
         while (watch->measurements == before &&
                uv_cond_timedwait(&watch->measured, &watch->lock, METRICS_WAIT_NS) == 0)
             continue;
@@ -248,18 +257,23 @@ void node_watch_turn(struct node_watch *watch)
         hand_over_turn(watch);
 }
 
-static void watch_on_wake(uv_async_t *wake)
+void node_watch_on_call(struct node_watch *watch, bool is_awake)
 {
-    struct node_watch *watch = wake->data;
     bool wants_metrics;
 
     uv_mutex_lock(&watch->lock);
     wants_metrics = watch->wants_metrics;
     watch->wants_metrics = false;
     uv_mutex_unlock(&watch->lock);
-    node_watch_turn(watch);
+    if (is_awake)
+        node_watch_turn(watch);
     if (wants_metrics)
         watch_measure(watch);
+}
+
+static void watch_on_wake(uv_async_t *wake)
+{
+    node_watch_on_call(wake->data, true);
 }
 
 int node_watch_init(struct node_watch *watch, struct decree_node *node)
@@ -284,7 +298,7 @@ void node_watch_release(struct node_watch *watch)
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras)
 {
-    int error = uv_async_init(loop, &watch->wake, watch_on_wake);
+    int error = loop == NULL ? 0 : uv_async_init(loop, &watch->wake, watch_on_wake);
 
     assert(error == 0);
     watch->wake.data = watch;
@@ -295,8 +309,9 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
     if (watch->patience_ms < PATIENCE_MS_MIN)
         watch->patience_ms = PATIENCE_MS_MIN;
     watch->host = host;
+    watch->carrier = host_carrier(host);
     watch_measure(watch);
-    (void)uv_async_send(&watch->wake);
+    watch_wake(watch, false);
 }
 
 void node_watch_stop(struct node_watch *watch)
@@ -307,5 +322,6 @@ void node_watch_stop(struct node_watch *watch)
     if (watch->has_hand_over)
         hand_over_end(watch, DECREE_LOST, "the node closes");
     watch->host = NULL;
-    uv_close((uv_handle_t *)&watch->wake, NULL);
+    if (watch->carrier == NULL)
+        uv_close((uv_handle_t *)&watch->wake, NULL);
 }

@@ -21,6 +21,7 @@ struct node_watch {
     const struct logger *logger;
     struct host *host; /* NULL while it opens or closes */
     uv_async_t wake;
+    struct host_carrier *carrier; /* of a group, instead of wake */
     decree_node_id leader;
     uint64_t patience_ms, warn_at_ms; /* without a leader */
     struct hand_over hand_over;       /* the loop's while has_hand_over is set */
@@ -42,6 +43,9 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
                       const struct host_options *options, const struct decree_node_extras *extras);
 void node_watch_turn(struct node_watch *watch);
 void node_watch_stop(struct node_watch *watch);
+
+/* A group has no loop. This follows when its carrier was called; metrics do not wake it. */
+void node_watch_on_call(struct node_watch *watch, bool is_awake);
 
 /* As decree_node_hand_over() and decree_node_metrics(). */
 int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t timeout_ms,

@@ -9,6 +9,8 @@ test('tidy-symbols', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib,
     calls_lib, proto_lib, engine_lib, etcd_lib])
 test('tidy-symbols-journal', tidy_python, suite: 'tidy', timeout: 60, args: [files('tidy.py'), 'symbols', root, journal_pure_lib])
+test('tidy-symbols-groups', tidy_python, suite: 'tidy', timeout: 60,
+  args: [files('tidy.py'), 'symbols', root, sharing_pure_lib, base_lib, paxos_lib, register_lib, engine_lib])
 test('tidy-calls', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'calls', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib, journal_lib,
     calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, api_lib])

@@ -11,12 +11,12 @@
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
                      void *owner, char *sentence)
 {
-    int error = waker_init(&common->waker, loop);
+    int error = common->carrier != NULL ? 0 : waker_init(&common->waker, loop);
 
     common->loop = loop;
     common->free_owner = free_owner;
     common->owner = owner;
-    common->has_waker = error == 0;
+    common->has_waker = error == 0 && common->carrier == NULL;
     common->waker.poll.data = &common->part;
     if (error != 0)
         return sentence_fail(sentence, DECREE_IO, "cannot make a way to wake the loop: %s",
@@ -26,7 +26,12 @@ int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_ow
 
 void host_common_wake(void *context)
 {
-    waker_wake(&((struct host_common *)context)->waker); /* the next turn looks for the reason */
+    struct host_common *common = context;
+
+    if (common->carrier != NULL)
+        common->carrier->wake(common->carrier, false, true);
+    else
+        waker_wake(&common->waker); /* the next turn looks for the reason */
 }
 
 int host_common_start_journal(struct host_common *common,
@@ -50,7 +55,8 @@ int host_common_start_journal(struct host_common *common,
 void host_common_start(struct host_common *common, const struct loop_part_calls *calls,
                        void *context)
 {
-    loop_part_start(&common->part, common->loop, calls, context);
+    if (common->carrier == NULL)
+        loop_part_start(&common->part, common->loop, calls, context);
     common->is_running = true;
 }
 
@@ -59,6 +65,8 @@ void host_common_set_timer(struct host_common *common, uint64_t at_ns)
     uint64_t now_ns = uv_hrtime();
     uint64_t delay_ms = at_ns <= now_ns ? 0 : (at_ns - now_ns + MS_NS - 1) / MS_NS;
 
+    if (common->carrier != NULL) /* it asks the engine itself */
+        return;
     uv_update_time(common->loop); /* the delay counts from the loop's own time */
     loop_part_set_timer(&common->part, delay_ms, 0);
 }
@@ -87,6 +95,10 @@ void host_common_close(struct host_common *common, void (*closed)(void *context)
     common->is_running = false;
     common->closed = closed;
     common->closed_context = context;
+    if (common->carrier != NULL) {
+        on_part_closed(common);
+        return;
+    }
     if (common->has_waker) {
         loop_part_hold(&common->part);
         waker_close(&common->waker, loop_part_handle_closed);
@@ -109,7 +121,8 @@ void host_common_abandon(struct host_common *common)
     uv_loop_t *loop = common->loop;
     bool closed = false;
 
-    loop_part_start(&common->part, loop, &no_calls, common);
+    if (common->carrier == NULL)
+        loop_part_start(&common->part, loop, &no_calls, common);
     host_common_close(common, note_closed, &closed);
     while (!closed)
         uv_run(loop, UV_RUN_ONCE);

@@ -15,6 +15,7 @@
 #define DECREE_NODE_HOST_COMMON_H
 
 #include "disk_journal.h"
+#include "host_carrier.h"
 #include "journal_thread.h"
 #include "loop_part.h"
 #include "transport.h"
@@ -22,6 +23,7 @@
 
 struct host_common {
     uv_loop_t *loop;
+    struct host_carrier *carrier; /* instead of the loop; the owner sets it before init */
     struct loop_part part;
     struct waker waker;
     bool has_waker;

@@ -86,6 +86,9 @@ static int open_engine(struct host *host, const struct host_options *options,
                   .on_transfer = host_on_transfer},
     };
 
+    config.pages = options->pages;
+    if (options->carrier != NULL)
+        config.core.log_slots_max = options->carrier->log_slots_max;
     config.core.seed = random_seed();
     registers.seed = ~config.core.seed;
     return engine_open(&host->engine, &config);

@@ -66,6 +66,7 @@ struct host {
     char dispute[HOST_TROUBLE_BYTES]; /* see engine_compare.h; empty: none */
     int failure;                      /* see host_failure() */
     struct fs *fs;
+    const struct pages *pages;
     char *data_dir;     /* NULL: none */
     bool erases_folder; /* when the host is closed */
 

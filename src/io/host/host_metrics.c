@@ -76,6 +76,9 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
     if (host->common.journal_thread != NULL) {
         ret_metrics->has_journal = true;
         journal_thread_metrics(host->common.journal_thread, &ret_metrics->journal);
+    } else if (host->common.carrier != NULL) {
+        ret_metrics->has_journal = true;
+        host->common.carrier->measure(host->common.carrier, &ret_metrics->journal);
     }
     for (uint32_t i = 0; i < roster->count; i++) {
         decree_node_id id = roster->members[i].id;

@@ -42,11 +42,11 @@ static void free_host(void *owner)
     if (host->erases_folder)
         erase_folder(host);
     decree_value_unref(host->roster_bytes);
-    free(host->roster);
+    pages_give(host->pages, host->roster, sizeof(*host->roster));
     free(host->data_dir);
     host_common_release(&host->common);
     uv_mutex_destroy(&host->status_lock);
-    free(host);
+    pages_give(host->pages, host, sizeof(*host));
 }
 
 void host_close(struct host *host, void (*closed)(void *context), void *context)
@@ -160,16 +160,18 @@ static void on_turn(void *context)
 /* Without memory, the host, its roster or its data_dir is NULL. */
 static struct host *new_host(const struct host_options *options)
 {
-    struct host *host = calloc(1, sizeof(*host));
+    struct host *host = pages_take(options->pages, sizeof(*host));
 
     if (host == NULL || uv_mutex_init(&host->status_lock) != 0) {
-        free(host);
+        pages_give(options->pages, host, sizeof(*host));
         return NULL;
     }
+    host->pages = options->pages;
+    host->common.carrier = options->carrier;
     host->thread = uv_thread_self();
     host->timer_at_ns = UINT64_MAX;
     host->cluster = options->cluster;
-    host->roster = calloc(1, sizeof(*host->roster));
+    host->roster = pages_take(host->pages, sizeof(*host->roster));
     host->data_dir = options->data_dir == NULL ? NULL : strdup(options->data_dir);
     host->is_tls_only = options->tls.context != NULL && !options->tls.allows_plain;
     (void)snprintf(host->name, sizeof(host->name), "%s",
@@ -214,7 +216,9 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     }
     engine_status(host->engine, &host->status);
     host_common_start(&host->common, &part_calls, host);
-    host_turn(host);
+    pages_trim(host->pages, host, sizeof(*host));
+    if (host->common.carrier == NULL)
+        host_turn(host);
     *ret_host = host;
     return 0;
 }

@@ -244,6 +244,9 @@ static void describe_start(struct host *host, struct host_start *start)
         .can_load = options->machine.load_begin != NULL,
         .disk = &host->common.disk,
         .engine = &host->engine};
+    if (options->carrier != NULL) /* a large record gets a segment of its own size */
+        start->run.files = (struct disk_journal_options){
+            .fs = host->fs, .segment_bytes = options->carrier->first_segment_bytes, .value_bytes_max = 1};
 }
 
 static void log_plan(const struct host *host, const struct start_plan *plan)
@@ -259,6 +262,22 @@ static void log_plan(const struct host *host, const struct start_plan *plan)
                  host->name);
 }
 
+static int start_carried(struct host *host, const struct journal_thread_options *journal,
+                         char *error_text)
+{
+    struct host_common *common = &host->common;
+    struct host_carried carried = {host->engine, host->self, common->disk, journal};
+    int error;
+
+    if (host->is_recovering)
+        return sentence_fail(error_text, DECREE_IO, "the recovery of %s is incomplete; repeat it",
+                             host->data_dir);
+    error = common->carrier->start(common->carrier, &carried, &common->journal, &common->transport);
+    if (error == 0)
+        common->disk = NULL;
+    return sentence_explain(error_text, error);
+}
+
 static int start_journal(struct host *host, const struct host_start *start, char *error_text)
 {
     const struct host_options *options = &start->options;
@@ -272,6 +291,8 @@ static int start_journal(struct host *host, const struct host_start *start, char
         .has_no_threads = options->writes_on_loop,
     };
 
+    if (options->carrier != NULL)
+        return start_carried(host, &thread, error_text);
     if (host->common.disk == NULL)
         return sentence_explain(error_text, host_open_volatile_journal(host));
     if (!options->cached_writes)

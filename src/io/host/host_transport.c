@@ -44,20 +44,23 @@ static bool peer_is_https(const struct host *host, const struct roster_contact *
 void host_update_links(struct host *host)
 {
     struct peer_address peers[PEER_LINKS_MAX];
+    struct host_carrier *carrier = host->common.carrier;
     const struct roster_contact *contact = NULL;
+    const char *names[PEER_LINKS_MAX];
     decree_node_id id;
     uint32_t count = 0;
 
-    if (host->peers == NULL)
+    if (carrier != NULL ? host->fate[0] != '\0' : host->peers == NULL)
         return;
     for (uint32_t i = 0; host->fate[0] == '\0' && (id = peer_at(host, i, &contact)) != 0; i++) {
         assert(contact != NULL && count < PEER_LINKS_MAX);
-        if (id != host->self && contact->port != 0)
+        names[count] = contact->name;
+        if (id != host->self && (carrier != NULL ? contact->name[0] != '\0' : contact->port != 0))
             peers[count++] = (struct peer_address){id, contact->host, contact->port,
                                                    peer_is_https(host, contact),
                                                    strchr(contact->urls, ',')};
     }
-    host->links_due = peer_links_set(host->peers, peers, count) != 0;
+    host->links_due = (carrier != NULL ? carrier->route(carrier, peers, names, count) : peer_links_set(host->peers, peers, count)) != 0;
 }
 
 /* ---- input ---- */
@@ -240,7 +243,7 @@ static void ask_status(void *context, struct decree_status *ret_status)
 
 int host_open_transport(struct host *host, const struct host_start *start, char *error_text)
 {
-    int error = open_transport(host, start, error_text);
+    int error = host->common.carrier != NULL ? 0 : open_transport(host, start, error_text);
 
     if (error != 0 || host->failpoints == NULL)
         return error;

@@ -63,7 +63,9 @@ void loop_part_turn_all(uv_loop_t *loop)
 
 void loop_part_stay_awake(struct loop_part *part, bool awake)
 {
-    if (!awake)
+    if (part->calls == NULL)
+        part->wants_turn = awake;
+    else if (!awake)
         uv_idle_stop(&part->awake);
     else if (!part->is_closing)
         uv_idle_start(&part->awake, on_awake);
@@ -71,7 +73,7 @@ void loop_part_stay_awake(struct loop_part *part, bool awake)
 
 bool loop_part_is_awake(const struct loop_part *part)
 {
-    return uv_is_active((const uv_handle_t *)&part->awake) != 0;
+    return part->wants_turn || uv_is_active((const uv_handle_t *)&part->awake) != 0;
 }
 
 void loop_part_set_timer(struct loop_part *part, uint64_t delay_ms, uint64_t repeat_ms)

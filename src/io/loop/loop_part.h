@@ -35,6 +35,7 @@ struct loop_part { /* the owner's memory, until closed was called */
     void *context;
     uint32_t holds; /* handles that are not closed yet, and the owner's holds */
     bool is_closing;
+    bool wants_turn; /* stands for awake in a part that is all zero, and so on no loop */
     void (*closed)(void *context);
     void *closed_context;
     struct loop_part *older; /* during loop_part_turn_all() */

@@ -148,7 +148,7 @@ void decoder_release(struct decoder *decoder);
 
 /* Decodes a sound payload in chunk; from and to become the message's. The pvalues belong to the decoder until its next
  * call, and a key stays in the payload. Each value has one reference, which decoder_drop() drops; its bytes stay in the
- * chunk, or are copied if they are small for it. Errors: CORRUPT, NOMEM. */
+ * chunk, or are copied if they are small for it, or if chunk is NULL. Errors: CORRUPT, NOMEM. */
 int decoder_decode(struct decoder *decoder, const struct frame_header *header,
                    const uint8_t *payload, struct chunk *chunk, decree_node_id from,
                    decree_node_id to, struct peer_letter *ret_decoded);

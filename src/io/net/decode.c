@@ -175,8 +175,10 @@ static uint32_t count_values(const struct decoder *decoder, uint32_t count, uint
 static struct value_block *make_block(uint32_t value_count, struct chunk *chunk,
                                       const uint8_t *data, size_t size)
 {
-    bool borrow = size >= chunk->capacity / BORROW_SHARE;
+    bool borrow = chunk != NULL && size >= chunk->capacity / BORROW_SHARE;
 
+    if (chunk == NULL)
+        return value_block_new(value_count, size, NULL);
     assert(data >= chunk->data);
     assert(size <= (size_t)(chunk->data + chunk->capacity - data));
     return value_block_new(value_count, size, borrow ? chunk : NULL);

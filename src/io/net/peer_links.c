@@ -247,6 +247,13 @@ void peer_links_traffic(const struct transport *transport, decree_node_id peer,
     }
 }
 
+uint64_t peer_links_waiting_bytes(struct transport *transport, decree_node_id peer)
+{
+    const struct peer_pair *pair = peer_links_find(links_of(transport), peer);
+
+    return pair == NULL ? 0 : peer_link_waiting_bytes(pair->ordinary);
+}
+
 void peer_links_counters(const struct transport *transport,
                          struct peer_links_counters *ret_counters)
 {

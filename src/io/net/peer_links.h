@@ -123,6 +123,9 @@ uint16_t peer_links_port(const struct transport *transport);
 void peer_links_traffic(const struct transport *transport, decree_node_id peer,
                         struct peer_traffic *ret_traffic);
 
+/* The bytes of ordinary messages that have not reached the peer yet. */
+uint64_t peer_links_waiting_bytes(struct transport *transport, decree_node_id peer);
+
 void peer_links_counters(const struct transport *transport,
                          struct peer_links_counters *ret_counters);
 

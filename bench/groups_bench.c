@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: MIT */
+/* groups_bench.c -- the groups of decree/groups.h in three processes, over tcp.
+ *
+ *     groups_bench GROUPS OUTSTANDING SECONDS DIR
+ *
+ * Each group has OUTSTANDING commands of 64 bytes under way, at its leader. With 0, each gets one command, and then the
+ * program measures the sleeping groups. With 0 GROUPS it runs an ordinary node instead.
+ */
+#include <netinet/in.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <decree/groups.h>
+
+#define PROCESSES 3
+#define OPENERS 32 /* threads, whose syncs overlap */
+#define GROUPS_MAX 20000u
+#define PATIENCE_S 120
+
+enum phase { OPENING = 1, FIRST_COMMANDS, RUNNING };
+
+struct board { /* in memory that all processes share */
+    atomic_uint reached[RUNNING + 1];
+    atomic_uint awake[PROCESSES];
+    atomic_ulong done[PROCESSES];
+    atomic_bool is_loaded[GROUPS_MAX];
+};
+
+struct shard {
+    struct decree_node *node;
+    atomic_ulong done; /* only one thread at a time counts */
+};
+
+static struct board *board;
+static pid_t parent;
+static unsigned group_count, outstanding;
+static const uint8_t command[64];
+
+static double clock_seconds(clockid_t clock)
+{
+    struct timespec time;
+
+    if (clock_gettime(clock, &time) != 0)
+        exit(1);
+    return (double)time.tv_sec + 1e-9 * (double)time.tv_nsec;
+}
+
+static void check(int error, const char *why)
+{
+    if (error == 0)
+        return;
+    fprintf(stderr, "groups_bench: %s\n", why != NULL ? why : decree_error_text(error));
+    _exit(1);
+}
+
+/* ---- a process ---- */
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)context, (void)slot, (void)data, (void)size;
+    return NULL;
+}
+
+static int save(void *context, void **ret_data, size_t *ret_size)
+{
+    (void)context;
+    *ret_size = 1;
+    *ret_data = calloc(1, 1);
+    return *ret_data != NULL ? 0 : DECREE_NOMEM;
+}
+
+static int load(void *context, const void *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+    return 0;
+}
+
+DECREE_MACHINE(empty_machine, apply, save, load)
+
+/* A member that has loaded a checkpoint loses the results of its commands. */
+static void done(void *argument, int error, decree_slot slot, void *result)
+{
+    struct shard *shard = argument;
+
+    (void)slot, (void)result;
+    atomic_store_explicit(&shard->done, shard->done + (error == 0), memory_order_relaxed);
+    if (outstanding > 0)
+        check(decree_node_propose(shard->node, command, sizeof(command), done, shard), NULL);
+}
+
+/* A process ends with its parent. */
+static void pause_for(useconds_t us)
+{
+    if (getppid() != parent)
+        _exit(0);
+    usleep(us);
+}
+
+static void meet(enum phase phase)
+{
+    board->reached[phase]++;
+    while (board->reached[phase] < PROCESSES)
+        pause_for(10000);
+}
+
+struct openers {
+    struct decree_groups *groups;
+    struct shard *shards;
+    atomic_uint next;
+};
+
+static void *open_some(void *context)
+{
+    struct decree_node_options options = {.machine = empty_machine(NULL)};
+    struct openers *openers = context;
+    char *why = NULL, name[32];
+
+    for (unsigned i; (i = openers->next++) < group_count;) {
+        int error;
+
+        (void)snprintf(name, sizeof(name), "shard-%u", i);
+        error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL, &why);
+        check(error, why);
+    }
+    return NULL;
+}
+
+static struct decree_groups *open_all(struct shard *shards, const char *name, const char *cluster,
+                                      const char *folder)
+{
+    struct decree_groups_options process = {.struct_size = sizeof(process),
+                                            .name = name,
+                                            .cluster = cluster,
+                                            .data_dir = folder,
+                                            .log_level = DECREE_LOG_ERROR};
+    struct decree_node_options options = {
+        .name = name, .cluster = cluster, .data_dir = folder, .machine = empty_machine(NULL)};
+    struct openers openers = {.shards = shards};
+    pthread_t threads[OPENERS];
+    char *why = NULL;
+    int error = group_count == 0 ? decree_node_open(&shards[0].node, &options, &why)
+                                 : decree_groups_open(&openers.groups, &process, &why);
+
+    check(error, why);
+    for (int i = 0; i < OPENERS; i++)
+        check(pthread_create(&threads[i], NULL, open_some, &openers) != 0 ? DECREE_NOMEM : 0, NULL);
+    for (int i = 0; i < OPENERS; i++)
+        (void)pthread_join(threads[i], NULL);
+    return openers.groups;
+}
+
+/* Each leader begins the load of its group. Returns true when all groups have one. */
+static bool begin_loads(struct shard *shards, unsigned count)
+{
+    bool all = true;
+
+    for (unsigned i = 0; i < count; i++) {
+        struct decree_status status;
+
+        decree_node_status(shards[i].node, &status);
+        if (status.leading && !atomic_exchange(&board->is_loaded[i], true))
+            for (unsigned j = 0; j == 0 || j < outstanding; j++)
+                check(decree_node_propose(shards[i].node, command, sizeof(command), done, &shards[i]),
+                      NULL);
+        all = all && board->is_loaded[i];
+    }
+    return all;
+}
+
+static void run_process(int index, const char *cluster, const char *root)
+{
+    unsigned count = group_count == 0 ? 1 : group_count;
+    struct shard *shards = calloc(count, sizeof(*shards));
+    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+    char name[16], folder[4096];
+    struct decree_groups *groups;
+
+    (void)snprintf(name, sizeof(name), "n%d", index + 1);
+    (void)snprintf(folder, sizeof(folder), "%s/%s", root, name);
+    check(shards == NULL ? DECREE_NOMEM : 0, NULL);
+    groups = open_all(shards, name, cluster, folder);
+    meet(OPENING);
+    while (!begin_loads(shards, count))
+        pause_for(10000);
+    board->awake[index] = 1;
+    meet(FIRST_COMMANDS);
+    for (;;) {
+        unsigned long sum = 0;
+
+        for (unsigned i = 0; i < count; i++)
+            sum += atomic_load_explicit(&shards[i].done, memory_order_relaxed);
+        board->done[index] = sum;
+        if (groups != NULL && decree_groups_measure(groups, &metrics) == 0)
+            board->awake[index] = (unsigned)metrics.awake;
+        pause_for(outstanding == 0 ? 200000 : 10000);
+    }
+}
+
+/* ---- the parent ---- */
+
+static void write_cluster(char *text, size_t size)
+{
+    int sockets[PROCESSES];
+    size_t used = 0;
+
+    for (int i = 0; i < PROCESSES; i++) {
+        struct sockaddr_in address = {.sin_family = AF_INET,
+                                      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        socklen_t length = sizeof(address);
+
+        sockets[i] = socket(AF_INET, SOCK_STREAM, 0);
+        if (bind(sockets[i], (struct sockaddr *)&address, length) != 0 ||
+            getsockname(sockets[i], (struct sockaddr *)&address, &length) != 0)
+            exit(1);
+        used += (size_t)snprintf(text + used, size - used, "%sn%d=127.0.0.1:%u", i == 0 ? "" : ",",
+                                 i + 1, ntohs(address.sin_port));
+    }
+    for (int i = 0; i < PROCESSES; i++)
+        close(sockets[i]);
+}
+
+static double cpu_seconds(pid_t child)
+{
+    clockid_t clock;
+
+    return clock_getcpuclockid(child, &clock) == 0 ? clock_seconds(clock) : 0;
+}
+
+static double resident_megabytes(pid_t child)
+{
+    char path[64], line[128] = "", *second;
+    FILE *file;
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/statm", (int)child);
+    if ((file = fopen(path, "r")) == NULL || fgets(line, sizeof(line), file) == NULL)
+        exit(1);
+    (void)fclose(file);
+    (void)strtoul(line, &second, 10);
+    return (double)strtoul(second, NULL, 10) * (double)sysconf(_SC_PAGESIZE) / 1e6;
+}
+
+static unsigned long all_done(void)
+{
+    return board->done[0] + board->done[1] + board->done[2];
+}
+
+static bool is_ready(enum phase phase)
+{
+    if (phase != RUNNING)
+        return board->reached[phase] == PROCESSES;
+    return outstanding > 0 ||
+           (all_done() == group_count && board->awake[0] + board->awake[1] + board->awake[2] == 0);
+}
+
+static bool await(enum phase phase)
+{
+    double until = clock_seconds(CLOCK_MONOTONIC) + PATIENCE_S;
+
+    while (!is_ready(phase)) {
+        if (clock_seconds(CLOCK_MONOTONIC) > until || waitpid(-1, NULL, WNOHANG) != 0)
+            return false;
+        usleep(10000);
+    }
+    return true;
+}
+
+/* Memory and the share of a core are those of the process that takes most. */
+static bool measure(const pid_t children[PROCESSES], double seconds)
+{
+    double began = clock_seconds(CLOCK_MONOTONIC), opening, cpu[PROCESSES];
+    double cpu_sum = 0, cpu_max = 0, megabytes = 0;
+    unsigned long count;
+
+    if (!await(OPENING))
+        return false;
+    opening = clock_seconds(CLOCK_MONOTONIC) - began;
+    if (!await(FIRST_COMMANDS) || !await(RUNNING))
+        return false;
+    usleep(500000);
+    began = clock_seconds(CLOCK_MONOTONIC);
+    count = all_done();
+    for (int i = 0; i < PROCESSES; i++)
+        cpu[i] = cpu_seconds(children[i]);
+    usleep((useconds_t)(seconds * 1e6));
+    seconds = clock_seconds(CLOCK_MONOTONIC) - began;
+    count = all_done() - count;
+    for (int i = 0; i < PROCESSES; i++) {
+        double used = cpu_seconds(children[i]) - cpu[i], resident = resident_megabytes(children[i]);
+
+        cpu_sum += used;
+        cpu_max = used > cpu_max ? used : cpu_max;
+        megabytes = resident > megabytes ? resident : megabytes;
+    }
+    printf("per_second %.0f cpu_us %.2f core_percent %.2f megabytes %.1f opening_s %.2f\n",
+           (double)count / seconds, count == 0 ? 0 : cpu_sum * 1e6 / (double)count,
+           cpu_max * 100 / seconds, megabytes, opening);
+    return waitpid(-1, NULL, WNOHANG) == 0;
+}
+
+int main(int argc, char **argv)
+{
+    pid_t children[PROCESSES];
+    char cluster[128];
+    bool has_worked;
+
+    if (argc == 5) {
+        group_count = (unsigned)strtoul(argv[1], NULL, 10);
+        outstanding = (unsigned)strtoul(argv[2], NULL, 10);
+    }
+    if (group_count > GROUPS_MAX || group_count + outstanding == 0) {
+        fprintf(stderr, "usage: %s GROUPS OUTSTANDING SECONDS DIR; DIR must be empty\n", argv[0]);
+        return 64;
+    }
+    board = mmap(NULL, sizeof(*board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (board == MAP_FAILED)
+        return 1;
+    write_cluster(cluster, sizeof(cluster));
+    parent = getpid();
+    for (int i = 0; i < PROCESSES; i++)
+        if ((children[i] = fork()) == 0)
+            run_process(i, cluster, argv[4]);
+    has_worked = children[0] > 0 && children[1] > 0 && children[2] > 0 &&
+                 measure(children, strtod(argv[3], NULL));
+    for (int i = 0; i < PROCESSES; i++)
+        if (children[i] > 0 && waitpid(children[i], NULL, WNOHANG) == 0 &&
+            kill(children[i], SIGKILL) == 0)
+            (void)waitpid(children[i], NULL, 0);
+    if (!has_worked)
+        fprintf(stderr, "groups_bench: a process has failed, or has not come that far in time\n");
+    return has_worked ? 0 : 1;
+}

@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: MIT */
+/* group.c -- see group.h. */
+#include "group.h"
+
+#include <inttypes.h>
+
+#include "engine_members.h"
+#include "engine_rest.h"
+#include "group_journal.h"
+
+#define MAIL_KEPT_BYTES (64u << 10)
+#define RISE_AGAIN_NS UINT64_C(10000000) /* without memory */
+#define FRAME_TYPE_AT 3u
+
+static const struct shared_links_limits *group_limits(const struct group *group)
+{
+    return &group->sharing->limits.links;
+}
+
+static void group_unlock_to_send(struct group *group)
+{
+    group->sharing->executor->wake_centre(group->sharing);
+    sharing_unlock(group->sharing);
+}
+
+/* ---- sending ---- */
+
+static bool message_is_pulse(const struct peer_message *message)
+{
+    return message->protocol == PEER_PAXOS && (message->u.paxos->type == DECREE_HEARTBEAT ||
+                                               message->u.paxos->type == DECREE_HEARTBEAT_ACK);
+}
+
+/* The bundle has a checksum, so only the type stays of the frame's header. It moves to the header's last byte. */
+static void group_send(struct transport *transport, const struct peer_message *message)
+{
+    struct group *group = (struct group *)transport;
+    struct route *route = tenant_route(&group->tenant, peer_message_to(message));
+    struct frame *frame;
+    uint8_t *header;
+
+    if (route == NULL || encoder_encode(&group->encoder, message, &frame) != 0)
+        return;
+    header = frame->pieces[0].iov_base;
+    header[FRAME_HEADER_BYTES - 1] = header[FRAME_TYPE_AT];
+    frame->pieces[0].iov_base = header + FRAME_HEADER_BYTES - 1;
+    frame->pieces[0].iov_len -= FRAME_HEADER_BYTES - 1;
+    sharing_lock(group->sharing);
+    shared_links_post(
+        &group->sharing->links, route,
+        &(struct posting){.kind = message_is_pulse(message) ? SECTION_PULSE : SECTION_MESSAGE,
+                          .is_urgent = peer_message_is_urgent(message),
+                          .is_again = peer_message_is_again(message),
+                          .pieces = frame->pieces,
+                          .piece_count = frame->piece_count,
+                          .size = frame->size - (FRAME_HEADER_BYTES - 1)});
+    group_unlock_to_send(group);
+    frame_free(frame);
+}
+
+static void group_flush(struct transport *transport)
+{
+    (void)transport; /* the centre does, for all groups at once */
+}
+
+static void group_close_transport(struct transport *transport, void (*closed)(void *context),
+                                  void *context)
+{
+    (void)transport;
+    closed(context);
+}
+
+static void group_tell_all(struct group *group, enum section_kind kind, struct iovec body)
+{
+    struct posting posting = {
+        .kind = kind, .is_urgent = true, .pieces = &body, .piece_count = 1, .size = body.iov_len};
+
+    sharing_lock(group->sharing);
+    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        shared_links_post(&group->sharing->links, route, &posting);
+    group_unlock_to_send(group);
+}
+
+static void group_tell_sleep(struct group *group, const struct sleep_notice *notice)
+{
+    uint8_t body[3 * VARINT_BYTES_MAX];
+    struct writer writer;
+
+    writer_init(&writer, body, sizeof(body));
+    write_varint(&writer, notice->ballot.round);
+    write_varint(&writer, notice->ballot.node);
+    write_varint(&writer, notice->applied);
+    group_tell_all(group, SECTION_SLEEP, (struct iovec){body, (size_t)(writer.at - body)});
+}
+
+/* ---- the mail ---- */
+
+void group_on_mail(struct tenant *tenant)
+{
+    struct group *group = list_owner(tenant, struct group, tenant);
+
+    group->sharing->executor->wake_group(group->sharing, group);
+}
+
+static bool mail_next(struct reader *mail, decree_node_id *ret_sender, struct section *ret_section)
+{
+    const uint8_t *sender = read_bytes(mail, sizeof(*ret_sender));
+
+    if (sender == NULL)
+        return false;
+    memcpy(ret_sender, sender, sizeof(*ret_sender));
+    return section_read(mail, ret_section);
+}
+
+static struct reader group_mail(const struct group *group)
+{
+    struct reader mail = {.failed = true};
+
+    if (group->mail.size > 0)
+        reader_init(&mail, group->mail.data, group->mail.size);
+    return mail;
+}
+
+static void group_wake(struct group *group, uint64_t now_ns, bool after_silence)
+{
+    if (!group->sleep.is_asleep)
+        return;
+    sleep_end(&group->sleep, group->engine, group_limits(group), now_ns, after_silence);
+    group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
+}
+
+static void group_report_gone(struct group *group, decree_node_id member)
+{
+    const struct transport_sink *sink = engine_transport_sink(group->engine);
+
+    sink->unreachable(sink->context, member);
+}
+
+static void group_take_message(struct group *group, const struct section *section)
+{
+    const struct transport_sink *sink = engine_transport_sink(group->engine);
+    struct frame_header header = {.payload_size = (uint32_t)section->size - 1};
+    struct peer_message message;
+    struct peer_letter decoded;
+
+    if (section->size == 0 || section->from == 0 || section->from == section->to)
+        return;
+    header.type = section->body[0];
+    if (decoder_decode(&group->decoder, &header, section->body + 1, NULL, section->from, section->to,
+                       &decoded) != 0)
+        return;
+    message = peer_letter_message(&decoded);
+    sink->message(sink->context, &message);
+    decoder_drop(&group->decoder, &decoded);
+}
+
+/* An untouched member has no part in any life yet, so it may take the one of its peers. */
+static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
+{
+    if ((life > group->tenant.life || group->takes_any_life) && engine_is_untouched(group->engine) &&
+        group->keep_life(group, life)) {
+        sharing_lock(group->sharing);
+        group->tenant.life = life;
+        sharing_unlock(group->sharing);
+        group->sleep.has_announced = false;
+        group_wake(group, now_ns, false);
+    } else if (!group->knows_other_life) {
+        group->knows_other_life = true;
+        log_warn(group->logger, "group_life_differs",
+                 "life=%" PRIu64 " peer_life=%" PRIu64 " reason=\"the group was removed and made again "
+                 "%s, so the two ignore each other\" hint=\"remove it and make it again %s\"",
+                 group->tenant.life, life, life > group->tenant.life ? "at a peer" : "here",
+                 life > group->tenant.life ? "here too" : "at all members, or replace this member");
+    }
+}
+
+static void group_take_absent(struct group *group, struct route *route,
+                              const struct section *section, uint64_t now_ns)
+{
+    struct reader body;
+    uint64_t life;
+
+    if (route == NULL)
+        return;
+    if (!route->is_absent) {
+        route->is_absent = true;
+        group_wake(group, now_ns, false);
+        group_report_gone(group, section->from);
+    }
+    reader_init(&body, section->body, section->size);
+    life = read_varint(&body);
+    if (life != 0 && life <= INT64_MAX && life - 1 != group->tenant.life)
+        group_meet_life(group, life - 1, now_ns);
+}
+
+static void group_take_sleep(struct group *group, const struct section *section)
+{
+    struct sleep_notice *told = &group->sleep.told;
+    struct reader body;
+
+    reader_init(&body, section->body, section->size);
+    told->ballot.round = read_varint(&body);
+    told->ballot.node = (decree_node_id)read_varint(&body);
+    told->applied = read_varint(&body);
+    group->sleep.is_told = !body.failed;
+}
+
+static void group_answer(struct group *group, decree_node_id sender)
+{
+    struct decree_value *roster = roster_encode(engine_roster(group->engine));
+    struct iovec body;
+
+    if (roster == NULL)
+        return;
+    body = (struct iovec){(void *)(uintptr_t)roster->data, roster->size};
+    sharing_lock(group->sharing);
+    shared_links_answer(&group->sharing->links, &group->tenant, sender,
+                        &(struct posting){SECTION_ROSTER, true, false, &body, 1, roster->size});
+    group_unlock_to_send(group);
+    decree_value_unref(roster);
+}
+
+/* The group may have taken another life since the section came. */
+static void group_take_section(struct group *group, decree_node_id sender,
+                               const struct section *section, uint64_t now_ns)
+{
+    struct route *route = tenant_route(&group->tenant, section->from);
+    bool is_expected = route != NULL && !route->is_absent;
+
+    if (section->kind == SECTION_ASK)
+        group_answer(group, sender);
+    if (section->kind > SECTION_ABSENT || section->life != group->tenant.life)
+        return;
+    if (section->kind == SECTION_ABSENT) {
+        group_take_absent(group, route, section, now_ns);
+        return;
+    }
+    if (section->kind == SECTION_PULSE && is_expected &&
+        sleep_drops_pulse(&group->sleep, group_limits(group), now_ns))
+        return;
+    if (route != NULL)
+        route->is_absent = false;
+    group_wake(group, now_ns, false);
+    if (section->kind == SECTION_SLEEP)
+        group_take_sleep(group, section);
+    else if (section->kind != SECTION_PULSE)
+        group->sleep.is_told = false;
+    if (section->kind == SECTION_MESSAGE || section->kind == SECTION_PULSE)
+        group_take_message(group, section);
+}
+
+static void group_take_news(struct group *group, uint64_t now_ns)
+{
+    unsigned news = 0;
+
+    for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        news |= route->taken_news;
+    group_wake(group, now_ns, (news & ROUTE_SILENT) != 0);
+    group->sleep.check_ns = 0;
+    for (struct route *route = group->tenant.routes; route != NULL; route = route->next) {
+        if ((route->taken_news & ROUTE_REFUSED) != 0)
+            group_report_gone(group, route->member);
+        route->taken_news = 0;
+    }
+}
+
+/* ---- turns ---- */
+
+bool group_begin_turn(struct group *group, uint64_t now_ns)
+{
+    struct section section;
+    decree_node_id sender;
+    bool has_news, is_stirred, has_namesake;
+    decree_lsn durable;
+
+    if (!engine_rise(group->engine))
+        return false;
+    sharing_lock(group->sharing);
+    has_news = tenant_take(&group->tenant, &group->mail);
+    is_stirred = group->is_stirred;
+    group->is_stirred = false;
+    has_namesake = group->tenant.has_namesake;
+    durable = group->journal->share.durable;
+    sharing_unlock(group->sharing);
+    if (has_namesake && !group->knows_namesake)
+        log_warn(group->logger, "group_settings_differ",
+                 "reason=\"a peer has this group with other first members, or in another order, or "
+                 "with another token or other quorums; the two ignore each other\"");
+    group->knows_namesake = has_namesake;
+    if (!group->sleep.is_asleep)
+        engine_set_now(group->engine, now_ns);
+    if (has_news)
+        group_take_news(group, now_ns);
+    group_journal_poll(group->journal, durable);
+    if (group->sleep.is_asleep && (is_stirred || engine_due_at(group->engine) == 0))
+        group_wake(group, now_ns, false);
+    for (struct reader mail = group_mail(group); mail_next(&mail, &sender, &section);)
+        group_take_section(group, sender, &section, now_ns);
+    byte_buffer_reset(&group->mail, MAIL_KEPT_BYTES);
+    return !group->sleep.is_asleep;
+}
+
+static void group_free_buffers(struct group *group)
+{
+    encoder_release(&group->encoder);
+    encoder_init(&group->encoder, FRAME_BYTES_MAX_DEFAULT);
+    decoder_release(&group->decoder);
+    byte_buffer_release(&group->mail);
+}
+
+/* Work is left only if the engine could not rise. */
+static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
+{
+    bool has_work;
+
+    engine_rest(group->engine);
+    group_free_buffers(group);
+    sharing_lock(group->sharing);
+    has_work = group->is_stirred || group->tenant.has_news || group->tenant.inbox.size > 0;
+    if (!has_work)
+        byte_buffer_release(&group->tenant.inbox);
+    sharing_unlock(group->sharing);
+    return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
+}
+
+uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
+{
+    struct sleep_notice notice;
+    enum sleep_step step;
+
+    if (group->sleep.is_asleep)
+        return group_stay_asleep(group, now_ns);
+    step = sleep_decide(&group->sleep, group->engine, &group->tenant, group_limits(group), now_ns,
+                        is_busy, &notice);
+    if (step == SLEEP_REFUSE || !group->sleep.has_announced)
+        group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
+    group->sleep.has_announced = true;
+    if (step == SLEEP_LEAD)
+        group_tell_sleep(group, &notice);
+    if (step != SLEEP_LEAD && step != SLEEP_BEGIN)
+        return engine_due_at(group->engine);
+    sleep_begin(&group->sleep, group->engine, now_ns);
+    return group_stay_asleep(group, now_ns);
+}
+
+/* ---- entering and leaving ---- */
+
+static int group_enter_as(struct group *group, decree_node_id self, uint64_t wire_id, uint64_t life)
+{
+    static const struct transport_ops ops = {group_send, group_flush, group_close_transport};
+    int error;
+
+    group->transport.ops = &ops;
+    encoder_init(&group->encoder, FRAME_BYTES_MAX_DEFAULT);
+    sharing_lock(group->sharing);
+    group->tenant = (struct tenant){
+        .key = group->tenant.key, .wire_id = wire_id, .life = life, .self = self};
+    error = shared_links_enter(&group->sharing->links, &group->tenant);
+    group->has_entered = error == 0;
+    sharing_unlock(group->sharing);
+    return error;
+}
+
+int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
+                decree_node_id self, uint64_t life)
+{
+    group->engine = engine;
+    group->journal = journal;
+    group->sleep = (struct group_sleep){.is_asleep = false};
+    return group_enter_as(group, self, engine_roster(engine)->wire_id, life);
+}
+
+int group_enter_asking(struct group *group)
+{
+    return group_enter_as(group, 0, 0, 0);
+}
+
+void group_ask(struct group *group)
+{
+    group_tell_all(group, SECTION_ASK, (struct iovec){NULL, 0});
+}
+
+void group_take_answers(struct group *group,
+                        void (*take)(void *context, const struct section *answer), void *context)
+{
+    struct section section;
+    decree_node_id sender;
+
+    sharing_lock(group->sharing);
+    (void)tenant_take(&group->tenant, &group->mail);
+    sharing_unlock(group->sharing);
+    for (struct reader mail = group_mail(group); mail_next(&mail, &sender, &section);)
+        take(context, &section);
+    byte_buffer_release(&group->mail);
+}
+
+int group_route(struct group *group, const struct route_wish *wishes, uint32_t count)
+{
+    int error;
+
+    sharing_lock(group->sharing);
+    error = shared_links_route(&group->sharing->links, &group->tenant, wishes, count);
+    group_unlock_to_send(group);
+    return error;
+}
+
+void group_leave(struct group *group)
+{
+    if (!group->has_entered)
+        return;
+    sharing_lock(group->sharing);
+    shared_links_leave(&group->sharing->links, &group->tenant);
+    group->has_entered = false;
+    group_unlock_to_send(group);
+    group_free_buffers(group);
+}

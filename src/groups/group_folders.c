@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: MIT */
+/* group_folders.c -- see group_folders.h. */
+#include "group_folders.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "array.h"
+#include "bytes.h"
+#include "checksum.h"
+#include "cluster_spec.h"
+#include "directory.h"
+
+#define GROUPS_NAME "groups"
+#define GROUP_ENDING ".group"
+#define REMOVED_ENDING ".removed"
+#define LIFE_NAME "life"
+#define REMOVING_NAME "removing"
+#define LIFE_BYTES 16u
+#define FILE_NAME_BYTES 256u
+
+/* ---- names ---- */
+
+bool group_name_is_valid(const char *name)
+{
+    return strlen(name) < GROUP_NAME_BYTES && cluster_name_is_valid(name);
+}
+
+static void name_encode(const char *name, const char *ending, char text[FILE_NAME_BYTES])
+{
+    size_t used = 0;
+
+    assert(strlen(name) < GROUP_NAME_BYTES);
+    for (; *name != '\0'; name++) {
+        bool is_plain = strchr("abcdefghijklmnopqrstuvwxyz0123456789-_", *name) != NULL;
+
+        used += (size_t)snprintf(text + used, FILE_NAME_BYTES - used, is_plain ? "%c" : "%%%02X",
+                                 (unsigned char)*name);
+    }
+    (void)snprintf(text + used, FILE_NAME_BYTES - used, "%s", ending);
+}
+
+/* Returns false unless the text is exactly the name of a group's directory. */
+static bool name_decode(const char *text, char name[GROUP_NAME_BYTES])
+{
+    char again[FILE_NAME_BYTES];
+    size_t used = 0;
+
+    for (const char *at = text; *at != '\0' && *at != '.' && used + 1 < GROUP_NAME_BYTES; at++) {
+        if (at[0] == '%' && at[1] != '\0' && at[2] != '\0') {
+            name[used++] = (char)strtoul((char[]){at[1], at[2], '\0'}, NULL, 16);
+            at += 2;
+        } else {
+            name[used++] = *at;
+        }
+    }
+    name[used] = '\0';
+    name_encode(name, GROUP_ENDING, again);
+    return strcmp(again, text) == 0 && group_name_is_valid(name);
+}
+
+static void folders_path(const struct group_folders *folders, const char *name, const char *ending,
+                         char *path)
+{
+    char text[FILE_NAME_BYTES] = "";
+
+    if (name != NULL)
+        name_encode(name, ending, text);
+    (void)snprintf(path, FS_PATH_MAX, "%s/" GROUPS_NAME "%s%s", folders->data_dir,
+                   name != NULL ? "/" : "", text);
+}
+
+void group_folder_path(const struct group_folders *folders, const char *name, char *path)
+{
+    folders_path(folders, name, GROUP_ENDING, path);
+}
+
+/* ---- lives ---- */
+
+/* Returns the size. */
+static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
+{
+    struct writer writer;
+
+    writer_init(&writer, data, LIFE_BYTES);
+    write_u64(&writer, life);
+    write_u64(&writer, checksum(data, sizeof(life), 0));
+    return life == 0 ? 0 : LIFE_BYTES;
+}
+
+/* Also returns NOT_FOUND. */
+static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct store_error *error)
+{
+    uint8_t data[LIFE_BYTES + 1] = {0}, expected[LIFE_BYTES];
+    struct reader reader;
+    uint64_t life;
+    ssize_t size;
+    int file, result = fs->ops->open(fs, path, FS_OPEN_READ, &file);
+
+    if (result != 0)
+        return result == -ENOENT ? DECREE_NOT_FOUND : fs_fail(error, result, "open", path);
+    size = fs_read_around(fs, file, data, sizeof(data), 0);
+    fs->ops->close(fs, file);
+    if (size < 0)
+        return fs_fail(error, (int)size, "read", path);
+    reader_init(&reader, data, sizeof(data));
+    life = read_u64(&reader);
+    if ((size_t)size != life_encode(life, expected) || memcmp(data, expected, (size_t)size) != 0 ||
+        life >= INT64_MAX)
+        return store_error_set(error, DECREE_CORRUPT, 0,
+                               "%s is damaged; copy that file from another member", path);
+    *ret_life = life;
+    return 0;
+}
+
+static int folder_read_life(const struct directory *folder, uint64_t *ret_life)
+{
+    char path[FS_PATH_MAX];
+    int result;
+
+    fs_path(path, folder->path, LIFE_NAME);
+    *ret_life = 0;
+    result = life_read(folder->fs, path, ret_life, folder->error);
+    return result == DECREE_NOT_FOUND ? 0 : result;
+}
+
+static int folders_next_life(const struct group_folders *folders, const char *name,
+                             uint64_t *ret_life, struct store_error *error)
+{
+    char path[FS_PATH_MAX];
+    uint64_t removed = 0;
+    int result;
+
+    folders_path(folders, name, REMOVED_ENDING, path);
+    result = life_read(folders->fs, path, &removed, error);
+    *ret_life = result == 0 ? removed + 1 : 0;
+    return result == DECREE_NOT_FOUND ? 0 : result;
+}
+
+int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
+                           struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, ret_error};
+    uint8_t data[LIFE_BYTES];
+    uint64_t present;
+    int result;
+
+    group_folder_path(folders, name, path);
+    if (life == 0 && folder_read_life(&folder, &present) == 0 && present == 0)
+        return 0;
+    if ((result = fs_make_directories(folders->fs, path)) != 0)
+        return fs_fail(ret_error, result, "make directory", path);
+    return directory_replace(&folder, LIFE_NAME, data, life_encode(life, data));
+}
+
+/* ---- removals ---- */
+
+static int note_other_file(void *context, const char *name)
+{
+    if (strcmp(name, REMOVING_NAME) == 0 || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+        return 0;
+    (void)snprintf(context, FILE_NAME_BYTES, "%s", name);
+    return 1;
+}
+
+static int folder_delete_files(const struct directory *folder)
+{
+    char name[FILE_NAME_BYTES], path[FS_PATH_MAX + FILE_NAME_BYTES];
+    struct fs *fs = folder->fs;
+    int result;
+
+    while ((result = fs->ops->list(fs, folder->path, note_other_file, name)) == 1) {
+        (void)snprintf(path, sizeof(path), "%s/%s", folder->path, name);
+        if ((result = fs->ops->unlink(fs, path)) != 0)
+            return fs_fail(folder->error, result, "delete", path);
+    }
+    if (result == 0)
+        result = fs->ops->sync_directory(fs, folder->path);
+    return result == 0 ? 0 : fs_fail(folder->error, result, "empty", folder->path);
+}
+
+/* The file is made in the group's directory, whose names are short enough for directory.h, and then moves. */
+static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
+                              const char *name)
+{
+    char from[FS_PATH_MAX], to[FS_PATH_MAX];
+    uint8_t data[LIFE_BYTES];
+    uint64_t life = 0, next = 0;
+    int result = folder_read_life(folder, &life);
+
+    if (result == 0 || result == DECREE_CORRUPT)
+        result = folders_next_life(folders, name, &next, folder->error);
+    if (result != 0)
+        return result;
+    if (life >= next) {
+        fs_path(from, folder->path, REMOVED_ENDING + 1);
+        folders_path(folders, name, REMOVED_ENDING, to);
+        if ((result = directory_replace(folder, REMOVED_ENDING + 1, data, life_encode(life, data))) != 0)
+            return result;
+        if ((result = folders->fs->ops->rename(folders->fs, from, to)) != 0)
+            return fs_fail(folder->error, result, "rename to", to);
+    }
+    folders_path(folders, NULL, "", to);
+    result = folders->fs->ops->sync_directory(folders->fs, to);
+    return result == 0 ? 0 : fs_fail(folder->error, result, "sync directory", to);
+}
+
+/* The file "removing" is durable. Each step can be repeated, and that file goes last. */
+static int folder_finish_removal(const struct group_folders *folders, const struct directory *folder,
+                                 const char *name)
+{
+    int result = folder_leave_trace(folders, folder, name);
+
+    if (result == 0)
+        result = folder_delete_files(folder);
+    if (result == 0)
+        result = directory_remove(folder, REMOVING_NAME);
+    if (result == 0 && folders->remove_directory != NULL)
+        (void)folders->remove_directory(folder->path);
+    return result;
+}
+
+static int folder_look(const struct directory *folder, bool *ret_exists, bool *ret_is_removed)
+{
+    bool has_identity = false, has_members = false;
+    int result = directory_has(folder, REMOVING_NAME, ret_is_removed);
+
+    if (result == 0)
+        result = directory_has(folder, IDENTITY_NAME, &has_identity);
+    if (result == 0 && !has_identity)
+        result = directory_has(folder, MEMBERS_NAME, &has_members);
+    *ret_exists = result == 0 && !*ret_is_removed && (has_identity || has_members);
+    return result;
+}
+
+int group_folder_remove(const struct group_folders *folders, const char *name,
+                        struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX], other[FILE_NAME_BYTES];
+    struct directory folder = {folders->fs, path, ret_error};
+    bool exists, is_removed = false;
+    int result;
+
+    group_folder_path(folders, name, path);
+    if ((result = folder_look(&folder, &exists, &is_removed)) != 0)
+        return result;
+    if (!is_removed && folders->fs->ops->list(folders->fs, path, note_other_file, other) != 1)
+        return store_error_set(ret_error, DECREE_NOT_FOUND, 0, "there is no group '%s' in %s", name,
+                               folders->data_dir);
+    if ((result = directory_replace(&folder, REMOVING_NAME, NULL, 0)) != 0)
+        return result;
+    return folder_finish_removal(folders, &folder, name);
+}
+
+void group_folder_drop_unused(const struct group_folders *folders, const char *name)
+{
+    char path[FS_PATH_MAX];
+    struct store_error ignored;
+    struct directory folder = {folders->fs, path, &ignored};
+    bool exists, is_removed;
+
+    group_folder_path(folders, name, path);
+    if (folder_look(&folder, &exists, &is_removed) == 0 && !exists &&
+        directory_remove(&folder, LIFE_NAME) == 0 && folders->remove_directory != NULL)
+        (void)folders->remove_directory(path);
+}
+
+/* ---- finding ---- */
+
+int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
+                      uint64_t *ret_life, struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, ret_error};
+    bool is_removed = false;
+    int result;
+
+    group_folder_path(folders, name, path);
+    result = folder_look(&folder, ret_exists, &is_removed);
+    if (result == 0 && is_removed)
+        result = group_folder_remove(folders, name, ret_error);
+    if (result != 0)
+        return result;
+    return *ret_exists ? folder_read_life(&folder, ret_life)
+                       : folders_next_life(folders, name, ret_life, ret_error);
+}
+
+static int note_group(void *context, const char *text)
+{
+    struct group_names *names = context;
+
+    if (!ARRAY_RESERVE(names->names, names->room, names->count + 1, 16))
+        return -ENOMEM;
+    names->count += name_decode(text, names->names[names->count]);
+    return 0;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* wants_removed: lists the interrupted removals instead. */
+static int folders_list(const struct group_folders *folders, bool wants_removed,
+                        struct group_names *ret_names, struct store_error *error)
+{
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, error};
+    struct group_names names = {.count = 0};
+    size_t kept = 0;
+    int result;
+
+    folders_path(folders, NULL, "", path);
+    result = directory_list(&folder, note_group, &names);
+    if (result != 0 && error->system_errno == ENOENT)
+        result = 0;
+    for (size_t i = 0; result == 0 && i < names.count; i++) {
+        bool exists, is_removed = false;
+
+        group_folder_path(folders, names.names[i], path);
+        result = folder_look(&folder, &exists, &is_removed);
+        if (wants_removed ? is_removed : exists)
+            memmove(names.names[kept++], names.names[i], GROUP_NAME_BYTES);
+    }
+    names.count = kept;
+    if (kept > 1)
+        qsort(names.names, kept, GROUP_NAME_BYTES, compare_names);
+    if (result == 0)
+        *ret_names = names;
+    else
+        free(names.names);
+    return result;
+}
+
+int group_folders_list(const struct group_folders *folders, struct group_names *ret_names,
+                       struct store_error *ret_error)
+{
+    return folders_list(folders, false, ret_names, ret_error);
+}
+
+int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error)
+{
+    struct group_names names = {.count = 0};
+    char path[FS_PATH_MAX];
+    int result;
+
+    folders_path(folders, NULL, "", path);
+    if ((result = fs_make_directories(folders->fs, path)) != 0)
+        return fs_fail(ret_error, result, "make directory", path);
+    result = folders_list(folders, true, &names, ret_error);
+    for (size_t i = 0; result == 0 && i < names.count; i++)
+        result = group_folder_remove(folders, names.names[i], ret_error);
+    free(names.names);
+    return result;
+}

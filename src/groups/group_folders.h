@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+/* group_folders.h -- which groups a process has on its disk, and which life of its name each one is.
+ *
+ *     DATA_DIR/                  the shared journal, as in format.h; its identity has the token "groups 1 TOKEN"
+ *       groups/NAME.group/       an ordinary data directory, and perhaps:
+ *         life                   its life; without the file, 0
+ *         removing               the directory is being deleted
+ *       groups/NAME.removed      the last life of this name that was removed here
+ *
+ * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A life is a number of 8 bytes,
+ * little-endian, and the checksum of these with seed 0; an empty file stands for 0. Commit FIRSTCOMMIT is the first that writes
+ * these files.
+ *
+ * LIVES. A removal forgets promises. So a group that is made again is the next life of its name, and two lives never exchange
+ * a message (shared_links.h): old votes cannot count in the new life, and the emptied member cannot vote in the old one. A
+ * process that has missed a life would stay behind. So a member takes a later life from a peer as long as it is untouched
+ * (group.c).
+ */
+#ifndef DECREE_GROUPS_GROUP_FOLDERS_H
+#define DECREE_GROUPS_GROUP_FOLDERS_H
+
+#include "fs_util.h"
+
+#define GROUP_NAME_BYTES 65u /* with the zero at the end */
+#define GROUP_PATH_BYTES_MORE 300u /* the path of any file is at most so much longer than DATA_DIR */
+
+struct group_folders { /* all borrowed; any thread may use it, but only one for each name */
+    struct fs *fs;
+    const char *data_dir;
+    int (*remove_directory)(const char *path); /* an empty one; may be NULL */
+};
+
+struct group_names { /* the caller frees names */
+    char (*names)[GROUP_NAME_BYTES];
+    size_t count, room;
+};
+
+bool group_name_is_valid(const char *name);
+
+/* Into path[FS_PATH_MAX]. */
+void group_folder_path(const struct group_folders *folders, const char *name, char *path);
+
+/* All of the following return errors with a text: IO, NOMEM; CORRUPT for a damaged life. */
+
+/* At a start, with the lock: completes interrupted removals. */
+int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
+
+/* The groups that exist, in the order of strcmp(). */
+int group_folders_list(const struct group_folders *folders, struct group_names *ret_names,
+                       struct store_error *ret_error);
+
+/* Returns whether the group exists, and its life; or else the life that it would begin. */
+int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
+                      uint64_t *ret_life, struct store_error *ret_error);
+
+/* Durably. For a new group this comes before its first start. */
+int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
+                           struct store_error *ret_error);
+
+/* After a first start has failed: deletes the directory, unless it has data. */
+void group_folder_drop_unused(const struct group_folders *folders, const char *name);
+
+/* Of a closed group. After a crash it exists as before, or not at all. Also returns NOT_FOUND. */
+int group_folder_remove(const struct group_folders *folders, const char *name,
+                        struct store_error *ret_error);
+
+#endif

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT */
+/* group_sleep.c -- the numbers in comments are those of the rules in group_sleep.h. */
+#include "group_sleep.h"
+
+#include "arithmetic.h"
+#include "ballot.h"
+#include "engine_members.h"
+#include "engine_rest.h"
+
+#define MARGIN_HEARTBEATS 3u /* the members that run must not seem silent after a wake */
+
+/* Returns true if the engine hears exactly the members that can be reached. *ret_any: there is one. */
+static bool routes_agree(const struct tenant *tenant, const struct engine *engine, bool *ret_any)
+{
+    *ret_any = false;
+    for (const struct route *route = tenant->routes; route != NULL; route = route->next) {
+        bool is_reached = route->is_up && !route->is_absent;
+
+        if (is_reached != engine_hears(engine, route->member))
+            return false;
+        *ret_any = *ret_any || is_reached;
+    }
+    return true;
+}
+
+/* (2) */
+static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
+                             const struct tenant *tenant)
+{
+    struct decree_status status;
+    bool any;
+
+    engine_status(engine, &status);
+    return ballot_equal(status.leader_ballot, sleep->told.ballot) &&
+           engine_applied(engine) == sleep->told.applied && routes_agree(tenant, engine, &any) &&
+           engine_is_calm(engine);
+}
+
+/* (1, 3) */
+static enum sleep_step sleep_judge(const struct engine *engine, const struct tenant *tenant,
+                                   struct sleep_notice *ret_notice)
+{
+    struct decree_status status;
+    bool any;
+
+    if (!routes_agree(tenant, engine, &any))
+        return SLEEP_STAY;
+    engine_status(engine, &status);
+    *ret_notice = (struct sleep_notice){status.leader_ballot, engine_applied(engine)};
+    if (status.leading)
+        return engine_is_calm(engine) ? SLEEP_LEAD : SLEEP_STAY;
+    return !any && status.leader == 0 && !status.quorum_connected && engine_is_idle(engine)
+               ? SLEEP_BEGIN
+               : SLEEP_STAY;
+}
+
+/* The calm time begins anew with each activity. Records that nobody waits for come and go, so only its end must be calm. */
+enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
+                             const struct tenant *tenant, const struct shared_links_limits *limits,
+                             uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice)
+{
+    uint64_t activity = engine_activity(engine);
+
+    if (is_busy || activity != sleep->activity || sleep->check_ns == 0)
+        sleep->check_ns = now_ns + limits->election_ns;
+    sleep->activity = activity;
+    if (sleep->is_told) {
+        sleep->is_told = false;
+        return !is_busy && sleep_may_follow(sleep, engine, tenant) ? SLEEP_BEGIN : SLEEP_REFUSE;
+    }
+    if (now_ns < sleep->check_ns)
+        return SLEEP_STAY;
+    sleep->check_ns = now_ns + limits->heartbeat_ns / 2;
+    return sleep_judge(engine, tenant, ret_notice);
+}
+
+void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns)
+{
+    struct decree_status status;
+    uint64_t shape;
+
+    engine_status(engine, &status);
+    shape = 1 + status.promised.round + engine_roster(engine)->epoch;
+    if (shape != sleep->trimmed)
+        engine_trim(engine);
+    sleep->trimmed = shape;
+    sleep->is_asleep = true;
+    sleep->since_ns = now_ns;
+    engine_rest(engine);
+}
+
+/* (4) */
+bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
+                       uint64_t now_ns)
+{
+    return sleep->is_asleep && now_ns - sleep->since_ns < limits->election_ns / 3;
+}
+
+/* (5) */
+void sleep_end(struct group_sleep *sleep, struct engine *engine,
+               const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence)
+{
+    uint64_t margin_ns = min_u64(MARGIN_HEARTBEATS * limits->heartbeat_ns, limits->election_ns);
+    uint64_t silence_ns = min_u64(limits->election_ns / 2, limits->election_ns - margin_ns);
+    uint64_t slept_ns = now_ns - sleep->since_ns;
+
+    engine_pause(engine, slept_ns - (after_silence ? min_u64(silence_ns, slept_ns) : 0));
+    engine_set_now(engine, now_ns);
+    sleep->is_asleep = false;
+    sleep->check_ns = 0;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* group_sleep.h -- decides when a group sleeps. It is pure.
+ *
+ * A sleeping member sends no heartbeats, and its clock stands still. So when it wakes, it has just heard its leader, and no
+ * election is due. Safety depends on no clock, so these rules only concern progress.
+ *
+ *  1. A leader that has been calm (engine_rest.h) for an election timeout sends SLEEP, and sleeps. Members whose process is
+ *     down, or does not run the group, do not count, once the engine has stopped hearing them too.
+ *  2. A follower sleeps too if it is calm at the same ballot and slot. Otherwise it answers WAKE.
+ *  3. A member that reaches no other one sleeps by itself, when it has no request.
+ *  4. Any request, message or news of a neighbour (shared_links.h) wakes a member, and it sends WAKE to all. Only pulses that
+ *     were under way when it fell asleep are dropped. So if a notice is lost, the heartbeats of those that are awake mend that.
+ *  5. If a neighbour has fallen silent, the clock makes up for that silence. So a dead leader is replaced in the usual time.
+ */
+#ifndef DECREE_GROUPS_GROUP_SLEEP_H
+#define DECREE_GROUPS_GROUP_SLEEP_H
+
+#include "engine.h"
+#include "shared_links.h"
+
+struct sleep_notice {
+    struct decree_ballot ballot;
+    decree_slot applied;
+};
+
+struct group_sleep { /* all zero: awake */
+    bool is_asleep;
+    bool has_announced; /* its start */
+    uint64_t since_ns; /* asleep */
+    uint64_t check_ns; /* it stays awake until then; 0: not set yet */
+    uint64_t activity;
+    bool is_told; /* SLEEP has come in this turn, with this notice */
+    struct sleep_notice told;
+    uint64_t trimmed; /* changes with ballot and roster, which touch the unused parts of tables */
+};
+
+enum sleep_step {
+    SLEEP_STAY = 1,
+    SLEEP_REFUSE, /* sends WAKE */
+    SLEEP_BEGIN,
+    SLEEP_LEAD /* sends SLEEP, and begins */
+};
+
+/* At the end of a turn of a group that is awake. Sets *ret_notice for SLEEP_LEAD. */
+enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
+                             const struct tenant *tenant, const struct shared_links_limits *limits,
+                             uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice);
+
+/* The engine rests from here on. */
+void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns);
+
+/* Returns true if a pulse that comes now is dropped. */
+bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
+                       uint64_t now_ns);
+
+/* Sets the clock of the engine, which has risen. */
+void sleep_end(struct group_sleep *sleep, struct engine *engine,
+               const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence);
+
+#endif

@@ -1,0 +1,543 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_links.c -- see shared_links.h. */
+#include "shared_links.h"
+
+#include <stdio.h>
+
+#include "arithmetic.h"
+#include "checksum.h"
+
+#define URGENT_BYTES_MAX (32u << 10) /* a transport takes only small messages from a stranger */
+#define ORDINARY_BYTES_MAX (256u << 10)
+#define BUNDLE_FIRST_BYTES 900u
+#define LINGER_ELECTIONS 5u /* a neighbour without routes stays so long, and gets the last notices */
+
+decree_node_id shared_links_id(const char *process_name)
+{
+    return (decree_node_id)(checksum(process_name, strlen(process_name), 0) % INT32_MAX) + 1;
+}
+
+uint64_t shared_links_key(const char *group_name)
+{
+    return checksum(group_name, strlen(group_name), 0);
+}
+
+/* ---- queues ---- */
+
+static void queue_push(struct bundle_queue *queue, struct bundle *bundle)
+{
+    *(queue->first == NULL ? &queue->first : &queue->last->next) = bundle;
+    queue->last = bundle;
+    queue->bytes += bundle->value.size;
+}
+
+static struct bundle *queue_pop(struct bundle_queue *queue)
+{
+    struct bundle *bundle = queue->first;
+
+    if (bundle != NULL) {
+        queue->first = bundle->next;
+        queue->bytes -= bundle->value.size;
+        bundle->next = NULL;
+    }
+    return bundle;
+}
+
+/* Takes the route's oldest large message. If more wait, the route goes to the end of the line. */
+static struct bundle *flow_pop(struct route *route)
+{
+    struct neighbour *neighbour = route->neighbour;
+    struct bundle *bundle = queue_pop(&route->queue);
+
+    neighbour->flow_bytes -= bundle->value.size;
+    list_remove(&route->flow);
+    if (route->queue.first != NULL)
+        list_append(&neighbour->flows, &route->flow);
+    else
+        neighbour->flow_count--;
+    return bundle;
+}
+
+static void flow_clear(struct route *route)
+{
+    while (route->queue.first != NULL)
+        free(flow_pop(route));
+}
+
+/* ---- sending ---- */
+
+static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **open)
+{
+    if (*open != NULL)
+        queue_push(&neighbour->ready, *open);
+    *open = NULL;
+}
+
+/* An urgent section that is lost leaves a gap in the numbers, so the receiver knows. */
+static void neighbour_add(const struct shared_links *links, struct neighbour *neighbour,
+                          const struct section *section, const struct posting *posting)
+{
+    struct bundle **open = posting->is_urgent ? &neighbour->urgent : &neighbour->ordinary;
+    size_t bytes_max = posting->is_urgent ? URGENT_BYTES_MAX : ORDINARY_BYTES_MAX;
+
+    if (*open != NULL && (*open)->value.size + section->size > bytes_max)
+        neighbour_close_bundle(neighbour, open);
+    if (*open == NULL)
+        *open = bundle_new(links->run, posting->is_urgent ? ++neighbour->sent : 0,
+                           BUNDLE_FIRST_BYTES);
+    if (*open != NULL && !bundle_add(open, section, posting->pieces, posting->piece_count))
+        neighbour->sent += posting->is_urgent;
+}
+
+/* When the queues are full, only a route with less than its share gets more. */
+static void flow_add(const struct shared_links *links, struct route *route,
+                     const struct section *section, const struct posting *posting)
+{
+    struct neighbour *neighbour = route->neighbour;
+    size_t bytes_max = links->limits.queue_bytes;
+    struct bundle *bundle;
+
+    if (neighbour->flow_bytes >= bytes_max &&
+        route->queue.bytes >= bytes_max / neighbour->flow_count)
+        return;
+    bundle = bundle_new(links->run, 0, section->size);
+    if (bundle == NULL || !bundle_add(&bundle, section, posting->pieces, posting->piece_count)) {
+        free(bundle);
+        return;
+    }
+    if (route->queue.first == NULL) {
+        list_append(&neighbour->flows, &route->flow);
+        neighbour->flow_count++;
+    }
+    queue_push(&route->queue, bundle);
+    neighbour->flow_bytes += bundle->value.size;
+}
+
+static struct section tenant_section(const struct tenant *tenant, decree_node_id to,
+                                     const struct posting *posting)
+{
+    return (struct section){.key = tenant->key.hash,
+                            .wire_id = tenant->wire_id,
+                            .life = tenant->life,
+                            .kind = posting->kind,
+                            .from = tenant->self,
+                            .to = to,
+                            .size = posting->size};
+}
+
+void shared_links_post(struct shared_links *links, struct route *route, const struct posting *posting)
+{
+    struct section section = tenant_section(route->tenant, route->member, posting);
+    bool waits = route->queue.first != NULL;
+
+    if (posting->is_again && !posting->is_urgent &&
+        (waits || route->neighbour->link_bytes > 2 * (uint64_t)links->limits.window_bytes))
+        return;
+    if (posting->is_urgent || (!waits && posting->size <= links->limits.small_bytes))
+        neighbour_add(links, route->neighbour, &section, posting);
+    else
+        flow_add(links, route, &section, posting);
+}
+
+struct bundle *neighbour_next(const struct shared_links *links, struct neighbour *neighbour)
+{
+    struct bundle *bundle;
+
+    neighbour_close_bundle(neighbour, &neighbour->urgent);
+    neighbour_close_bundle(neighbour, &neighbour->ordinary);
+    bundle = queue_pop(&neighbour->ready);
+    if (bundle == NULL && neighbour->flow_count > 0 &&
+        neighbour->link_bytes < links->limits.window_bytes)
+        bundle = flow_pop(list_owner(neighbour->flows.next, struct route, flow));
+    if (bundle != NULL && !bundle->is_urgent)
+        neighbour->link_bytes += bundle->value.size;
+    return bundle;
+}
+
+/* ---- neighbours ---- */
+
+static struct neighbour *links_find(const struct shared_links *links, decree_node_id id)
+{
+    for (uint32_t i = 0; i < links->neighbour_count; i++)
+        if (links->neighbours[i]->id == id)
+            return links->neighbours[i];
+    return NULL;
+}
+
+static void links_drop(struct shared_links *links, uint32_t index)
+{
+    struct neighbour *neighbour = links->neighbours[index];
+
+    assert(list_alone(&neighbour->routes));
+    free(neighbour->urgent);
+    free(neighbour->ordinary);
+    while (neighbour->ready.first != NULL)
+        free(queue_pop(&neighbour->ready));
+    free(neighbour);
+    links->neighbours[index] = links->neighbours[--links->neighbour_count];
+    links->has_moved = true;
+}
+
+/* Errors: FULL, NOMEM. */
+static int links_meet(struct shared_links *links, decree_node_id id, struct neighbour **ret_neighbour)
+{
+    struct neighbour *neighbour = links_find(links, id);
+
+    if (neighbour == NULL) {
+        if (links->neighbour_count == NEIGHBOURS_MAX)
+            return DECREE_FULL;
+        if ((neighbour = calloc(1, sizeof(*neighbour))) == NULL)
+            return DECREE_NOMEM;
+        neighbour->id = id;
+        list_init(&neighbour->routes);
+        list_init(&neighbour->flows);
+        links->neighbours[links->neighbour_count++] = neighbour;
+        links->has_moved = true;
+    }
+    neighbour->unused_ns = 0;
+    *ret_neighbour = neighbour;
+    return 0;
+}
+
+static void neighbour_tell(const struct shared_links *links, struct neighbour *neighbour,
+                           unsigned news)
+{
+    for (struct list_link *at = neighbour->routes.next; at != &neighbour->routes; at = at->next) {
+        struct route *route = list_owner(at, struct route, of_neighbour);
+
+        if (!neighbour->is_up)
+            flow_clear(route);
+        route->news = (neighbour->is_up ? 0 : route->news) | news;
+        route->tenant->has_news = true;
+        links->on_mail(route->tenant);
+    }
+}
+
+void shared_links_on_refused(struct shared_links *links, decree_node_id id)
+{
+    struct neighbour *neighbour = links_find(links, id);
+
+    if (neighbour == NULL || neighbour->has_refused)
+        return;
+    neighbour->has_refused = true;
+    neighbour->is_up = false;
+    neighbour_tell(links, neighbour, ROUTE_REFUSED);
+}
+
+static void neighbour_hear(const struct shared_links *links, struct neighbour *neighbour,
+                           uint64_t run, uint64_t number, uint64_t now_ns)
+{
+    bool is_news = !neighbour->is_up || run != neighbour->run || number != neighbour->received + 1;
+
+    neighbour->run = run;
+    neighbour->received = number;
+    neighbour->heard_ns = now_ns;
+    neighbour->is_up = true;
+    neighbour->has_refused = false;
+    if (is_news)
+        neighbour_tell(links, neighbour, ROUTE_STIRRED);
+}
+
+void shared_links_tick(struct shared_links *links, uint64_t now_ns)
+{
+    const struct shared_links_limits *limits = &links->limits;
+    uint64_t silence_ns = max_u64(limits->election_ns / 2, 2 * limits->heartbeat_ns);
+
+    links->tick_ns = now_ns + limits->heartbeat_ns;
+    for (uint32_t i = links->neighbour_count; i-- > 0;) {
+        struct neighbour *neighbour = links->neighbours[i];
+
+        if (neighbour->is_up && now_ns - neighbour->heard_ns >= silence_ns) {
+            neighbour->is_up = false;
+            neighbour_tell(links, neighbour, ROUTE_SILENT);
+        }
+        if (neighbour->urgent == NULL)
+            neighbour->urgent = bundle_new(links->run, ++neighbour->sent, 0);
+        if (!list_alone(&neighbour->routes))
+            continue;
+        if (neighbour->unused_ns == 0)
+            neighbour->unused_ns = now_ns;
+        else if (now_ns - neighbour->unused_ns >= LINGER_ELECTIONS * limits->election_ns)
+            links_drop(links, i);
+    }
+}
+
+/* ---- routes ---- */
+
+static bool place_is_at(const struct neighbour_place *place, const struct route_wish *wish)
+{
+    return place->port == wish->port && place->is_https == wish->is_https &&
+           strcmp(place->host, wish->host) == 0;
+}
+
+static uint32_t neighbour_take_place(struct shared_links *links, struct neighbour *neighbour,
+                                     const struct route_wish *wish)
+{
+    uint32_t index = NEIGHBOUR_PLACES;
+    struct neighbour_place *place;
+
+    for (uint32_t i = NEIGHBOUR_PLACES; i-- > 0;)
+        if (neighbour->places[i].routes == 0)
+            index = i;
+    for (uint32_t i = NEIGHBOUR_PLACES; i-- > 0;)
+        if (place_is_at(&neighbour->places[i], wish))
+            index = i;
+    if (index == NEIGHBOUR_PLACES)
+        return index;
+    place = &neighbour->places[index];
+    if (place->routes++ == 0) {
+        (void)snprintf(place->host, sizeof(place->host), "%s", wish->host);
+        place->port = wish->port;
+        place->is_https = wish->is_https;
+        links->has_moved = true;
+    }
+    return index;
+}
+
+static void route_drop(struct shared_links *links, struct route **link)
+{
+    struct route *route = *link;
+    struct neighbour *neighbour = route->neighbour;
+
+    *link = route->next;
+    flow_clear(route);
+    list_remove(&route->of_neighbour);
+    if (route->place < NEIGHBOUR_PLACES && --neighbour->places[route->place].routes == 0) {
+        neighbour->last_place = route->place;
+        links->has_moved = true;
+    }
+    free(route);
+}
+
+static int route_add(struct shared_links *links, struct tenant *tenant, const struct route_wish *wish)
+{
+    struct neighbour *neighbour = NULL;
+    struct route *route;
+    int error = links_meet(links, shared_links_id(wish->name), &neighbour);
+
+    if (error != 0)
+        return error;
+    if ((route = malloc(sizeof(*route))) == NULL)
+        return DECREE_NOMEM;
+    *route = (struct route){.next = tenant->routes,
+                            .tenant = tenant,
+                            .member = wish->member,
+                            .neighbour = neighbour,
+                            .place = neighbour_take_place(links, neighbour, wish),
+                            .is_up = neighbour->is_up};
+    list_init(&route->of_neighbour);
+    list_init(&route->flow);
+    list_append(&neighbour->routes, &route->of_neighbour);
+    tenant->routes = route;
+    return 0;
+}
+
+static bool route_is_wished(const struct route *route, const struct route_wish *wishes,
+                            uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (wishes[i].member == route->member)
+            return shared_links_id(wishes[i].name) == route->neighbour->id &&
+                   route->place < NEIGHBOUR_PLACES &&
+                   place_is_at(&route->neighbour->places[route->place], &wishes[i]);
+    return false;
+}
+
+struct route *tenant_route(const struct tenant *tenant, decree_node_id member)
+{
+    struct route *route = tenant->routes;
+
+    while (route != NULL && route->member != member)
+        route = route->next;
+    return route;
+}
+
+int shared_links_route(struct shared_links *links, struct tenant *tenant,
+                       const struct route_wish *wishes, uint32_t count)
+{
+    int first_error = 0;
+
+    for (struct route **link = &tenant->routes; *link != NULL;) {
+        if (route_is_wished(*link, wishes, count))
+            link = &(*link)->next;
+        else
+            route_drop(links, link);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_new = tenant_route(tenant, wishes[i].member) == NULL &&
+                      shared_links_id(wishes[i].name) != links->self;
+        int error = is_new ? route_add(links, tenant, &wishes[i]) : 0;
+
+        first_error = first_error != 0 ? first_error : error;
+    }
+    return first_error;
+}
+
+/* ---- tenants ---- */
+
+static struct tenant *links_tenant(const struct shared_links *links, uint64_t key)
+{
+    size_t place = hash_table_begin(&links->tenants, key);
+
+    return (struct tenant *)(void *)hash_table_next(&links->tenants, key, &place);
+}
+
+int shared_links_enter(struct shared_links *links, struct tenant *tenant)
+{
+    if (links_tenant(links, tenant->key.hash) != NULL)
+        return DECREE_CONFLICT;
+    if (!hash_table_reserve(&links->tenants, links->tenants.count + 1))
+        return DECREE_NOMEM;
+    hash_table_insert(&links->tenants, &tenant->key);
+    return 0;
+}
+
+/* other_life: as in the body of the section. */
+static void neighbour_report_absent(const struct shared_links *links, struct neighbour *neighbour,
+                                    struct section section, uint64_t other_life)
+{
+    uint8_t body[VARINT_BYTES_MAX];
+    struct iovec piece = {body, varint_bytes(other_life)};
+    struct writer writer;
+
+    writer_init(&writer, body, sizeof(body));
+    write_varint(&writer, other_life);
+    section.kind = SECTION_ABSENT;
+    section.size = piece.iov_len;
+    neighbour_add(links, neighbour, &section,
+                  &(struct posting){.is_urgent = true, .pieces = &piece, .piece_count = 1});
+}
+
+void shared_links_leave(struct shared_links *links, struct tenant *tenant)
+{
+    static const struct posting empty = {.kind = SECTION_ABSENT};
+
+    while (tenant->routes != NULL) {
+        if (tenant->self != 0)
+            neighbour_report_absent(links, tenant->routes->neighbour,
+                                    tenant_section(tenant, tenant->routes->member, &empty), 0);
+        route_drop(links, &tenant->routes);
+    }
+    hash_table_remove(&links->tenants, &tenant->key);
+    byte_buffer_release(&tenant->inbox);
+}
+
+bool tenant_take(struct tenant *tenant, struct byte_buffer *inbox)
+{
+    struct byte_buffer empty = *inbox;
+    bool has_news = tenant->has_news;
+
+    assert(empty.size == 0);
+    *inbox = tenant->inbox;
+    tenant->inbox = empty;
+    tenant->has_news = false;
+    for (struct route *route = tenant->routes; has_news && route != NULL; route = route->next) {
+        route->taken_news |= route->news;
+        route->news = 0;
+        route->is_up = route->neighbour->is_up;
+    }
+    return has_news;
+}
+
+/* ---- receiving ---- */
+
+void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
+                         const struct posting *posting)
+{
+    struct section section = tenant_section(tenant, 0, posting);
+    struct neighbour *neighbour = links_find(links, id);
+
+    if (neighbour != NULL)
+        neighbour_add(links, neighbour, &section, posting);
+}
+
+/* A section that finds no room may have been a notice. */
+static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
+                           decree_node_id sender, const uint8_t *section, size_t size)
+{
+    uint8_t *room = tenant->inbox.size < links->limits.inbox_bytes
+                        ? byte_buffer_reserve(&tenant->inbox, sizeof(sender) + size)
+                        : NULL;
+
+    if (room != NULL) {
+        memcpy(room, &sender, sizeof(sender));
+        memcpy(room + sizeof(sender), section, size);
+        byte_buffer_grew(&tenant->inbox, sizeof(sender) + size);
+    } else {
+        tenant->inbox.failed = false;
+        tenant->has_news = true;
+    }
+    links->on_mail(tenant);
+}
+
+/* Two lives of a group never exchange a message. */
+static bool tenant_takes(const struct tenant *tenant, const struct section *section)
+{
+    if (tenant->self == 0 || section->kind == SECTION_ROSTER)
+        return tenant->self == 0 && section->kind == SECTION_ROSTER;
+    return section->kind == SECTION_ASK || (section->wire_id == tenant->wire_id &&
+                                            section->life == tenant->life && section->to == tenant->self);
+}
+
+/* A group with an earlier life wakes, greets, and so hears of the later one. */
+static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
+                         struct tenant *tenant, struct section section)
+{
+    bool is_other_life = tenant != NULL && tenant->self != 0 &&
+                         tenant->wire_id == section.wire_id && tenant->life != section.life;
+    decree_node_id from = section.from;
+
+    if (section.kind >= SECTION_ABSENT)
+        return;
+    if (tenant != NULL && tenant->self != 0 && tenant->wire_id != section.wire_id &&
+        !tenant->has_namesake) {
+        tenant->has_namesake = true;
+        links->on_mail(tenant);
+    }
+    if (is_other_life && tenant->life < section.life) {
+        tenant->has_news = true;
+        links->on_mail(tenant);
+    }
+    section.from = section.to;
+    section.to = from;
+    if (neighbour != NULL)
+        neighbour_report_absent(links, neighbour, section, is_other_life ? tenant->life + 1 : 0);
+}
+
+void shared_links_receive(struct shared_links *links, const struct peer_message *message,
+                          uint64_t now_ns)
+{
+    decree_node_id sender = peer_message_from(message);
+    struct neighbour *neighbour = links_find(links, sender);
+    struct section section;
+    struct reader sections;
+    uint64_t run, number;
+
+    if (!bundle_open(message, &sections, &run, &number))
+        return;
+    if (neighbour != NULL && number != 0)
+        neighbour_hear(links, neighbour, run, number, now_ns);
+    for (const uint8_t *at = sections.at; section_read(&sections, &section); at = sections.at) {
+        struct tenant *tenant = links_tenant(links, section.key);
+
+        if (tenant != NULL && tenant_takes(tenant, &section))
+            tenant_deliver(links, tenant, sender, at, (size_t)(sections.at - at));
+        else
+            links_refuse(links, neighbour, tenant, section);
+    }
+}
+
+void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
+                       void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run)
+{
+    *links = (struct shared_links){
+        .limits = *limits, .on_mail = on_mail, .self = shared_links_id(name), .run = run};
+}
+
+void shared_links_release(struct shared_links *links)
+{
+    assert(links->tenants.count == 0);
+    while (links->neighbour_count > 0)
+        links_drop(links, 0);
+    hash_table_release(&links->tenants);
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_links.h -- decides how the groups of a process share its links. It is pure.
+ *
+ *     tenant: a group here --- route to a member ---> neighbour: the process of that name ---> bundles (bundle.h)
+ *
+ * A process has the same name in all its groups, and its id on the network is a checksum of that name.
+ *
+ * FAIRNESS. Small messages of all groups share a bundle. A large one waits in the queue of its route, with the messages
+ * behind it, and the routes take turns while the link has little to do. So a transfer delays other groups by about
+ * window_bytes at most.
+ *
+ * NEWS. Sleeping groups send nothing (group_sleep.h), so the processes watch each other: each sends an urgent bundle in
+ * every heartbeat. All routes to a neighbour get news when it falls silent, refuses a connection, returns, or has started
+ * again; and when an urgent bundle from it was lost, because that may have had a notice for any group.
+ */
+#ifndef DECREE_GROUPS_SHARED_LINKS_H
+#define DECREE_GROUPS_SHARED_LINKS_H
+
+#include "bundle.h"
+#include "byte_buffer.h"
+#include "hash_table.h"
+#include "linked_list.h"
+#include "roster.h"
+
+#define NEIGHBOURS_MAX (2 * DECREE_MEMBERS_MAX) /* as many as a transport has links */
+#define NEIGHBOUR_PLACES 3u /* groups may differ in its address while it moves */
+
+struct shared_links_limits {
+    uint64_t heartbeat_ns, election_ns;
+    size_t small_bytes;  /* of a message that shares a bundle */
+    size_t window_bytes; /* large messages wait while a link has more to do */
+    size_t queue_bytes;  /* of the large messages for one neighbour */
+    size_t inbox_bytes;  /* of one group */
+};
+
+enum route_news { ROUTE_STIRRED = 1 << 0, ROUTE_SILENT = 1 << 1, ROUTE_REFUSED = 1 << 2 };
+
+struct bundle_queue {
+    struct bundle *first, *last;
+    size_t bytes;
+};
+
+struct neighbour_place {
+    char host[ROSTER_HOST_BYTES];
+    uint16_t port;
+    bool is_https;
+    uint32_t routes;
+};
+
+struct neighbour {
+    decree_node_id id;
+    struct neighbour_place places[NEIGHBOUR_PLACES];
+    uint32_t last_place; /* the one that stays in use without a route */
+    struct list_link routes;
+    uint64_t unused_ns; /* since when it has no route; 0: not noticed yet */
+
+    uint64_t run, heard_ns, received;
+    bool is_up, has_refused;
+
+    bool is_linked; /* the transport knows it; the owner sets this */
+    uint64_t sent;
+    struct bundle *urgent, *ordinary; /* being filled */
+    struct bundle_queue ready;
+    struct list_link flows; /* routes with large messages, in the order of their turns */
+    uint32_t flow_count;
+    size_t flow_bytes;
+    uint64_t link_bytes; /* that the link has not delivered yet, at most */
+};
+
+struct route {
+    struct route *next; /* of its tenant */
+    struct tenant *tenant;
+    decree_node_id member;
+    struct neighbour *neighbour;
+    uint32_t place; /* NEIGHBOUR_PLACES: there was no room for its address */
+    struct list_link of_neighbour, flow;
+    struct bundle_queue queue;
+    unsigned news;
+    /* Only the group's turns use these, so they need no lock. */
+    unsigned taken_news;
+    bool is_up, is_absent;
+};
+
+struct tenant {
+    struct hash_entry key;
+    uint64_t wire_id, life;
+    decree_node_id self; /* 0: the group only asks for a roster */
+    struct route *routes;
+    struct byte_buffer inbox; /* for each section: the sender's id in 4 bytes, and the section */
+    bool has_news;
+    bool has_namesake; /* a neighbour has a group of this name with another wire id */
+};
+
+struct route_wish {
+    decree_node_id member;
+    const char *name, *host;
+    uint16_t port;
+    bool is_https;
+};
+
+struct shared_links {
+    struct shared_links_limits limits;
+    void (*on_mail)(struct tenant *tenant); /* for its inbox or its routes; must not call the links */
+    decree_node_id self;
+    uint64_t run;
+    struct hash_table tenants;
+    struct neighbour *neighbours[NEIGHBOURS_MAX];
+    uint32_t neighbour_count;
+    bool has_moved; /* the neighbours or their addresses have changed; the owner clears it */
+    uint64_t tick_ns;
+};
+
+decree_node_id shared_links_id(const char *process_name);
+uint64_t shared_links_key(const char *group_name);
+
+/* run: random. All tenants leave before the release. */
+void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
+                       void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run);
+void shared_links_release(struct shared_links *links);
+
+/* ---- a group ---- */
+
+/* The tenant has its first four fields, and zeros. Errors: NOMEM; CONFLICT: another one has its key. */
+int shared_links_enter(struct shared_links *links, struct tenant *tenant);
+
+/* Tells its members that it is absent, and frees its routes and its inbox. */
+void shared_links_leave(struct shared_links *links, struct tenant *tenant);
+
+/* Makes these the routes. Errors, after which some are missing: NOMEM; FULL: too many neighbours. */
+int shared_links_route(struct shared_links *links, struct tenant *tenant,
+                       const struct route_wish *wishes, uint32_t count);
+
+/* NULL: none. */
+struct route *tenant_route(const struct tenant *tenant, decree_node_id member);
+
+struct posting {
+    enum section_kind kind;
+    bool is_urgent, is_again; /* see peer_message.h */
+    const struct iovec *pieces;
+    uint32_t piece_count;
+    size_t size;
+};
+
+/* They may lose the section. The second one answers the process with that id. */
+void shared_links_post(struct shared_links *links, struct route *route, const struct posting *posting);
+void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
+                         const struct posting *posting);
+
+/* Exchanges the inbox for an empty buffer, and moves the news of the routes to the fields of the group's turns. Returns true if
+ * there is other news than the inbox. */
+bool tenant_take(struct tenant *tenant, struct byte_buffer *inbox);
+
+/* ---- the transport ---- */
+
+void shared_links_receive(struct shared_links *links, const struct peer_message *message,
+                          uint64_t now_ns);
+void shared_links_on_refused(struct shared_links *links, decree_node_id id);
+
+/* Call it at tick_ns. */
+void shared_links_tick(struct shared_links *links, uint64_t now_ns);
+
+/* Returns the next bundle for the neighbour, or NULL. The owner lowers link_bytes when it measures the link. */
+struct bundle *neighbour_next(const struct shared_links *links, struct neighbour *neighbour);
+
+#endif

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_log.h -- decides how the groups of a process share their syncs. It is pure.
+ *
+ *     group --- records ---+--> its own journal     written later, many at once
+ *                          +--> a batch ----------> the shared journal: one write and one sync for all groups
+ *
+ * Each group has an ordinary data directory, and every record goes there in the end. The shared journal has a copy until
+ * then. It is read only at a start, which moves the copies to their groups (shared_replay.h).
+ *
+ *  1. A record counts as durable when it and all earlier ones of its group are durable in one of the two journals.
+ *  2. Large batches bypass the shared journal, and so do those of a group whose own journal is far behind. So they are
+ *     written once and delay no other group, and the records that wait in memory are bounded. Later copies count only when
+ *     the own journal has closed that gap.
+ *  3. For a cut, the own journals sync all records that have a copy before the cut. That needs neither a checkpoint nor a
+ *     turn of the group. So no group can delay a cut, unless its files cannot be written.
+ *  4. A group that closes syncs its own journal, and then voids its copies. A repair at its next start may use the same
+ *     lsns again.
+ *
+ * BYTES. A batch is the value of a FOREIGN record of the shared journal (format.h), and consists of entries. Commit
+ * FIRSTCOMMIT is the first that writes them.
+ *
+ *     8 bytes   key: the random number of the group's directory, little-endian
+ *     varint    the lsn of the first record
+ *     varint    the group's own journal was durable up to this lsn
+ *     varint    the number of records; 0 voids the earlier entries with this key, and with key 0 all of them
+ *     varint    the size of the records
+ *     ...       the records as in format.h, without their checksums
+ */
+#ifndef DECREE_GROUPS_SHARED_LOG_H
+#define DECREE_GROUPS_SHARED_LOG_H
+
+#include <decree/paxos.h>
+
+#include "byte_buffer.h"
+#include "bytes.h"
+#include "linked_list.h"
+
+struct shared_log_limits { /* the first two count bytes on disk, the others memory */
+    size_t entry_bytes, batch_bytes;
+    uint64_t spill_bytes;                  /* a group's own journal writes when so much waits for it */
+    uint64_t backlog_bytes, backlogs_bytes; /* so much may wait for one, and for all */
+};
+
+struct log_share { /* of one group; lsns are those of its own journal, unless said */
+    uint64_t key;
+    decree_lsn appended;
+    decree_lsn own;      /* durable in its own journal */
+    decree_lsn copied;   /* the last record in a batch ... */
+    decree_lsn shared;   /* ... and in a durable one */
+    decree_lsn bypassed; /* the last record without a copy */
+    decree_lsn durable;  /* by rule 1 */
+    decree_lsn cut_needs; /* the cut waits until the own journal has this record; 0: it does not */
+    uint64_t backlog;     /* memory of the records that wait for the own journal, at most */
+    decree_lsn spill_lsn; /* it was asked to sync this record, which frees spill_bytes; 0: it was not */
+    uint64_t spill_bytes;
+    bool has_copies;            /* in this run */
+    bool is_leaving, has_left;  /* by rule 4 */
+    struct list_link unspilled; /* in the list while it has a copy of a record that its own journal lacks */
+};
+
+struct shared_log_hooks { /* they must not call the log */
+    void (*sync_own)(struct log_share *share, decree_lsn lsn);
+    void (*on_news)(struct log_share *share); /* durable or has_left has changed */
+};
+
+struct log_flight { /* an entry that is not durable yet */
+    struct log_share *share;
+    decree_lsn last; /* of the group; 0: the entry voids */
+    decree_lsn batch;
+};
+
+struct shared_log { /* lsns are those of the shared journal */
+    struct shared_log_limits limits;
+    struct shared_log_hooks hooks;
+    struct byte_buffer batch; /* room for the struct of its value, and then the entries */
+    decree_lsn appended, persisted;
+    bool wants_sync;
+    struct log_flight *flights;
+    size_t flight_count, flight_room;
+    struct list_link unspilled;
+    uint64_t backlog;
+    decree_lsn cut_lsn; /* the first record that stays; 0: no cut is under way */
+    uint32_t cut_waits; /* for so many groups */
+};
+
+/* The shared journal is durable up to lsn, and all its entries are void. */
+void shared_log_init(struct shared_log *log, const struct shared_log_limits *limits,
+                     const struct shared_log_hooks *hooks, decree_lsn lsn);
+void shared_log_release(struct shared_log *log);
+
+/* ---- a group ---- */
+
+/* Its own journal is durable up to lsn. The share must stay until it has left, or the log is released. */
+void log_share_init(struct log_share *share, uint64_t key, decree_lsn lsn);
+
+/* The own journal has been given these records. sync: all of the group's records are awaited. */
+void shared_log_append(struct shared_log *log, struct log_share *share,
+                       const struct decree_record *records, uint32_t count, bool sync);
+
+/* The own journal is durable up to lsn. */
+void shared_log_on_own(struct shared_log *log, struct log_share *share, decree_lsn lsn);
+
+/* When the own journal has all records. Returns false without memory. */
+bool shared_log_leave(struct shared_log *log, struct log_share *share);
+
+/* ---- the shared journal ---- */
+
+/* Returns the next record's value, with one reference; NULL: there is none. *ret_sync_lsn is for append() in both cases. */
+struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn);
+void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
+
+/* Does nothing while a cut is under way. */
+void shared_log_begin_cut(struct shared_log *log);
+
+/* Returns the first record that must stay, once for each cut; 0: the cut is not ready. */
+decree_lsn shared_log_take_cut(struct shared_log *log);
+
+/* ---- the bytes ---- */
+
+#define SHARED_VOID_BYTES 12u
+
+struct shared_entry {
+    uint64_t key;
+    decree_lsn first, own;
+    uint64_t count;
+    struct reader records; /* in the batch */
+};
+
+/* Writes the entry that voids all earlier ones. */
+void shared_entry_void_all(uint8_t data[SHARED_VOID_BYTES]);
+
+/* Reads the next entry of a batch, and checks the form of its records. Returns false if it is invalid. */
+bool shared_entry_read(struct reader *batch, struct shared_entry *ret_entry);
+
+/* Reads the next record of an entry that was checked. Its value is a copy. Errors: NOMEM. */
+int shared_entry_next(struct shared_entry *entry, struct decree_record *ret_record);
+
+#endif

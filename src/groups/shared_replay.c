@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_replay.c -- see shared_replay.h. */
+#include "shared_replay.h"
+
+#include <stdio.h>
+
+#include "array.h"
+#include "aside.h"
+#include "disk_journal_small.h"
+#include "identity.h"
+#include "salvage.h"
+#include "shared_log.h"
+
+struct found_entry {
+    struct shared_entry entry;
+    size_t order;
+    struct decree_value *batch; /* a reference on its bytes */
+};
+
+struct replay {
+    const struct replay_options *options;
+    struct store_error *error;
+    struct disk_journal *disk;
+    struct found_entry *entries; /* once all are read, by key and then in their order */
+    size_t count, room;
+    bool is_damaged;
+};
+
+struct record_pile {
+    struct decree_record *records;
+    uint32_t count, room;
+};
+
+/* ---- reading the shared journal ---- */
+
+static void replay_forget(struct replay *replay)
+{
+    while (replay->count > 0)
+        decree_value_unref(replay->entries[--replay->count].batch);
+}
+
+static int replay_take_batch(void *context, const struct decree_record *record)
+{
+    struct decree_value *batch = record->pvalue.command.value;
+    struct replay *replay = context;
+    struct shared_entry entry;
+    struct reader reader;
+
+    if (record->type != DECREE_RECORD_FOREIGN || batch == NULL)
+        return 0;
+    reader_init(&reader, batch->data, batch->size);
+    while (reader_left(&reader) > 0) {
+        if (!shared_entry_read(&reader, &entry))
+            return replay->is_damaged ? 0 : DECREE_CORRUPT;
+        if (entry.key == 0) {
+            replay_forget(replay);
+            continue;
+        }
+        if (!ARRAY_RESERVE(replay->entries, replay->room, replay->count + 1, 1024))
+            return DECREE_NOMEM;
+        replay->entries[replay->count] = (struct found_entry){entry, replay->count,
+                                                              decree_value_ref(batch)};
+        replay->count++;
+    }
+    return 0;
+}
+
+static int skip_contents(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+{
+    (void)context, (void)data, (void)size, (void)bytes;
+    return 0;
+}
+
+static int skip_record(void *context, const struct decree_record *record)
+{
+    (void)context, (void)record;
+    return 0;
+}
+
+static int disk_read(struct disk_journal *disk, disk_journal_restore *restore, void *context,
+                     struct store_error *error)
+{
+    uint64_t bytes;
+    int result = disk_journal_load_checkpoint(disk, skip_contents, NULL, &bytes, error);
+
+    return result != 0 ? result : disk_journal_recover(disk, restore, context, error);
+}
+
+static int replay_lock(struct replay *replay)
+{
+    struct disk_journal_options options = replay->options->shared;
+    char token[IDENTITY_TEXT_MAX + 2];
+
+    (void)snprintf(token, sizeof(token), "groups 1 %s", replay->options->token);
+    options.fs = replay->options->folders->fs;
+    options.directory = replay->options->folders->data_dir;
+    options.cluster_token = token;
+    options.member_name = replay->options->name;
+    options.member_id = 1;
+    return disk_journal_open(&replay->disk, &options, replay->error);
+}
+
+static int replay_set_aside(struct replay *replay)
+{
+    int result;
+
+    log_warn(replay->options->logger, "data_damaged",
+             "node=%s reason=\"%s\" action=\"all groups set their journals aside, keep the whole "
+             "records, and get the rest from their peers\"",
+             replay->options->name, replay->error->text);
+    replay_forget(replay);
+    result = salvage_set_all_aside(replay->disk, replay->error);
+    disk_journal_close(replay->disk);
+    replay->disk = NULL;
+    if (result == 0)
+        result = replay_lock(replay);
+    return result != 0 ? result : disk_read(replay->disk, skip_record, NULL, replay->error);
+}
+
+static int compare_entries(const void *left, const void *right)
+{
+    const struct found_entry *a = left, *b = right;
+
+    if (a->entry.key != b->entry.key)
+        return a->entry.key < b->entry.key ? -1 : 1;
+    return a->order < b->order ? -1 : a->order > b->order;
+}
+
+static int replay_read(struct replay *replay)
+{
+    const struct group_folders *folders = replay->options->folders;
+    struct directory directory = {folders->fs, folders->data_dir, replay->error};
+    struct aside_list aside = {.count = 0};
+    struct salvage_summary summary;
+    int result = disk_read(replay->disk, replay_take_batch, replay, replay->error);
+
+    if (result == DECREE_CORRUPT)
+        result = replay_set_aside(replay);
+    if (result == 0)
+        result = aside_find(&directory, &aside);
+    free(aside.files);
+    replay->is_damaged = aside.count > 0;
+    if (result == 0 && replay->is_damaged)
+        result = salvage_read(replay->disk, replay_take_batch, replay, &summary, replay->error);
+    if (replay->count > 1)
+        qsort(replay->entries, replay->count, sizeof(*replay->entries), compare_entries);
+    return result;
+}
+
+/* ---- one group ---- */
+
+/* Finds the entries with this key that are not void. */
+static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_first, size_t *ret_end)
+{
+    size_t first = 0, end = replay->count;
+
+    while (first < end) {
+        size_t middle = first + (end - first) / 2;
+
+        if (replay->entries[middle].entry.key < key)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    for (; end < replay->count && replay->entries[end].entry.key == key; end++)
+        if (replay->entries[end].entry.count == 0)
+            first = end + 1;
+    *ret_first = first;
+    *ret_end = end;
+}
+
+/* Adds the entry's records after this lsn. Errors, without a text: NOMEM. */
+static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_lsn after)
+{
+    while (entry.count > 0 && entry.first + entry.count - 1 > after) {
+        if (!ARRAY_RESERVE(pile->records, pile->room, pile->count + 1, 64) ||
+            shared_entry_next(&entry, &pile->records[pile->count]) != 0)
+            return DECREE_NOMEM;
+        if (pile->records[pile->count].lsn > after)
+            pile->count++;
+        else
+            decree_value_unref(pile->records[pile->count].pvalue.command.value);
+    }
+    return 0;
+}
+
+/* disk: the group's own journal; NULL if it cannot be read. Records after a gap were never reported as durable: the gap is of
+ * records that have bypassed the shared journal. */
+static int replay_move(struct replay *replay, const char *path, uint64_t key,
+                       struct disk_journal *disk)
+{
+    decree_lsn last = disk == NULL ? 0 : disk_journal_written_lsn(disk);
+    bool is_damaged = replay->is_damaged || disk == NULL;
+    struct record_pile pile = {.count = 0};
+    uint32_t following = 0;
+    size_t first, end;
+    int result = 0;
+
+    replay_find(replay, key, &first, &end);
+    for (size_t i = first; i < end && result == 0; i++) {
+        is_damaged = is_damaged || replay->entries[i].entry.own > last;
+        result = pile_add(&pile, replay->entries[i].entry, last);
+    }
+    while (following < pile.count && pile.records[following].lsn == last + 1 + following)
+        following++;
+    if (result != 0)
+        (void)store_error_set(replay->error, result, 0, "out of memory for the records of %s", path);
+    else if (is_damaged)
+        result = disk_journal_condemn(replay->options->folders->fs, path, key, pile.records,
+                                      pile.count, replay->error);
+    else
+        result = disk_journal_append(disk, pile.records, following, replay->error);
+    while (pile.count > 0)
+        decree_value_unref(pile.records[--pile.count].pvalue.command.value);
+    free(pile.records);
+    return result;
+}
+
+/* Other errors concern only the group, whose start reports them. */
+static bool error_ends_replay(int error)
+{
+    return error == DECREE_IO || error == DECREE_NOMEM || error == DECREE_LOCKED;
+}
+
+static int replay_group(struct replay *replay, const char *name)
+{
+    const struct group_folders *folders = replay->options->folders;
+    struct disk_journal_options options = replay->options->own;
+    struct disk_journal *disk = NULL;
+    struct identity identity;
+    char path[FS_PATH_MAX];
+    size_t first, end;
+    int result;
+
+    group_folder_path(folders, name, path);
+    result = identity_read(folders->fs, path, &identity, replay->error);
+    if (result != 0)
+        return error_ends_replay(result)
+                   ? result
+                   : disk_journal_condemn(folders->fs, path, 0, NULL, 0, replay->error);
+    replay_find(replay, identity.incarnation, &first, &end);
+    if (first == end && !replay->is_damaged)
+        return 0;
+    options.fs = folders->fs;
+    options.directory = path;
+    options.cluster_token = identity.cluster_token;
+    options.member_name = identity.member_name;
+    options.member_id = identity.member_id;
+    result = disk_journal_open(&disk, &options, replay->error);
+    if (result == 0)
+        result = disk_read(disk, skip_record, NULL, replay->error);
+    if (!error_ends_replay(result))
+        result = replay_move(replay, path, identity.incarnation, result == 0 ? disk : NULL);
+    disk_journal_close(disk);
+    return result;
+}
+
+/* ---- all groups ---- */
+
+static int replay_groups(struct replay *replay)
+{
+    struct group_names names = {.count = 0};
+    int result = group_folders_list(replay->options->folders, &names, replay->error);
+
+    for (size_t i = 0; result == 0 && i < names.count; i++)
+        result = replay_group(replay, names.names[i]);
+    free(names.names);
+    return result;
+}
+
+/* A new journal would hide that the old one is gone, so this comes first. */
+static int replay_check_missing(struct replay *replay)
+{
+    const struct group_folders *folders = replay->options->folders;
+    struct directory directory = {folders->fs, folders->data_dir, replay->error};
+    bool has_identity;
+    int result = directory_has(&directory, IDENTITY_NAME, &has_identity);
+
+    replay->is_damaged = result == 0 && !has_identity;
+    if (replay->is_damaged)
+        result = replay_groups(replay);
+    replay->is_damaged = false;
+    return result;
+}
+
+static int replay_void_all(struct replay *replay)
+{
+    uint8_t data[SHARED_VOID_BYTES];
+    struct decree_value value = {.refs = 1, .size = sizeof(data), .data = data};
+    struct decree_record record = {.lsn = disk_journal_written_lsn(replay->disk) + 1,
+                                   .type = DECREE_RECORD_FOREIGN,
+                                   .pvalue.command.value = &value};
+
+    shared_entry_void_all(data);
+    return disk_journal_append(replay->disk, &record, 1, replay->error);
+}
+
+int shared_replay(const struct replay_options *options, struct disk_journal **ret_disk,
+                  struct store_error *ret_error)
+{
+    struct replay replay = {.options = options, .error = ret_error};
+    int result = replay_check_missing(&replay);
+
+    if (result == 0)
+        result = replay_lock(&replay);
+    if (result == 0)
+        result = group_folders_tidy(options->folders, ret_error);
+    if (result == 0)
+        result = replay_read(&replay);
+    if (result == 0 && (replay.count > 0 || replay.is_damaged))
+        result = replay_groups(&replay);
+    if (result == 0 && replay.is_damaged)
+        salvage_delete(replay.disk);
+    if (result == 0 && replay.count > 0)
+        result = replay_void_all(&replay);
+    replay_forget(&replay);
+    free(replay.entries);
+    if (result == 0)
+        *ret_disk = replay.disk;
+    else
+        disk_journal_close(replay.disk);
+    return result;
+}

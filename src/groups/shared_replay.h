@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/* shared_replay.h -- the start of a process: moves the records that only the shared journal has to their groups' own journals.
+ * Afterwards each group starts like any node.
+ *
+ *     lock -> complete removals -> read the shared journal -> for each group: append what it lacks -> void all entries
+ *
+ * After a crash all steps are repeated, and a group skips the records that it has.
+ *
+ * DAMAGE. Nobody knows whose records a damaged or missing shared journal has lost. So all groups are condemned
+ * (disk_journal_small.h), each with the records that were salvaged for it, and their starts set about the usual repair. The files
+ * that were set aside stay until then, and make the next start do the same. A group whose own journal is damaged, or ends before
+ * a record that was durable there, is condemned alone.
+ */
+#ifndef DECREE_GROUPS_SHARED_REPLAY_H
+#define DECREE_GROUPS_SHARED_REPLAY_H
+
+#include "disk_journal.h"
+#include "group_folders.h"
+#include "logger.h"
+
+struct replay_options {
+    const struct group_folders *folders;
+    const char *name, *token;                /* of the process */
+    struct disk_journal_options shared, own; /* only the sizes */
+    const struct logger *logger;             /* may be NULL */
+};
+
+/* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(). */
+int shared_replay(const struct replay_options *options, struct disk_journal **ret_disk,
+                  struct store_error *ret_error);
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: MIT */
+/* sharing.c -- the work of the centre; see sharing.h. */
+#include "sharing.h"
+
+#include "group.h"
+#include "group_journal.h"
+
+void sharing_init(struct sharing *sharing, const char *name, uint64_t run, decree_lsn lsn)
+{
+    static const struct shared_log_hooks hooks = {group_journal_sync, group_journal_on_news};
+
+    shared_log_init(&sharing->log, &sharing->limits.log, &hooks, lsn);
+    shared_links_init(&sharing->links, &sharing->limits.links, group_on_mail, name, run);
+}
+
+void sharing_release(struct sharing *sharing)
+{
+    shared_log_release(&sharing->log);
+    shared_links_release(&sharing->links);
+}
+
+/* ---- the shared journal ---- */
+
+static void sharing_on_persisted(void *context, decree_lsn lsn)
+{
+    struct sharing *sharing = context;
+
+    sharing_lock(sharing);
+    shared_log_on_persisted(&sharing->log, lsn);
+    sharing_unlock(sharing);
+}
+
+static void sharing_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
+                               uint32_t count)
+{
+    (void)context, (void)to, (void)pvalues, (void)count; /* nothing is fetched from it */
+}
+
+static void sharing_on_trouble(void *context, int system_errno, const char *what)
+{
+    struct sharing *sharing = context;
+
+    (void)what; /* the journal has logged it */
+    sharing_lock(sharing);
+    sharing->is_stuck = system_errno != 0;
+    sharing->executor->on_trouble(sharing);
+    sharing_unlock(sharing);
+}
+
+static void sharing_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
+{
+    struct sharing *sharing = context;
+    decree_lsn lsn = sharing->cut_lsn;
+
+    (void)bytes, (void)what;
+    sharing->cut_lsn = 0;
+    sharing->is_cutting = lsn != 0 && error == 0;
+    if (sharing->is_cutting)
+        sharing->journal->ops->finish_checkpoint(sharing->journal, lsn, 0);
+}
+
+struct journal_sink sharing_journal_sink(struct sharing *sharing)
+{
+    return (struct journal_sink){.context = sharing,
+                                 .persisted = sharing_on_persisted,
+                                 .fetched = sharing_on_fetched,
+                                 .trouble = sharing_on_trouble,
+                                 .checkpointed = sharing_on_checkpointed};
+}
+
+/* The shared journal has no state. Its checkpoint only says where a start begins to read, and holds one byte. */
+static void sharing_write_cut(struct sharing *sharing, decree_lsn lsn)
+{
+    struct decree_value *piece = decree_value_copy("", 1);
+
+    sharing->is_cutting = piece != NULL;
+    if (piece == NULL)
+        return;
+    sharing->cut_lsn = lsn;
+    sharing->journal->ops->write_checkpoint(sharing->journal, piece, true);
+    decree_value_unref(piece);
+}
+
+void sharing_flush_journal(struct sharing *sharing)
+{
+    struct decree_record record = {.type = DECREE_RECORD_FOREIGN};
+    struct journal *journal = sharing->journal;
+    decree_lsn sync_lsn = 0, cut_lsn = 0;
+    bool begins_cut;
+
+    journal->ops->permit_checkpoints(journal);
+    begins_cut = !sharing->is_cutting && journal->ops->wants_checkpoint(journal, false);
+    sharing->is_cutting = sharing->is_cutting || begins_cut;
+    sharing_lock(sharing);
+    if (sharing->failure.code == 0) {
+        if (begins_cut)
+            shared_log_begin_cut(&sharing->log);
+        record.pvalue.command.value = shared_log_take(&sharing->log, &sync_lsn);
+        cut_lsn = shared_log_take_cut(&sharing->log);
+    }
+    sharing_unlock(sharing);
+    journal->ops->append(journal, &record, record.pvalue.command.value != NULL, sync_lsn);
+    decree_value_unref(record.pvalue.command.value);
+    journal_port_flush(journal);
+    if (cut_lsn != 0)
+        sharing_write_cut(sharing, cut_lsn);
+}
+
+/* ---- the transport ---- */
+
+static void sharing_on_message(void *context, const struct peer_message *message)
+{
+    struct sharing *sharing = context;
+    uint64_t now_ns = sharing->executor->now_ns(sharing);
+
+    sharing_lock(sharing);
+    shared_links_receive(&sharing->links, message, now_ns);
+    sharing_unlock(sharing);
+}
+
+static void sharing_on_unreachable(void *context, decree_node_id peer)
+{
+    struct sharing *sharing = context;
+
+    sharing_lock(sharing);
+    shared_links_on_refused(&sharing->links, peer);
+    sharing_unlock(sharing);
+}
+
+struct transport_sink sharing_transport_sink(struct sharing *sharing)
+{
+    return (struct transport_sink){sharing, sharing_on_message, sharing_on_unreachable};
+}
+
+static void sharing_send(struct sharing *sharing, struct transport *transport, decree_node_id to,
+                         struct bundle *bundle)
+{
+    struct decree_pvalue carrier;
+    struct decree_message message = bundle_seal(bundle, sharing->links.self, to, &carrier);
+
+    transport->ops->send(transport, &(struct peer_message){PEER_PAXOS, {.paxos = &message}});
+    decree_value_unref(&bundle->value);
+}
+
+/* Only the centre removes neighbours, so they stay in place while the lock is released. */
+void sharing_flush_links(struct sharing *sharing, struct transport *transport)
+{
+    struct shared_links *links = &sharing->links;
+    struct bundle *bundle;
+    bool has_sent = false;
+
+    sharing_lock(sharing);
+    for (uint32_t i = 0; i < links->neighbour_count; i++) {
+        struct neighbour *neighbour = links->neighbours[i];
+
+        while (neighbour->is_linked && (bundle = neighbour_next(links, neighbour)) != NULL) {
+            sharing_unlock(sharing);
+            sharing_send(sharing, transport, neighbour->id, bundle);
+            has_sent = true;
+            sharing_lock(sharing);
+        }
+    }
+    sharing_unlock(sharing);
+    if (has_sent)
+        transport->ops->flush(transport);
+}

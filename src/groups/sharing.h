@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* sharing.h -- what the groups of a process have in common, without threads, sockets or clock. Three kinds of work use it:
+ *
+ *     the centre       one at a time: polls the shared journal and the transport, and calls the functions below
+ *     a group's turn   one at a time for each group; see group.h
+ *     a group's disk   likewise; see group_journal.h
+ *
+ * An executor runs them under one lock, which is never held during a system call or a call of the user: threads
+ * (io/groups/), or a simulation. Values are never shared between them, only bytes.
+ */
+#ifndef DECREE_GROUPS_SHARING_H
+#define DECREE_GROUPS_SHARING_H
+
+#include "journal_schedule.h"
+#include "logger.h"
+#include "shared_links.h"
+#include "shared_log.h"
+#include "transport.h"
+
+struct group;
+struct group_journal;
+struct sharing;
+
+struct sharing_executor {
+    void (*lock)(struct sharing *sharing);
+    void (*unlock)(struct sharing *sharing);
+    uint64_t (*now_ns)(struct sharing *sharing);
+    /* With the lock. They ask for the work, which follows later. */
+    void (*wake_centre)(struct sharing *sharing);
+    void (*wake_group)(struct sharing *sharing, struct group *group);
+    void (*wake_disk)(struct sharing *sharing, struct group_journal *journal);
+    /* With the lock: failure or is_stuck has changed. */
+    void (*on_trouble)(struct sharing *sharing);
+};
+
+struct sharing_limits {
+    struct shared_log_limits log;
+    struct shared_links_limits links;
+    struct schedule_limits own; /* of the groups' own journals; checkpoint_bytes is the least default */
+    uint64_t segment_bytes;     /* their segments grow to this size */
+};
+
+struct sharing {
+    const struct sharing_executor *executor;
+    struct sharing_limits limits;
+    const struct logger *logger; /* may be NULL */
+
+    /* Under the lock. */
+    struct shared_log log;
+    struct shared_links links;
+    struct store_error failure; /* of any journal; it ends all groups. code 0: none; written once */
+    bool is_stuck;              /* the shared journal cannot write */
+    bool is_closing;            /* a group's journal does not wait for a full disk any more */
+
+    /* The centre's. */
+    struct journal *journal; /* the shared one; the owner sets it */
+    bool is_cutting;
+    decree_lsn cut_lsn; /* while the journal writes the piece of the checkpoint for it */
+};
+
+static inline void sharing_lock(struct sharing *sharing)
+{
+    sharing->executor->lock(sharing);
+}
+
+static inline void sharing_unlock(struct sharing *sharing)
+{
+    sharing->executor->unlock(sharing);
+}
+
+/* With the lock. */
+static inline void sharing_fail(struct sharing *sharing, const struct store_error *failure)
+{
+    if (sharing->failure.code != 0)
+        return;
+    sharing->failure = *failure;
+    sharing->executor->on_trouble(sharing);
+}
+
+/* The owner has set the first three fields, and zeroed the others. lsn: see shared_log_init(); run: random. */
+void sharing_init(struct sharing *sharing, const char *name, uint64_t run, decree_lsn lsn);
+void sharing_release(struct sharing *sharing);
+
+struct journal_sink sharing_journal_sink(struct sharing *sharing);
+struct transport_sink sharing_transport_sink(struct sharing *sharing);
+
+/* Passes the bundles to the transport, and flushes it. The owner calls shared_links_tick() before, when that is due. */
+void sharing_flush_links(struct sharing *sharing, struct transport *transport);
+
+/* Passes the batch to the shared journal, and continues its cut. */
+void sharing_flush_journal(struct sharing *sharing);
+
+#endif

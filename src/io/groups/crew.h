@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* crew.h -- the threads that serve all groups of a process.
+ *
+ *     the lead    polls the network and the shared journal, runs the turns that are due, and flushes
+ *     a watcher   becomes the lead if a turn takes long; the former lead finishes that turn
+ *     helpers     run the turns of groups that are often slow
+ *     writers     do the work on the groups' own files
+ *
+ * So a command crosses no more threads than in a node, and an apply that blocks still stops only its own group. Lead, watcher
+ * and helpers are the same threads in changing roles; further ones start when a group needs them.
+ */
+#ifndef DECREE_IO_CREW_H
+#define DECREE_IO_CREW_H
+
+#include <pthread.h>
+
+#include <uv.h>
+
+#include "linked_list.h"
+#include "timer_heap.h"
+
+#define CREW_WRITERS 4u
+#define CREW_TURNERS_MAX 32u
+
+struct crew_task { /* one thread at a time runs it */
+    struct timer_node timer; /* first */
+    /* Returns when it is due again, unless it is woken; 0: at once. A writer's task is called with the lock. */
+    uint64_t (*run)(struct crew_task *task, uint64_t now_ns);
+    struct crew_queue *queue;
+    struct list_link link;
+    bool is_running, is_woken;
+    bool is_watched; /* each of its runs ends with a signal of changed */
+    unsigned slowness;
+};
+
+struct crew_queue {
+    struct list_link ready;
+    struct timer_heap timers;
+    uint32_t tasks;
+};
+
+struct crew_centre { /* for the lead, without the lock */
+    void *context;
+    uint64_t (*flush)(void *context, uint64_t now_ns); /* returns when it is due again */
+    void (*poll)(void *context, uint64_t until_ns);    /* 0: does not wait */
+    void (*interrupt)(void *context, bool is_lead);    /* the poll; any thread */
+    void (*close)(void *context);
+};
+
+struct crew {
+    pthread_mutex_t lock;
+    pthread_cond_t changed; /* for the owner */
+    pthread_cond_t for_watcher, for_helpers, for_writers;
+    struct crew_centre centre;
+    uint64_t grid_ns; /* timers that are far away fire together, at multiples of this */
+
+    struct crew_queue turns, disks;
+    struct list_link slow; /* turns that are ready, and wait for a helper */
+    const void *lead;      /* NULL: the place is free */
+    uint64_t lead_turn_ns; /* when the lead has begun its present turn; 0: it is in none */
+    uint64_t lead_turns;
+    bool is_polling, is_centre_due, owes_interrupt, is_stopping;
+    bool has_watcher, watcher_sleeps;
+    uint32_t idle, helping, turner_count, writer_count;
+    uv_thread_t turners[CREW_TURNERS_MAX], writers[CREW_WRITERS];
+};
+
+/* crew is all zero. Tasks may be added before the start. */
+void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t grid_ns);
+
+/* Errors: IO. Then the owner closes the centre itself, after crew_stop(). */
+int crew_start(struct crew *crew);
+
+/* All tasks have ended. The lead closes the centre. */
+void crew_stop(struct crew *crew);
+void crew_release(struct crew *crew);
+
+void crew_lock(struct crew *crew);
+void crew_unlock(struct crew *crew);
+
+/* ---- with the lock ---- */
+
+/* The task counts as running on the caller's thread until crew_let_run(). Returns false without memory. */
+bool crew_add(struct crew_queue *queue, struct crew_task *task,
+              uint64_t (*run)(struct crew_task *task, uint64_t now_ns));
+void crew_let_run(struct crew *crew, struct crew_task *task);
+
+/* Waits until the task does not run. It must not be woken afterwards. is_held: crew_let_run() was never called. */
+void crew_end(struct crew *crew, struct crew_task *task, bool is_held);
+
+void crew_wake(struct crew *crew, struct crew_task *task);
+void crew_wake_centre(struct crew *crew);
+
+/* Waits for changed, but not beyond this time. Returns false then. */
+bool crew_wait(struct crew *crew, uint64_t until_ns);
+
+#endif

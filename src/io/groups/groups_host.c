@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: MIT */
+/* groups_host.c -- opens and closes the host of all groups, and does the work of its centre. */
+#include "groups_host.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "arithmetic.h"
+#include "checksum.h"
+#include "group.h"
+#include "group_journal.h"
+#include "memory_hub.h"
+#include "random_seed.h"
+#include "shared_replay.h"
+
+#define MS_NS UINT64_C(1000000)
+#define SECOND_NS (1000 * MS_NS)
+#define KIB (UINT64_C(1) << 10)
+#define MIB (UINT64_C(1) << 20)
+#define GRID_STEPS 8u /* in a heartbeat */
+#define CUT_BYTES (16 * MIB)
+#define MEASURED_BYTES (256 * KIB) /* a link that may have more to do is asked */
+
+static struct groups_host *host_of(struct sharing *sharing)
+{
+    return (struct groups_host *)sharing;
+}
+
+/* ---- the executor of sharing.h ---- */
+
+static void executor_lock(struct sharing *sharing)
+{
+    crew_lock(&host_of(sharing)->crew);
+}
+
+static void executor_unlock(struct sharing *sharing)
+{
+    crew_unlock(&host_of(sharing)->crew);
+}
+
+static uint64_t executor_now_ns(struct sharing *sharing)
+{
+    (void)sharing;
+    return uv_hrtime();
+}
+
+static void executor_wake_centre(struct sharing *sharing)
+{
+    crew_wake_centre(&host_of(sharing)->crew);
+}
+
+/* A group that asks for its roster has no turns yet; its opener waits. */
+static void executor_wake_group(struct sharing *sharing, struct group *group)
+{
+    if (group->has_entered && group->tenant.self == 0)
+        pthread_cond_broadcast(&host_of(sharing)->crew.changed);
+    else
+        crew_wake(&host_of(sharing)->crew, group->turn_task);
+}
+
+static void executor_wake_disk(struct sharing *sharing, struct group_journal *journal)
+{
+    crew_wake(&host_of(sharing)->crew, journal->disk_task);
+}
+
+static void executor_on_trouble(struct sharing *sharing)
+{
+    struct groups_host *host = host_of(sharing);
+
+    for (struct list_link *at = host->groups.next; at != &host->groups; at = at->next) {
+        struct listed_group *listed = list_owner(at, struct listed_group, link);
+
+        if (sharing->failure.code != 0)
+            crew_wake(&host->crew, &listed->turn);
+        crew_wake(&host->crew, &listed->disk);
+    }
+    pthread_cond_broadcast(&host->crew.changed);
+}
+
+/* ---- links ---- */
+
+struct link_list {
+    struct peer_address peers[NEIGHBOURS_MAX];
+    char hosts[NEIGHBOURS_MAX][ROSTER_HOST_BYTES], more[NEIGHBOURS_MAX][PEER_MORE_URLS_BYTES];
+    uint32_t count;
+};
+
+/* The link tries all addresses that groups have for the neighbour. */
+static void link_list_add(struct link_list *list, const struct neighbour *neighbour)
+{
+    struct peer_address *peer = &list->peers[list->count];
+    char *host = list->hosts[list->count], *more = list->more[list->count];
+    bool is_used = !list_alone(&neighbour->routes);
+
+    *peer = (struct peer_address){.peer = neighbour->id, .host = host, .more_urls = more};
+    more[0] = '\0';
+    for (uint32_t i = 0; i < NEIGHBOUR_PLACES; i++) {
+        const struct neighbour_place *place = &neighbour->places[i];
+        char address[CLUSTER_ADDRESS_BYTES];
+        size_t used = strlen(more);
+
+        if (place->port == 0 || (is_used ? place->routes == 0 : i != neighbour->last_place))
+            continue;
+        cluster_address_write(place->host, place->port, place->is_https, address);
+        if (peer->port == 0) {
+            memcpy(host, place->host, sizeof(place->host));
+            peer->port = place->port;
+            peer->is_https = place->is_https;
+        } else if (used + strlen(",http://") + strlen(address) < PEER_MORE_URLS_BYTES) {
+            (void)snprintf(more + used, PEER_MORE_URLS_BYTES - used, ",%s%s",
+                           place->is_https ? "" : "http://", address);
+        }
+    }
+    list->count += peer->port != 0;
+}
+
+static bool host_has_sockets(const struct groups_host *host)
+{
+    return host->options.hub == NULL && host->options.listen_port != 0;
+}
+
+/* With the lock. Without memory, the next flush tries again. */
+static void host_update_links(struct groups_host *host)
+{
+    struct shared_links *links = &host->sharing.links;
+    struct link_list *list = malloc(sizeof(*list));
+    bool is_set = true;
+
+    if (list == NULL)
+        return;
+    list->count = 0;
+    links->has_moved = false;
+    for (uint32_t i = 0; i < links->neighbour_count; i++) {
+        links->neighbours[i]->is_linked = true;
+        link_list_add(list, links->neighbours[i]);
+    }
+    crew_unlock(&host->crew);
+    if (host_has_sockets(host))
+        is_set = peer_links_set(host->transport, list->peers, list->count) == 0;
+    free(list);
+    crew_lock(&host->crew);
+    links->has_moved = links->has_moved || !is_set;
+}
+
+/* With the lock. Returns true if large messages wait for a link. */
+static bool host_measure_links(struct groups_host *host)
+{
+    struct shared_links *links = &host->sharing.links;
+    bool waits = false;
+
+    for (uint32_t i = 0; i < links->neighbour_count; i++) {
+        struct neighbour *neighbour = links->neighbours[i];
+        uint64_t bytes = 0;
+
+        if (neighbour->link_bytes >= MEASURED_BYTES) {
+            crew_unlock(&host->crew);
+            if (host_has_sockets(host))
+                bytes = peer_links_waiting_bytes(host->transport, neighbour->id);
+            crew_lock(&host->crew);
+            neighbour->link_bytes = bytes;
+        }
+        waits = waits || neighbour->flow_count > 0;
+    }
+    return waits;
+}
+
+/* ---- the centre ---- */
+
+/* With the lock. */
+static void host_tick(struct groups_host *host, uint64_t now_ns)
+{
+    struct journal_metrics metrics;
+
+    shared_links_tick(&host->sharing.links, now_ns);
+    crew_unlock(&host->crew);
+    journal_thread_metrics(host->journal, &metrics);
+    crew_lock(&host->crew);
+    host->syncs = histogram_count(&metrics.sync_ns);
+    host->journal_bytes = metrics.journal_bytes;
+}
+
+/* Messages go first: the peers' writes have further to go. */
+static uint64_t centre_flush(void *context, uint64_t now_ns)
+{
+    struct groups_host *host = context;
+    struct shared_links *links = &host->sharing.links;
+    bool waits;
+
+    crew_lock(&host->crew);
+    if (now_ns >= links->tick_ns)
+        host_tick(host, now_ns);
+    if (links->has_moved)
+        host_update_links(host);
+    waits = host_measure_links(host);
+    crew_unlock(&host->crew);
+    sharing_flush_links(&host->sharing, host->transport);
+    sharing_flush_journal(&host->sharing);
+    return waits ? min_u64(links->tick_ns, now_ns + MS_NS) : links->tick_ns;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    uv_stop(timer->loop); /* or the loop would wait after this */
+}
+
+static void centre_poll(void *context, uint64_t until_ns)
+{
+    struct groups_host *host = context;
+    uint64_t now_ns = until_ns == 0 ? 0 : uv_hrtime();
+    const struct store_error *failure;
+
+    if (until_ns > now_ns) {
+        uv_update_time(&host->loop);
+        uv_timer_start(&host->timer, on_timer, (until_ns - now_ns + MS_NS - 1) / MS_NS, 0);
+    }
+    host->is_in_loop = true;
+    uv_run(&host->loop, until_ns > now_ns ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+    host->is_in_loop = false;
+    if (host->options.hub != NULL)
+        (void)memory_transport_poll(host->transport);
+    journal_thread_poll(host->journal);
+    failure = journal_thread_failure(host->journal);
+    if (failure == NULL)
+        return;
+    crew_lock(&host->crew);
+    sharing_fail(&host->sharing, failure);
+    crew_unlock(&host->crew);
+}
+
+static void host_wake(void *context)
+{
+    waker_wake(&((struct groups_host *)context)->waker);
+}
+
+static void centre_interrupt(void *context, bool is_lead)
+{
+    struct groups_host *host = context;
+
+    if (!is_lead)
+        host_wake(host);
+    else if (host->is_in_loop)
+        uv_stop(&host->loop);
+}
+
+static void on_transport_closed(void *context)
+{
+    (void)context; /* the loop ends by itself */
+}
+
+static void centre_close(void *context)
+{
+    struct groups_host *host = context;
+
+    if (host->transport != NULL)
+        host->transport->ops->close(host->transport, on_transport_closed, NULL);
+    peer_certificates_stop(&host->certificates);
+    waker_close(&host->waker, NULL);
+    uv_close((uv_handle_t *)&host->timer, NULL);
+    while (uv_run(&host->loop, UV_RUN_DEFAULT) != 0)
+        continue;
+}
+
+/* ---- opening ---- */
+
+static void nobody_send(struct transport *transport, const struct peer_message *message)
+{
+    (void)transport, (void)message;
+}
+
+static void nobody_flush(struct transport *transport)
+{
+    (void)transport;
+}
+
+static void nobody_close(struct transport *transport, void (*closed)(void *context), void *context)
+{
+    (void)transport;
+    closed(context);
+}
+
+static struct decree_value *give_no_roster(void *context)
+{
+    (void)context;
+    return NULL;
+}
+
+/* With a source of rosters, the links admit strangers. A node that calls this port has another cluster id. */
+static int host_open_transport(struct groups_host *host, char *sentence)
+{
+    static const struct transport_ops nobody_ops = {nobody_send, nobody_flush, nobody_close};
+    const struct groups_host_options *options = &host->options;
+    struct transport_sink sink = sharing_transport_sink(&host->sharing);
+    uint64_t cluster_id = checksum(options->token, strlen(options->token), shared_links_key("groups"));
+    decree_node_id self = shared_links_id(options->name);
+    struct memory_config memory = {.self = self,
+                                   .cluster_id = cluster_id,
+                                   .logger = options->logger,
+                                   .wake = host_wake,
+                                   .wake_context = host};
+    struct peer_network_config network = {.network = options->network,
+                                          .self = self,
+                                          .cluster_id = cluster_id,
+                                          .listen_host = options->listen_host,
+                                          .listen_port = options->listen_port,
+                                          .logger = options->logger,
+                                          .roster = &host->no_roster,
+                                          .tls = host->certificates.policy};
+    int error;
+
+    host->no_roster = (struct value_source){.context = host, .value = give_no_roster};
+    if (host_has_sockets(host))
+        return peer_network_open(&host->transport, &host->loop, &network, &sink, sentence);
+    if (options->hub == NULL) {
+        host->nobody.ops = &nobody_ops;
+        host->transport = &host->nobody;
+        return 0;
+    }
+    error = memory_transport_open(&host->transport, options->hub, &memory, &sink);
+    if (error == DECREE_INVALID)
+        return sentence_fail(sentence, error, "groups named %s are on the hub already", options->name);
+    return sentence_explain(sentence, error);
+}
+
+static int explain_start(const struct groups_host *host, const struct store_error *failure,
+                         char *sentence)
+{
+    if (failure->code == DECREE_CORRUPT)
+        return sentence_fail(sentence, failure->code,
+                             "%s; delete all in %s but the directory groups, and open again: "
+                             "the groups then repair themselves from their peers",
+                             failure->text, host->options.data_dir);
+    return sentence_fail(sentence, failure->code, "%s", failure->text);
+}
+
+static int host_open_journal(struct groups_host *host, char *sentence)
+{
+    const struct groups_host_options *options = &host->options;
+    struct replay_options replay = {
+        .folders = &host->folders,
+        .name = options->name,
+        .token = options->token,
+        .shared = {.segment_bytes = 8 * MIB, .first_segment_bytes = MIB},
+        .own = {.segment_bytes = 4 * GROUP_FIRST_SEGMENT_BYTES, .value_bytes_max = KIB},
+        .logger = options->logger};
+    struct journal_thread_options thread = {.sink = sharing_journal_sink(&host->sharing),
+                                            .wake = host_wake,
+                                            .wake_context = host,
+                                            .is_flushed = true,
+                                            .wake_descriptor = host->waker.descriptor,
+                                            .logger = options->logger,
+                                            .checkpoint_bytes = CUT_BYTES};
+    struct store_error failure = {.code = 0};
+    struct disk_journal *disk;
+    int error = shared_replay(&replay, &disk, &failure);
+
+    if (error != 0) {
+        failure.code = error;
+        return explain_start(host, &failure, sentence);
+    }
+    sharing_init(&host->sharing, options->name, random_seed(), disk_journal_synced_lsn(disk));
+    disk_journal_write_directly(disk);
+    error = journal_thread_start(&host->journal, disk, &thread);
+    if (error != 0) {
+        disk_journal_close(disk);
+        return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
+                             decree_error_text(error));
+    }
+    host->sharing.journal = journal_thread_port(host->journal);
+    return 0;
+}
+
+/* A group's own journal writes when 2 MiB of memory wait for it, for a cut, or after half a minute. */
+static struct sharing_limits host_limits(const struct groups_host_options *options)
+{
+    return (struct sharing_limits){.log = {.entry_bytes = 512 * KIB,
+                                           .batch_bytes = MIB,
+                                           .spill_bytes = 2 * MIB,
+                                           .backlog_bytes = 16 * MIB,
+                                           .backlogs_bytes = 256 * MIB},
+                                   .links = {.heartbeat_ns = options->heartbeat_ms * MS_NS,
+                                             .election_ns = options->election_ms * MS_NS,
+                                             .small_bytes = 32 * KIB,
+                                             .window_bytes = MIB,
+                                             .queue_bytes = 64 * MIB,
+                                             .inbox_bytes = 16 * MIB},
+                                   .own = {.idle_ns = 30 * SECOND_NS,
+                                           .second_ns = SECOND_NS,
+                                           .hold_ns = 10 * SECOND_NS,
+                                           .checkpoint_bytes = 8 * MIB,
+                                           .weight = 1,
+                                           .tail_bytes = 4 * MIB,
+                                           .fill_bytes = 32 * KIB,
+                                           .fetch_slots = 4096},
+                                   .segment_bytes = 2 * MIB};
+}
+
+static void host_release(struct groups_host *host)
+{
+    if (host->journal != NULL)
+        host->sharing.journal->ops->close(host->sharing.journal);
+    sharing_release(&host->sharing);
+    peer_certificates_release(&host->certificates);
+    waker_release(&host->waker);
+    (void)uv_loop_close(&host->loop);
+    hash_table_release(&host->names);
+    crew_release(&host->crew);
+}
+
+static int host_init(struct groups_host *host, char *sentence)
+{
+    static const struct sharing_executor executor = {
+        executor_lock,       executor_unlock,    executor_now_ns,    executor_wake_centre,
+        executor_wake_group, executor_wake_disk, executor_on_trouble};
+    struct crew_centre centre = {host, centre_flush, centre_poll, centre_interrupt, centre_close};
+    int error = uv_loop_init(&host->loop);
+
+    if (error == 0 && (error = waker_init(&host->waker, &host->loop)) != 0)
+        (void)uv_loop_close(&host->loop);
+    if (error != 0)
+        return sentence_fail(sentence, DECREE_IO, "cannot make the event loop: %s",
+                             uv_strerror(error));
+    (void)uv_timer_init(&host->loop, &host->timer);
+    host->folders = (struct group_folders){host->options.fs, host->options.data_dir, rmdir};
+    host->sharing.executor = &executor;
+    host->sharing.limits = host_limits(&host->options);
+    host->sharing.logger = host->options.logger;
+    list_init(&host->groups);
+    crew_init(&host->crew, &centre, host->sharing.limits.links.heartbeat_ns / GRID_STEPS);
+    return 0;
+}
+
+int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
+                     char *sentence)
+{
+    int error;
+
+    host->options = *options;
+    if ((error = host_init(host, sentence)) != 0)
+        return error;
+    error = peer_certificates_open(&host->certificates, &host->loop, &options->tls, options->logger,
+                                   sentence);
+    if (error == 0)
+        error = host_open_journal(host, sentence);
+    if (error == 0)
+        error = host_open_transport(host, sentence);
+    if (error == 0 && crew_start(&host->crew) != 0)
+        error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
+    if (error == 0)
+        return 0;
+    crew_stop(&host->crew);
+    centre_close(host);
+    host_release(host);
+    return error;
+}
+
+void groups_host_stop(struct groups_host *host)
+{
+    crew_stop(&host->crew);
+}
+
+void groups_host_close(struct groups_host *host)
+{
+    assert(list_alone(&host->groups));
+    host_release(host);
+}

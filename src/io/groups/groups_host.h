@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* groups_host.h -- what the groups of a process share (sharing.h), with a real clock, disk and network, on the threads of
+ * crew.h. hosted_group.h has the single groups. */
+#ifndef DECREE_IO_GROUPS_HOST_H
+#define DECREE_IO_GROUPS_HOST_H
+
+#include <stdatomic.h>
+
+#include "cluster_spec.h"
+#include "crew.h"
+#include "group_folders.h"
+#include "journal_thread.h"
+#include "peer_certificates.h"
+#include "peer_network.h"
+#include "sharing.h"
+#include "waker.h"
+
+/* Most groups are small, so their first segment is too. */
+#define GROUP_FIRST_SEGMENT_BYTES (32u << 10)
+
+struct groups_host_options { /* borrowed until the host is closed, without defaults */
+    const char *name, *token, *data_dir;
+    struct fs *fs;
+    enum peer_network network;
+    const char *listen_host;
+    uint16_t listen_port;   /* 0: the process has no sockets */
+    struct decree_hub *hub; /* may be NULL */
+    uint32_t heartbeat_ms, election_ms;
+    struct decree_tls_options tls;
+    const struct logger *logger;
+};
+
+struct listed_group { /* a part of struct hosted_group */
+    struct hash_entry name; /* first */
+    struct list_link link;
+    struct crew_task turn, disk;
+};
+
+struct groups_host {
+    struct sharing sharing; /* first */
+    struct groups_host_options options;
+    struct group_folders folders;
+    struct crew crew;
+    atomic_uint open_files, awake;
+
+    /* Under the lock. */
+    struct hash_table names; /* of struct listed_group */
+    struct list_link groups; /* the same, and removed ones whose journal has not left yet */
+    uint32_t running;
+    uint64_t syncs, journal_bytes; /* of the shared journal, as of the last heartbeat */
+
+    /* The lead's. */
+    uv_loop_t loop;
+    bool is_in_loop;
+    uv_timer_t timer;
+    struct waker waker;
+    struct peer_certificates certificates;
+    struct journal_thread *journal;
+    struct transport *transport, nobody;
+    struct value_source no_roster;
+};
+
+/* host is all zero. Errors, with a sentence of SENTENCE_BYTES: as decree_node_open(). */
+int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
+                     char *sentence);
+
+/* Ends the threads, when no group has work left. Closing follows when all groups are freed. */
+void groups_host_stop(struct groups_host *host);
+void groups_host_close(struct groups_host *host);
+
+#endif

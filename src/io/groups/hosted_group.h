@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* hosted_group.h -- one group of a groups_host: an ordinary host (host.h) without a loop, whose turns the crew runs.
+ *
+ *     claim   reserves the name            then either:  open, run ... close
+ *                                          or:           remove, or work on the closed directory; and close
+ *
+ * A group whose journal waits for a full disk keeps its name after the close, until that journal is done.
+ */
+#ifndef DECREE_IO_HOSTED_GROUP_H
+#define DECREE_IO_HOSTED_GROUP_H
+
+#include "groups_host.h"
+#include "host.h"
+
+struct hosted_group;
+
+struct hosted_group_calls { /* the first three on the thread of a turn */
+    void (*on_thread)(void *context, bool is_on); /* around each turn */
+    /* After the carrier's call(), before the host's turn. While the group is asleep, it may only read. */
+    void (*on_call)(void *context, bool is_awake);
+    void (*on_stop)(void *context); /* the host is about to close */
+    void (*close)(void *context);   /* all groups close; it calls hosted_group_close() */
+};
+
+/* Any thread may call these, but not from a turn of the same group. Each error comes with a sentence of SENTENCE_BYTES. */
+
+/* Errors: INVALID, NOMEM; CONFLICT: the group is open; FULL; IO: the host has failed. */
+int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host, const char *name,
+                       bool for_removal, char *sentence);
+
+const char *hosted_group_path(const struct hosted_group *group);
+
+/* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
+int hosted_group_open(struct hosted_group *group, struct host_options *options,
+                      struct host **ret_host, char *sentence);
+
+/* Its turns begin. */
+void hosted_group_run(struct hosted_group *group, const struct hosted_group_calls *calls,
+                      void *context);
+
+/* Errors: as group_folder_remove(). */
+int hosted_group_remove(struct hosted_group *group, char *sentence);
+
+/* Waits until the host is closed, and its journal is synced or stuck. */
+void hosted_group_close(struct hosted_group *group);
+
+/* Closes all groups, stops the host, and frees them. */
+void hosted_groups_close(struct groups_host *host);
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT */
+/* host_carrier.h -- a host without a loop, threads or sockets of its own. Its carrier supplies journal and transport, and runs its
+ * turns, each on any thread; io/groups/ does that for many hosts at once. The host needs a data directory, and members that can
+ * change. host_open() gets no loop, and runs no turn. */
+#ifndef DECREE_NODE_HOST_CARRIER_H
+#define DECREE_NODE_HOST_CARRIER_H
+
+#include "engine.h"
+#include "journal_thread.h"
+#include "peer_links.h"
+
+struct host;
+
+struct host_carried { /* the host has read its directory */
+    struct engine *engine;
+    decree_node_id self;
+    struct disk_journal *disk; /* the carrier takes it over, unless it returns an error */
+    const struct journal_thread_options *journal;
+};
+
+struct host_carrier {
+    /* Any thread: asks for a turn. calls: the host's owner has work in it; stirs: the engine has. */
+    void (*wake)(struct host_carrier *carrier, bool calls, bool stirs);
+    /* The host closes neither of the two. Errors: NOMEM. */
+    int (*start)(struct host_carrier *carrier, const struct host_carried *carried,
+                 struct journal **ret_journal, struct transport **ret_transport);
+    /* As peer_links_set(), with the name of each peer. */
+    int (*route)(struct host_carrier *carrier, const struct peer_address *peers,
+                 const char *const *names, uint32_t count);
+    void (*measure)(struct host_carrier *carrier, struct journal_metrics *ret_metrics);
+    uint32_t first_segment_bytes, log_slots_max;
+};
+
+/* NULL: the host has a loop. */
+struct host_carrier *host_carrier(const struct host *host);
+
+/* Returns true if another turn is due at once. The carrier has set the engine's time, and has polled the journal. */
+bool host_carried_turn(struct host *host);
+
+/* Returns true while requests wait for the engine. */
+bool host_carried_is_busy(struct host *host);
+bool host_carried_has_ended(const struct host *host);
+
+/* Frees the host. Returns true if its directory is to be erased. */
+bool host_carried_close(struct host *host);
+
+#endif

@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: MIT
+test_groups_sim = executable('test_groups_sim', 'test_groups_sim.c', 'sim_process.c', dependencies: [sharing_dep, sim_dep])
+test('groups_sim', test_groups_sim, suite: 'groups', timeout: 120)

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_process.h -- a process with groups, in virtual time: the real engines, journals and links on a simulated disk. It is
+ * the executor of sharing.h, and runs each piece of work after a random delay. */
+#ifndef DECREE_TESTS_SIM_PROCESS_H
+#define DECREE_TESTS_SIM_PROCESS_H
+
+#include "disk.h"
+#include "group.h"
+#include "group_folders.h"
+#include "group_journal.h"
+
+#define PROCESSES 3u
+#define GROUPS 4u
+#define LIVES 3u
+#define COMMANDS_MAX 4000u
+#define MS UINT64_C(1000000)
+#define ELECTION_NS (500 * MS)
+#define CUT_BYTES 16384u
+#define NEVER UINT64_MAX
+
+#define EXPECT(condition) ((condition) ? (void)0 : world_fail(#condition, __FILE__, __LINE__))
+
+struct tally { /* the state machine */
+    uint64_t count, hash;
+};
+
+struct sim_group {
+    struct group group; /* first */
+    struct group_journal journal;
+    struct parked_fs fs;
+    struct sim_process *process;
+    unsigned index;
+    char name[8], path[FS_PATH_MAX];
+    struct engine *engine; /* NULL: it is closed */
+    struct tally tally;
+    bool has_journal;
+    uint64_t turn_ns, disk_ns; /* when that work is due */
+    uint64_t slow_until_ns;    /* its disk does no work before */
+    unsigned wishes, done;     /* commands to propose; those that were applied */
+
+    /* These outlive the process. */
+    uint64_t life;
+    decree_lsn promised; /* the engine was told that this record is durable */
+    bool may_be_gone;    /* its removal has begun */
+};
+
+struct sim_process {
+    struct sharing sharing; /* first */
+    struct transport transport;
+    struct journal_driver driver; /* of the shared journal */
+    struct disk *disk;
+    struct group_folders folders;
+    atomic_uint open_files;
+    char name[8];
+    bool is_up, is_locked, was_damaged;
+    uint64_t centre_ns, writer_ns;
+    struct sim_group groups[GROUPS];
+};
+
+struct history { /* of one life of a group: the hash after each command */
+    uint64_t count, hashes[COMMANDS_MAX];
+};
+
+struct world {
+    uint64_t seed, now_ns;
+    struct prng prng;
+    struct sim_process processes[PROCESSES];
+    struct history histories[GROUPS][LIVES];
+    uint64_t repairs;
+};
+
+extern struct world world;
+
+/* The test defines these two. */
+_Noreturn void world_fail(const char *condition, const char *file, int line);
+void world_send(struct transport *transport, const struct peer_message *message);
+
+void process_init(struct sim_process *process, unsigned index);
+
+/* They do nothing if the disk refuses. */
+void process_start(struct sim_process *process);
+void process_open_group(struct sim_group *member);
+void process_remove_group(struct sim_group *member);
+
+/* Its files are closed later; then has_journal is false. */
+void process_close_group(struct sim_group *member);
+
+void process_end(struct sim_process *process, bool loses_power);
+void process_propose(struct sim_group *member, unsigned count);
+
+/* Does the work that is due. Returns when more is. */
+uint64_t process_work(struct sim_process *process);
+
+#endif

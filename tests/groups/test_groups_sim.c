@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: MIT */
+/* test_groups_sim.c [FIRST_SEED [LAST_SEED]] -- three processes with four groups each, under faults.
+ *
+ *     faults -> calm: all groups agree -> one works, and the journals stay small -> all sleep -> a leader dies in silence
+ *
+ * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "arithmetic.h"
+#include "disk_file.h"
+#include "disk_names.h"
+#include "sim_process.h"
+
+#define SEEDS 40u
+#define FAULT_STEPS 500u
+
+struct packet {
+    struct packet *next;
+    uint64_t due_ns;
+    struct decree_message message;
+    struct decree_pvalue carrier;
+};
+
+static struct {
+    struct packet *first[PROCESSES][PROCESSES]; /* by sender and receiver */
+    uint32_t loss;                              /* per million */
+    bool is_cut_off[PROCESSES], is_silent[PROCESSES];
+    uint64_t bytes;
+} network;
+
+struct world world;
+static uint64_t wanted_lives[GROUPS];
+
+void world_fail(const char *condition, const char *file, int line)
+{
+    fprintf(stderr, "seed %" PRIu64 ", at %" PRIu64 " ms: %s:%d: %s\n", world.seed, world.now_ns / MS,
+            file, line, condition);
+    _Exit(1);
+}
+
+static unsigned draw(unsigned bound)
+{
+    return (unsigned)prng_below(&world.prng, bound);
+}
+
+/* ---- the network ---- */
+
+void world_send(struct transport *transport, const struct peer_message *message)
+{
+    size_t from = (size_t)(list_owner(transport, struct sim_process, transport) - world.processes);
+    const struct decree_value *value = message->u.paxos->pvalues[0].command.value;
+    struct packet *packet, **end;
+    unsigned to = 0;
+
+    while (shared_links_id(world.processes[to].name) != message->u.paxos->to)
+        to++;
+    network.bytes += value->size;
+    if (network.is_cut_off[from] || network.is_cut_off[to] || prng_chance(&world.prng, network.loss))
+        return;
+    EXPECT((packet = malloc(sizeof(*packet))) != NULL);
+    *packet = (struct packet){NULL, world.now_ns + draw(3 * MS), *message->u.paxos,
+                              message->u.paxos->pvalues[0]};
+    packet->message.pvalues = &packet->carrier;
+    packet->carrier.command.value = decree_value_copy(value->data, value->size);
+    for (end = &network.first[from][to]; *end != NULL;)
+        end = &(*end)->next;
+    *end = packet;
+}
+
+static void network_deliver(unsigned from, unsigned to)
+{
+    struct packet *packet = network.first[from][to];
+    struct sim_process *sender = &world.processes[from], *receiver = &world.processes[to];
+    struct transport_sink sink = sharing_transport_sink(receiver->is_up ? &receiver->sharing
+                                                                        : &sender->sharing);
+
+    network.first[from][to] = packet->next;
+    if (receiver->is_up)
+        sink.message(sink.context, &(struct peer_message){PEER_PAXOS, {.paxos = &packet->message}});
+    else if (sender->is_up && !network.is_silent[to])
+        sink.unreachable(sink.context, packet->message.to);
+    if (receiver->is_up)
+        receiver->centre_ns = world.now_ns;
+    decree_value_unref(packet->carrier.command.value);
+    free(packet);
+}
+
+static void run_for(uint64_t duration_ns)
+{
+    for (uint64_t end_ns = world.now_ns + duration_ns; world.now_ns < end_ns;) {
+        uint64_t due_ns = end_ns;
+
+        for (unsigned i = 0; i < PROCESSES * PROCESSES; i++)
+            while (network.first[i / PROCESSES][i % PROCESSES] != NULL &&
+                   network.first[i / PROCESSES][i % PROCESSES]->due_ns <= world.now_ns)
+                network_deliver(i / PROCESSES, i % PROCESSES);
+        for (unsigned i = 0; i < PROCESSES; i++)
+            due_ns = min_u64(due_ns, process_work(&world.processes[i]));
+        for (unsigned i = 0; i < PROCESSES * PROCESSES; i++)
+            if (network.first[i / PROCESSES][i % PROCESSES] != NULL)
+                due_ns = min_u64(due_ns, network.first[i / PROCESSES][i % PROCESSES]->due_ns);
+        world.now_ns = max_u64(due_ns, world.now_ns + MS / 10);
+    }
+}
+
+/* ---- faults ---- */
+
+/* Changes a byte in the header of each segment of the shared journal, or deletes all its files. */
+static void damage(struct sim_process *process, bool deletes)
+{
+    const struct disk_names *names = disk_flush(process->disk);
+    struct fs *fs = process->folders.fs;
+
+    for (unsigned i = names->count; i-- > 0;) {
+        struct disk_name name = names->names[i];
+
+        if (!disk_path_in(name.path, "/data") || name.file->is_directory)
+            continue;
+        if (deletes)
+            EXPECT(fs->ops->unlink(fs, name.path) == 0);
+        else if (strstr(name.path, ".journal") != NULL && name.file->size > 20)
+            name.file->platter[20] = name.file->cache[20] ^= 0x55;
+    }
+    (void)disk_flush(process->disk);
+    process->was_damaged = true;
+}
+
+/* Takes the next step towards a member that runs the wanted life. */
+static void mend(struct sim_group *member)
+{
+    bool is_old = member->life < wanted_lives[member->index];
+
+    if (!member->process->is_up) {
+        process_start(member->process);
+    } else if (member->engine != NULL) {
+        if (is_old)
+            process_close_group(member);
+    } else if (!member->has_journal) {
+        if (is_old && !member->may_be_gone)
+            process_remove_group(member);
+        process_open_group(member);
+    }
+}
+
+static void make_again(unsigned group)
+{
+    for (unsigned i = 0; i < PROCESSES; i++)
+        if (world.processes[i].groups[group].engine == NULL ||
+            world.processes[i].groups[group].life != wanted_lives[group])
+            return;
+    wanted_lives[group] += wanted_lives[group] + 1 < LIVES;
+}
+
+static void heal(void)
+{
+    network.loss = 0;
+    for (unsigned i = 0; i < PROCESSES; i++) {
+        *disk_faults(world.processes[i].disk) = (struct disk_faults){.full = false};
+        network.is_cut_off[i] = false;
+    }
+}
+
+static void strike(struct sim_process *process, struct sim_group *member)
+{
+    unsigned index = (unsigned)(process - world.processes), choice = draw(16);
+
+    if (choice < 3 && process->is_up) {
+        network.is_silent[index] = choice == 0;
+        process_end(process, choice < 2);
+    } else if (choice < 6) {
+        disk_allow(process->disk, draw(30));
+    } else if (choice == 6) {
+        disk_faults(process->disk)->full = true;
+    } else if (choice == 7) {
+        disk_faults(process->disk)->sync_fails = 50000;
+    } else if (choice == 8) {
+        network.is_cut_off[index] = true;
+    } else if (choice == 9) {
+        network.loss = 100000;
+    } else if (choice < 12 && member->engine != NULL) {
+        process_close_group(member);
+    } else if (choice == 12) {
+        member->slow_until_ns = world.now_ns + draw(1000) * MS;
+    } else if (choice == 13) {
+        make_again(member->index);
+    } else if (choice == 14 && index == 0 && process->is_up && world.seed % 3 == 0) {
+        process_end(process, true);
+        damage(process, draw(2) == 0);
+    }
+}
+
+static void run_faults(void)
+{
+    for (unsigned step = 0; step < FAULT_STEPS; step++) {
+        struct sim_process *process = &world.processes[draw(PROCESSES)];
+        struct sim_group *member = &process->groups[draw(GROUPS)];
+        unsigned choice = draw(100);
+
+        if (choice < 8)
+            strike(process, member);
+        else if (choice < 13)
+            heal();
+        else if (choice < 15)
+            run_for(3 * ELECTION_NS);
+        else if (member->engine != NULL && choice < 80)
+            process_propose(member, 1 + draw(4));
+        for (unsigned i = 0; i < GROUPS && choice >= 50; i++)
+            mend(&process->groups[i]);
+        run_for(draw(20) * MS);
+    }
+}
+
+/* ---- the calm ---- */
+
+static struct sim_group *member_at(unsigned place)
+{
+    return &world.processes[place / GROUPS].groups[place % GROUPS];
+}
+
+static void expect_agreement(void)
+{
+    heal();
+    for (unsigned i = 0; i < PROCESSES; i++) {
+        if (world.processes[i].is_up)
+            process_end(&world.processes[i], true);
+        disk_restart(world.processes[i].disk);
+    }
+    for (unsigned i = 0; i < 10 * PROCESSES * GROUPS; i++) {
+        mend(member_at(i % (PROCESSES * GROUPS)));
+        run_for(20 * MS);
+    }
+    run_for(10 * ELECTION_NS);
+    for (unsigned i = 0; i < PROCESSES * GROUPS; i++) {
+        EXPECT(member_at(i)->engine != NULL);
+        member_at(i)->done = 0;
+        process_propose(member_at(i), 1);
+    }
+    run_for(ELECTION_NS / 2);
+    for (unsigned i = 0; i < PROCESSES * GROUPS; i++) {
+        const struct sim_group *member = member_at(i);
+        const struct history *history = &world.histories[member->index][wanted_lives[member->index]];
+
+        EXPECT(member->done == 1 && member->tally.count == history->count);
+        EXPECT(member->tally.hash == history->hashes[history->count - 1]);
+    }
+}
+
+/* The other groups have records that only the shared journal has, and take no turns. */
+static void expect_cuts(void)
+{
+    for (unsigned i = 0; i < 100; i++) {
+        process_propose(member_at(0), 4);
+        run_for(20 * MS);
+    }
+    run_for(4 * ELECTION_NS);
+    for (unsigned i = 0; i < PROCESSES; i++)
+        EXPECT(world.processes[i].driver.schedule.policy.state.sizes.replay_bytes < 3 * CUT_BYTES);
+}
+
+static bool member_leads(const struct sim_group *member)
+{
+    struct decree_status status = {.leading = false};
+
+    if (member->engine != NULL)
+        engine_status(member->engine, &status);
+    return status.leading;
+}
+
+static void expect_sleep_and_new_leaders(void)
+{
+    unsigned dead = 0;
+
+    network.bytes = 0;
+    run_for(ELECTION_NS);
+    EXPECT(network.bytes < 1000);
+    for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
+        EXPECT(member_at(i)->group.sleep.is_asleep);
+    while (!member_leads(member_at(dead * GROUPS)))
+        EXPECT(++dead < PROCESSES);
+    network.is_silent[dead] = true;
+    process_end(&world.processes[dead], true);
+    run_for(5 * ELECTION_NS / 2);
+    for (unsigned i = 0; i < GROUPS; i++)
+        EXPECT(member_leads(member_at(i)) + member_leads(member_at(GROUPS + i)) +
+                   member_leads(member_at(2 * GROUPS + i)) == 1);
+}
+
+static void run_seed(uint64_t seed)
+{
+    memset(&world, 0, sizeof(world));
+    memset(&network, 0, sizeof(network));
+    memset(wanted_lives, 0, sizeof(wanted_lives));
+    world.seed = seed;
+    world.now_ns = 1000 * MS;
+    prng_init(&world.prng, seed);
+    for (unsigned i = 0; i < PROCESSES; i++)
+        process_init(&world.processes[i], i);
+    run_faults();
+    expect_agreement();
+    expect_cuts();
+    expect_sleep_and_new_leaders();
+    for (unsigned i = 0; i < PROCESSES; i++) {
+        if (world.processes[i].is_up)
+            process_end(&world.processes[i], false);
+        disk_free(world.processes[i].disk);
+    }
+    run_for(ELECTION_NS);
+}
+
+int main(int argc, char **argv)
+{
+    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
+    uint64_t last = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? first : SEEDS;
+    uint64_t commands = 0, repairs = 0;
+
+    for (uint64_t seed = first; seed <= last; seed++) {
+        run_seed(seed);
+        for (unsigned i = 0; i < GROUPS * LIVES; i++)
+            commands += world.histories[i / LIVES][i % LIVES].count;
+        repairs += world.repairs;
+    }
+    printf("%" PRIu64 " commands, %" PRIu64 " starts in repair\n", commands, repairs);
+    return 0;
+}
