@@ -30,6 +30,7 @@ enum phase { OPENING = 1, FIRST_COMMANDS, RUNNING };
 
 struct board { /* in memory that all processes share */
     atomic_uint reached[RUNNING + 1];
+    atomic_uint working; /* groups that have applied a command */
     atomic_uint awake[PROCESSES];
     atomic_ulong done[PROCESSES];
     atomic_bool is_loaded[GROUPS_MAX];
@@ -92,8 +93,10 @@ static void done(void *argument, int error, decree_slot slot, void *result)
     struct shard *shard = argument;
 
     (void)slot, (void)result;
+    if (error == 0 && shard->done == 0)
+        board->working++;
     atomic_store_explicit(&shard->done, shard->done + (error == 0), memory_order_relaxed);
-    if (outstanding > 0)
+    if (outstanding > 0 || error != 0)
         check(decree_node_propose(shard->node, command, sizeof(command), done, shard), NULL);
 }
 
@@ -128,7 +131,8 @@ static void *open_some(void *context)
         int error;
 
         (void)snprintf(name, sizeof(name), "shard-%u", i);
-        error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL, &why);
+        error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL,
+                                  &why);
         check(error, why);
     }
     return NULL;
@@ -169,8 +173,9 @@ static bool begin_loads(struct shard *shards, unsigned count)
         decree_node_status(shards[i].node, &status);
         if (status.leading && !atomic_exchange(&board->is_loaded[i], true))
             for (unsigned j = 0; j == 0 || j < outstanding; j++)
-                check(decree_node_propose(shards[i].node, command, sizeof(command), done, &shards[i]),
-                      NULL);
+                check(
+                    decree_node_propose(shards[i].node, command, sizeof(command), done, &shards[i]),
+                    NULL);
         all = all && board->is_loaded[i];
     }
     return all;
@@ -257,8 +262,8 @@ static bool is_ready(enum phase phase)
 {
     if (phase != RUNNING)
         return board->reached[phase] == PROCESSES;
-    return outstanding > 0 ||
-           (all_done() == group_count && board->awake[0] + board->awake[1] + board->awake[2] == 0);
+    return board->working >= (group_count == 0 ? 1 : group_count) &&
+           (outstanding > 0 || board->awake[0] + board->awake[1] + board->awake[2] == 0);
 }
 
 static bool await(enum phase phase)
@@ -285,7 +290,7 @@ static bool measure(const pid_t children[PROCESSES], double seconds)
     opening = clock_seconds(CLOCK_MONOTONIC) - began;
     if (!await(FIRST_COMMANDS) || !await(RUNNING))
         return false;
-    usleep(500000);
+    usleep(1500000);
     began = clock_seconds(CLOCK_MONOTONIC);
     count = all_done();
     for (int i = 0; i < PROCESSES; i++)
@@ -335,6 +340,10 @@ int main(int argc, char **argv)
             kill(children[i], SIGKILL) == 0)
             (void)waitpid(children[i], NULL, 0);
     if (!has_worked)
-        fprintf(stderr, "groups_bench: a process has failed, or has not come that far in time\n");
+        fprintf(
+            stderr,
+            "groups_bench: a process has failed, or is late: %u open, %u loaded, %lu commands, %u groups awake\n",
+            board->reached[OPENING], board->reached[FIRST_COMMANDS], all_done(),
+            board->awake[0] + board->awake[1] + board->awake[2]);
     return has_worked ? 0 : 1;
 }

@@ -20,3 +20,5 @@ example_own_storage = executable('own_storage', 'own_storage.c', include_directo
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
   dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+example_sharded_store = executable('sharded_store', 'sharded_store.c', include_directories: public_inc,
+  dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])

@@ -51,8 +51,9 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     const char *listen;        /* as in decree_node_extras */
     struct decree_hub *hub;    /* a network in memory instead */
     const struct decree_tls_options *tls;
-    uint32_t heartbeat_ms, election_ms; /* of all groups; the same at all processes; default 100, 1000 */
-    enum decree_log_level log_level;    /* default: WARN */
+    uint32_t heartbeat_ms,
+        election_ms; /* of all groups; the same at all processes; default 100, 1000 */
+    enum decree_log_level log_level; /* default: WARN */
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
@@ -60,8 +61,8 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the
  * errors are those of decree_node_open(). */
-int decree_groups_open(struct decree_groups **ret_groups, const struct decree_groups_options *options,
-                       char **ret_error_text);
+int decree_groups_open(struct decree_groups **ret_groups,
+                       const struct decree_groups_options *options, char **ret_error_text);
 
 /* Opens the group, and makes it first if this process does not have it. name has up to 64 bytes: letters of
  * any script, digits and - _ . : @ + /. Blocks while it replays the group into the machine, but the other

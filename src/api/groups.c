@@ -63,8 +63,9 @@ static int check_process(const struct decree_groups_options *options, char *sent
             sentence, DECREE_INVALID,
             "the election timeout of %u ms must be longer than the heartbeat of %u ms",
             options->election_ms, options->heartbeat_ms);
-    if (options->hub != NULL && (options->listen != NULL ||
-                                 (options->tls != NULL && peer_certificates_are_wanted(options->tls))))
+    if (options->hub != NULL &&
+        (options->listen != NULL ||
+         (options->tls != NULL && peer_certificates_are_wanted(options->tls))))
         return sentence_fail(sentence, DECREE_INVALID, "listen and tls are not for a hub");
     return 0;
 }
@@ -78,7 +79,9 @@ static int read_process(struct decree_groups *groups, const struct decree_groups
 
     if (sized_copy_in(options, sizeof(*options), given, "decree_groups_options", sentence) != 0)
         return DECREE_INVALID;
-    cluster = options->cluster != NULL ? options->cluster : options->name != NULL ? options->name : "n1";
+    cluster = options->cluster != NULL ? options->cluster
+              : options->name != NULL  ? options->name
+                                       : "n1";
     options->cluster_token = options->cluster_token != NULL ? options->cluster_token : "decree";
     options->heartbeat_ms = options->heartbeat_ms != 0 ? options->heartbeat_ms : 100;
     options->election_ms = options->election_ms != 0 ? options->election_ms : 1000;
@@ -90,14 +93,17 @@ static int read_process(struct decree_groups *groups, const struct decree_groups
     self = options->name == NULL ? 1 : cluster_spec_find(&groups->cluster, options->name);
     if (self == 0)
         return sentence_fail(sentence, DECREE_INVALID,
-                             "the name '%.64s' is not in the cluster '%.512s'", options->name, cluster);
+                             "the name '%.64s' is not in the cluster '%.512s'", options->name,
+                             cluster);
     options->name = groups->cluster.members[self - 1].name;
     options->cluster = NULL;
     options->cluster_token = groups->token = strdup(options->cluster_token);
     options->data_dir = groups->data_dir = strdup(options->data_dir);
-    options->network = groups->network = strdup(options->network != NULL ? options->network : "tcp");
-    return groups->token == NULL || groups->data_dir == NULL || groups->network == NULL ? DECREE_NOMEM
-                                                                                        : 0;
+    options->network = groups->network = strdup(options->network != NULL ? options->network
+                                                                         : "tcp");
+    return groups->token == NULL || groups->data_dir == NULL || groups->network == NULL
+               ? DECREE_NOMEM
+               : 0;
 }
 
 static const struct cluster_member *own_entry(const struct decree_groups *groups)
@@ -121,7 +127,8 @@ static int open_host(struct decree_groups *groups, char *sentence)
 
     if (host.network == 0)
         return sentence_fail(sentence, DECREE_INVALID,
-                             "invalid network '%.64s'; it must be " PEER_NETWORK_NAMES, groups->network);
+                             "invalid network '%.64s'; it must be " PEER_NETWORK_NAMES,
+                             groups->network);
     if (options->listen != NULL && host.listen_port == 0)
         return sentence_fail(sentence, DECREE_INVALID,
                              "listen needs a cluster with addresses; write name=host:port");
@@ -150,8 +157,8 @@ static void groups_free(struct decree_groups *groups)
     free(groups);
 }
 
-int decree_groups_open(struct decree_groups **ret_groups, const struct decree_groups_options *options,
-                       char **ret_error_text)
+int decree_groups_open(struct decree_groups **ret_groups,
+                       const struct decree_groups_options *options, char **ret_error_text)
 {
     struct decree_groups *groups = calloc(1, sizeof(*groups));
     char sentence[SENTENCE_BYTES] = "";
@@ -262,11 +269,12 @@ static int plan_write(struct group_plan *plan, const struct decree_groups *group
         if (entry->port != 0)
             cluster_address_write(entry->host, entry->port, entry->is_https, address);
         else if (needs_addresses)
-            return sentence_fail(sentence, DECREE_INVALID,
-                                 "the cluster of the process has no member '%s'; write name=host:port",
-                                 entry->name);
+            return sentence_fail(
+                sentence, DECREE_INVALID,
+                "the cluster of the process has no member '%s'; write name=host:port", entry->name);
         used += (size_t)snprintf(plan->text + used, sizeof(plan->text) - used, "%s%s%s%s",
-                                 i == 0 ? "" : ",", entry->name, entry->port != 0 ? "=" : "", address);
+                                 i == 0 ? "" : ",", entry->name, entry->port != 0 ? "=" : "",
+                                 address);
     }
     plan->options.cluster = plan->text;
     return 0;
@@ -304,7 +312,8 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
                              "the option %s is not for a single group; leave it empty", foreign);
     options->name = process->name;
     options->data_dir = path;
-    options->network = process->hub == NULL && own_entry(groups)->port != 0 ? process->network : NULL;
+    options->network = process->hub == NULL && own_entry(groups)->port != 0 ? process->network
+                                                                            : NULL;
     options->hub = process->hub;
     options->heartbeat_ms = process->heartbeat_ms;
     options->election_ms = process->election_ms;
@@ -343,7 +352,8 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
     plan = calloc(1, sizeof(*plan));
     if (plan != NULL)
         plan->options = *options;
-    error = plan == NULL ? DECREE_NOMEM : plan_group(plan, groups, hosted_group_path(group), sentence);
+    error = plan == NULL ? DECREE_NOMEM
+                         : plan_group(plan, groups, hosted_group_path(group), sentence);
     if (report(error, sentence, ret_error_text) == 0)
         error = node_open_in_group(ret_node, group, &plan->options, extras, ret_error_text);
     else

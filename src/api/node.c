@@ -54,7 +54,7 @@ struct decree_node {
     struct node_members members;
     struct node_watch watch;
     struct fs *files;
-    bool is_driven; /* by its owner's thread */
+    bool is_driven;             /* by its owner's thread */
     struct hosted_group *group; /* NULL: the node has a loop */
     const struct pages *pages;
     bool has_sockets;
@@ -428,7 +428,8 @@ static int start(struct decree_node *node)
     return node->error;
 }
 
-static struct decree_node *node_new(const struct decree_node_options *options, const struct pages *pages)
+static struct decree_node *node_new(const struct decree_node_options *options,
+                                    const struct pages *pages)
 {
     struct decree_node *node = pages_take(pages, sizeof(*node));
 
@@ -603,8 +604,8 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
         return 0;
     }
     if (ret_error_text != NULL)
-        *ret_error_text = strdup(node != NULL && node->sentence[0] != '\0' ? node->sentence
-                                                                           : decree_error_text(error));
+        *ret_error_text = strdup(
+            node != NULL && node->sentence[0] != '\0' ? node->sentence : decree_error_text(error));
     hosted_group_close(group);
     if (node != NULL)
         node_free(node);

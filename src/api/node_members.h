@@ -17,7 +17,7 @@ struct node_members {
     struct decree_transport *transport; /* the program's own, or NULL */
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
-    struct host_carrier *carrier; /* of a group, instead of wake */
+    struct host_carrier *carrier;  /* of a group, instead of wake */
     atomic_bool has_ended;         /* the node takes no more changes */
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;

@@ -60,12 +60,12 @@ struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, de
     bundle->value = (struct decree_value){1, bundle->value.size, bundle->bytes, value_free};
     *carrier = (struct decree_pvalue){
         .ballot = {1, from}, .slot = 1, .command = {.origin = from, .value = &bundle->value}};
-    return (struct decree_message){
-        .type = bundle->is_urgent ? DECREE_HEARTBEAT_ACK : DECREE_DECISION,
-        .from = from,
-        .to = to,
-        .pvalue_count = 1,
-        .pvalues = carrier};
+    return (struct decree_message){.type = bundle->is_urgent ? DECREE_HEARTBEAT_ACK
+                                                             : DECREE_DECISION,
+                                   .from = from,
+                                   .to = to,
+                                   .pvalue_count = 1,
+                                   .pvalues = carrier};
 }
 
 bool bundle_open(const struct peer_message *message, struct reader *ret_sections, uint64_t *ret_run,

@@ -4,7 +4,7 @@
  * A bundle travels like the bytes of a note (member/messages.h), so each transport can carry it: an urgent one in a
  * HEARTBEAT_ACK, any other in a DECISION. Sender and receiver are the ids of the processes; see shared_links.h.
  *
- * BYTES, as commit FIRSTCOMMIT first sends them. Numbers of 8 bytes are little-endian.
+ * BYTES, as commit b8a7f54d first sends them. Numbers of 8 bytes are little-endian.
  *
  *     1 byte    version: 1
  *     8 bytes   the random number of the sender's run
@@ -31,7 +31,7 @@
 
 enum section_kind {
     SECTION_MESSAGE = 1,
-    SECTION_PULSE,  /* a message that a member sends even if nothing happens: a heartbeat, its answer, a note */
+    SECTION_PULSE, /* a message that a member sends even if nothing happens: a heartbeat, its answer, a note */
     SECTION_SLEEP,  /* see group_sleep.h */
     SECTION_WAKE,   /* likewise */
     SECTION_ABSENT, /* the sender does not run this member of this group */

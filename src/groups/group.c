@@ -146,8 +146,8 @@ static void group_take_message(struct group *group, const struct section *sectio
     if (section->size == 0 || section->from == 0 || section->from == section->to)
         return;
     header.type = section->body[0];
-    if (decoder_decode(&group->decoder, &header, section->body + 1, NULL, section->from, section->to,
-                       &decoded) != 0)
+    if (decoder_decode(&group->decoder, &header, section->body + 1, NULL, section->from,
+                       section->to, &decoded) != 0)
         return;
     message = peer_letter_message(&decoded);
     sink->message(sink->context, &message);
@@ -157,8 +157,8 @@ static void group_take_message(struct group *group, const struct section *sectio
 /* An untouched member has no part in any life yet, so it may take the one of its peers. */
 static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
 {
-    if ((life > group->tenant.life || group->takes_any_life) && engine_is_untouched(group->engine) &&
-        group->keep_life(group, life)) {
+    if ((life > group->tenant.life || group->takes_any_life) &&
+        engine_is_untouched(group->engine) && group->keep_life(group, life)) {
         sharing_lock(group->sharing);
         group->tenant.life = life;
         sharing_unlock(group->sharing);
@@ -167,7 +167,8 @@ static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
     } else if (!group->knows_other_life) {
         group->knows_other_life = true;
         log_warn(group->logger, "group_life_differs",
-                 "life=%" PRIu64 " peer_life=%" PRIu64 " reason=\"the group was removed and made again "
+                 "life=%" PRIu64 " peer_life=%" PRIu64
+                 " reason=\"the group was removed and made again "
                  "%s, so the two ignore each other\" hint=\"remove it and make it again %s\"",
                  group->tenant.life, life, life > group->tenant.life ? "at a peer" : "here",
                  life > group->tenant.life ? "here too" : "at all members, or replace this member");
@@ -323,6 +324,19 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
 
+/* Records that nobody waits for would keep the group awake until its own journal writes them. */
+static void group_sync_the_rest(struct group *group)
+{
+    struct log_share *share = &group->journal->share;
+
+    sharing_lock(group->sharing);
+    if (share->durable < share->appended) {
+        shared_log_append(&group->sharing->log, share, NULL, 0, true);
+        group->sharing->executor->wake_centre(group->sharing);
+    }
+    sharing_unlock(group->sharing);
+}
+
 uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
 {
     struct sleep_notice notice;
@@ -330,6 +344,8 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
 
     if (group->sleep.is_asleep)
         return group_stay_asleep(group, now_ns);
+    if (now_ns >= group->sleep.check_ns)
+        group_sync_the_rest(group);
     step = sleep_decide(&group->sleep, group->engine, &group->tenant, group_limits(group), now_ns,
                         is_busy, &notice);
     if (step == SLEEP_REFUSE || !group->sleep.has_announced)

@@ -19,11 +19,12 @@ struct group {
     struct transport transport; /* first */
     /* The owner sets these, and the key of the tenant. */
     struct sharing *sharing;
-    void *turn_task; /* the executor's */
+    void *turn_task;             /* the executor's */
     const struct logger *logger; /* may be NULL */
     /* Makes another life durable as that of this group; see group_folders.h. Returns false if it cannot. */
     bool (*keep_life)(struct group *group, uint64_t life);
-    bool takes_any_life; /* the member was added to a running group, and could not ask for its life */
+    bool
+        takes_any_life; /* the member was added to a running group, and could not ask for its life */
 
     struct engine *engine;
     struct group_journal *journal;

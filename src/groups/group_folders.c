@@ -197,7 +197,8 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
     if (life >= next) {
         fs_path(from, folder->path, REMOVED_ENDING + 1);
         folders_path(folders, name, REMOVED_ENDING, to);
-        if ((result = directory_replace(folder, REMOVED_ENDING + 1, data, life_encode(life, data))) != 0)
+        if ((result = directory_replace(folder, REMOVED_ENDING + 1, data,
+                                        life_encode(life, data))) != 0)
             return result;
         if ((result = folders->fs->ops->rename(folders->fs, from, to)) != 0)
             return fs_fail(folder->error, result, "rename to", to);
@@ -208,8 +209,8 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
 }
 
 /* The file "removing" is durable. Each step can be repeated, and that file goes last. */
-static int folder_finish_removal(const struct group_folders *folders, const struct directory *folder,
-                                 const char *name)
+static int folder_finish_removal(const struct group_folders *folders,
+                                 const struct directory *folder, const char *name)
 {
     int result = folder_leave_trace(folders, folder, name);
 

@@ -8,7 +8,7 @@
  *       groups/NAME.removed      the last life of this name that was removed here
  *
  * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A life is a number of 8 bytes,
- * little-endian, and the checksum of these with seed 0; an empty file stands for 0. Commit FIRSTCOMMIT is the first that writes
+ * little-endian, and the checksum of these with seed 0; an empty file stands for 0. Commit b8a7f54d is the first that writes
  * these files.
  *
  * LIVES. A removal forgets promises. So a group that is made again is the next life of its name, and two lives never exchange
@@ -22,7 +22,8 @@
 #include "fs_util.h"
 
 #define GROUP_NAME_BYTES 65u /* with the zero at the end */
-#define GROUP_PATH_BYTES_MORE 300u /* the path of any file is at most so much longer than DATA_DIR */
+#define GROUP_PATH_BYTES_MORE \
+    300u /* the path of any file is at most so much longer than DATA_DIR */
 
 struct group_folders { /* all borrowed; any thread may use it, but only one for each name */
     struct fs *fs;

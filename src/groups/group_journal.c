@@ -151,8 +151,8 @@ void group_journal_poll(struct group_journal *journal, decree_lsn durable)
     journal->persisted(driver->jobs.options.sink.context, durable);
 }
 
-void group_journal_start(struct group_journal *journal, struct sharing *sharing, struct group *group,
-                         struct parked_fs *fs, struct disk_journal *disk,
+void group_journal_start(struct group_journal *journal, struct sharing *sharing,
+                         struct group *group, struct parked_fs *fs, struct disk_journal *disk,
                          const struct journal_thread_options *options)
 {
     static const struct journal_executor executor = {executor_lock, executor_unlock,

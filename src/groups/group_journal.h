@@ -33,7 +33,8 @@ struct group_journal {
     void (*persisted)(void *context, decree_lsn lsn);
     decree_lsn reported;
     bool has_default_bytes;
-    struct { /* an order to finish a checkpoint, which waits until the own journal has all records */
+    struct
+    { /* an order to finish a checkpoint, which waits until the own journal has all records */
         bool waits;
         decree_lsn after, first_lsn;
         uint64_t again_bytes;
@@ -48,8 +49,8 @@ struct group_journal {
 
 /* disk is open on fs and recovered, and belongs to the journal from here on. Of options, only sink, logger and
  * checkpoint_bytes count. The port is driver.port; its close() does nothing. */
-void group_journal_start(struct group_journal *journal, struct sharing *sharing, struct group *group,
-                         struct parked_fs *fs, struct disk_journal *disk,
+void group_journal_start(struct group_journal *journal, struct sharing *sharing,
+                         struct group *group, struct parked_fs *fs, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
 /* In the group's turn: delivers the news to the sink. durable: that of the share, read under the lock. */

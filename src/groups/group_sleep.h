@@ -26,8 +26,8 @@ struct sleep_notice {
 struct group_sleep { /* all zero: awake */
     bool is_asleep;
     bool has_announced; /* its start */
-    uint64_t since_ns; /* asleep */
-    uint64_t check_ns; /* it stays awake until then; 0: not set yet */
+    uint64_t since_ns;  /* asleep */
+    uint64_t check_ns;  /* it stays awake until then; 0: not set yet */
     uint64_t activity;
     bool is_told; /* SLEEP has come in this turn, with this notice */
     struct sleep_notice told;

@@ -63,7 +63,8 @@ static bool file_is_unfinished(const struct parked_file *file)
 
 void parked_fs_park(struct parked_fs *parked, bool is_synced)
 {
-    for (struct parked_file *file = parked->files; file < parked->files + PARKED_FILES_MAX; file++) {
+    for (struct parked_file *file = parked->files; file < parked->files + PARKED_FILES_MAX;
+         file++) {
         if (file->path == NULL || file->file < 0 || file->is_nameless)
             continue;
         if (file->is_dirty && (!is_synced || file_is_unfinished(file))) {
@@ -205,8 +206,8 @@ static int parked_make_directory(struct fs *fs, const char *path)
     return inner_of(fs)->ops->make_directory(inner_of(fs), path);
 }
 
-static int parked_list(struct fs *fs, const char *path, int (*entry)(void *context, const char *name),
-                       void *context)
+static int parked_list(struct fs *fs, const char *path,
+                       int (*entry)(void *context, const char *name), void *context)
 {
     return inner_of(fs)->ops->list(inner_of(fs), path, entry, context);
 }

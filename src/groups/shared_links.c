@@ -10,7 +10,8 @@
 #define URGENT_BYTES_MAX (32u << 10) /* a transport takes only small messages from a stranger */
 #define ORDINARY_BYTES_MAX (256u << 10)
 #define BUNDLE_FIRST_BYTES 900u
-#define LINGER_ELECTIONS 5u /* a neighbour without routes stays so long, and gets the last notices */
+#define LINGER_ELECTIONS \
+    5u /* a neighbour without routes stays so long, and gets the last notices */
 
 decree_node_id shared_links_id(const char *process_name)
 {
@@ -125,7 +126,8 @@ static struct section tenant_section(const struct tenant *tenant, decree_node_id
                             .size = posting->size};
 }
 
-void shared_links_post(struct shared_links *links, struct route *route, const struct posting *posting)
+void shared_links_post(struct shared_links *links, struct route *route,
+                       const struct posting *posting)
 {
     struct section section = tenant_section(route->tenant, route->member, posting);
     bool waits = route->queue.first != NULL;
@@ -179,7 +181,8 @@ static void links_drop(struct shared_links *links, uint32_t index)
 }
 
 /* Errors: FULL, NOMEM. */
-static int links_meet(struct shared_links *links, decree_node_id id, struct neighbour **ret_neighbour)
+static int links_meet(struct shared_links *links, decree_node_id id,
+                      struct neighbour **ret_neighbour)
 {
     struct neighbour *neighbour = links_find(links, id);
 
@@ -309,7 +312,8 @@ static void route_drop(struct shared_links *links, struct route **link)
     free(route);
 }
 
-static int route_add(struct shared_links *links, struct tenant *tenant, const struct route_wish *wish)
+static int route_add(struct shared_links *links, struct tenant *tenant,
+                     const struct route_wish *wish)
 {
     struct neighbour *neighbour = NULL;
     struct route *route;
@@ -475,8 +479,9 @@ static bool tenant_takes(const struct tenant *tenant, const struct section *sect
 {
     if (tenant->self == 0 || section->kind == SECTION_ROSTER)
         return tenant->self == 0 && section->kind == SECTION_ROSTER;
-    return section->kind == SECTION_ASK || (section->wire_id == tenant->wire_id &&
-                                            section->life == tenant->life && section->to == tenant->self);
+    return section->kind == SECTION_ASK ||
+           (section->wire_id == tenant->wire_id && section->life == tenant->life &&
+            section->to == tenant->self);
 }
 
 /* A group with an earlier life wakes, greets, and so hears of the later one. */

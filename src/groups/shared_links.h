@@ -100,7 +100,8 @@ struct route_wish {
 
 struct shared_links {
     struct shared_links_limits limits;
-    void (*on_mail)(struct tenant *tenant); /* for its inbox or its routes; must not call the links */
+    void (*on_mail)(
+        struct tenant *tenant); /* for its inbox or its routes; must not call the links */
     decree_node_id self;
     uint64_t run;
     struct hash_table tenants;
@@ -142,7 +143,8 @@ struct posting {
 };
 
 /* They may lose the section. The second one answers the process with that id. */
-void shared_links_post(struct shared_links *links, struct route *route, const struct posting *posting);
+void shared_links_post(struct shared_links *links, struct route *route,
+                       const struct posting *posting);
 void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
                          const struct posting *posting);
 

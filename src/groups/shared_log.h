@@ -17,7 +17,7 @@
  *     lsns again.
  *
  * BYTES. A batch is the value of a FOREIGN record of the shared journal (format.h), and consists of entries. Commit
- * FIRSTCOMMIT is the first that writes them.
+ * b8a7f54d is the first that writes them.
  *
  *     8 bytes   key: the random number of the group's directory, little-endian
  *     varint    the lsn of the first record
@@ -37,25 +37,27 @@
 
 struct shared_log_limits { /* the first two count bytes on disk, the others memory */
     size_t entry_bytes, batch_bytes;
-    uint64_t spill_bytes;                  /* a group's own journal writes when so much waits for it */
+    uint64_t spill_bytes; /* a group's own journal writes when so much waits for it */
     uint64_t backlog_bytes, backlogs_bytes; /* so much may wait for one, and for all */
 };
 
 struct log_share { /* of one group; lsns are those of its own journal, unless said */
     uint64_t key;
     decree_lsn appended;
-    decree_lsn own;      /* durable in its own journal */
-    decree_lsn copied;   /* the last record in a batch ... */
-    decree_lsn shared;   /* ... and in a durable one */
-    decree_lsn bypassed; /* the last record without a copy */
-    decree_lsn durable;  /* by rule 1 */
+    decree_lsn own;       /* durable in its own journal */
+    decree_lsn copied;    /* the last record in a batch ... */
+    decree_lsn shared;    /* ... and in a durable one */
+    decree_lsn bypassed;  /* the last record without a copy */
+    decree_lsn durable;   /* by rule 1 */
     decree_lsn cut_needs; /* the cut waits until the own journal has this record; 0: it does not */
     uint64_t backlog;     /* memory of the records that wait for the own journal, at most */
-    decree_lsn spill_lsn; /* it was asked to sync this record, which frees spill_bytes; 0: it was not */
+    decree_lsn
+        spill_lsn; /* it was asked to sync this record, which frees spill_bytes; 0: it was not */
     uint64_t spill_bytes;
-    bool has_copies;            /* in this run */
-    bool is_leaving, has_left;  /* by rule 4 */
-    struct list_link unspilled; /* in the list while it has a copy of a record that its own journal lacks */
+    bool has_copies;           /* in this run */
+    bool is_leaving, has_left; /* by rule 4 */
+    struct list_link
+        unspilled; /* in the list while it has a copy of a record that its own journal lacks */
 };
 
 struct shared_log_hooks { /* they must not call the log */

@@ -150,7 +150,8 @@ static int replay_read(struct replay *replay)
 /* ---- one group ---- */
 
 /* Finds the entries with this key that are not void. */
-static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_first, size_t *ret_end)
+static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_first,
+                        size_t *ret_end)
 {
     size_t first = 0, end = replay->count;
 
@@ -204,7 +205,8 @@ static int replay_move(struct replay *replay, const char *path, uint64_t key,
     while (following < pile.count && pile.records[following].lsn == last + 1 + following)
         following++;
     if (result != 0)
-        (void)store_error_set(replay->error, result, 0, "out of memory for the records of %s", path);
+        (void)store_error_set(replay->error, result, 0, "out of memory for the records of %s",
+                              path);
     else if (is_damaged)
         result = disk_journal_condemn(replay->options->folders->fs, path, key, pile.records,
                                       pile.count, replay->error);

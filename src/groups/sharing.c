@@ -30,8 +30,8 @@ static void sharing_on_persisted(void *context, decree_lsn lsn)
     sharing_unlock(sharing);
 }
 
-static void sharing_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
-                               uint32_t count)
+static void sharing_on_fetched(void *context, decree_node_id to,
+                               const struct decree_pvalue *pvalues, uint32_t count)
 {
     (void)context, (void)to, (void)pvalues, (void)count; /* nothing is fetched from it */
 }

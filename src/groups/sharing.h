@@ -36,8 +36,9 @@ struct sharing_executor {
 struct sharing_limits {
     struct shared_log_limits log;
     struct shared_links_limits links;
-    struct schedule_limits own; /* of the groups' own journals; checkpoint_bytes is the least default */
-    uint64_t segment_bytes;     /* their segments grow to this size */
+    struct schedule_limits
+        own;                /* of the groups' own journals; checkpoint_bytes is the least default */
+    uint64_t segment_bytes; /* their segments grow to this size */
 };
 
 struct sharing {

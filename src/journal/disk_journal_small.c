@@ -34,8 +34,9 @@ static int write_lone_frame(const struct segment_order *order, struct frame *fra
 
     if (result != 0)
         return result;
-    if (frame_build(frame, records, (struct frame_header){.first_lsn = 1}, order->incarnation,
-                    position_make(order->number, SEGMENT_FRAMES_AT), &chain) != 0)
+    if (frame_build(frame, records, (struct frame_header){.first_lsn = records[0].lsn},
+                    order->incarnation, position_make(order->number, SEGMENT_FRAMES_AT),
+                    &chain) != 0)
         return store_error_set(error, DECREE_NOMEM, 0, "out of memory");
     segment_name(name, order->number);
     fs_path(path, order->directory, name);
@@ -62,7 +63,11 @@ int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
         result = fs_find_numbered(fs, directory, SEGMENT_ENDING, SEGMENT_NUMBER_MAX / 2,
                                   &order.number, ret_error);
     for (uint32_t done = 0; result == 0 && done < count; done += frame.record_count) {
-        frame_plan(&frame, records + done, count - done, CONDEMNED_FRAME_BYTES);
+        uint32_t run = 1; /* a frame has no gaps */
+
+        while (done + run < count && records[done + run].lsn == records[done].lsn + run)
+            run++;
+        frame_plan(&frame, records + done, run, CONDEMNED_FRAME_BYTES);
         order.number++;
         order.bytes = SEGMENT_FRAMES_AT + (frame.bytes / SEGMENT_UNIT + 1) * SEGMENT_UNIT;
         result = write_lone_frame(&order, &frame, records + done, ret_error);

@@ -38,6 +38,27 @@ static bool slot_index_grow(struct slot_index *index, uint64_t place)
     return true;
 }
 
+/* A process may have thousands of short logs. */
+static bool slot_index_grow_low(struct slot_index *index, decree_slot slot)
+{
+    uint32_t count = 64;
+    uint64_t *chunk;
+
+    while (count <= slot)
+        count *= 4;
+    if ((chunk = realloc(index->chunks[0], count * sizeof(*chunk))) == NULL)
+        return false;
+    memset(chunk + index->low_slots, 0, (count - index->low_slots) * sizeof(*chunk));
+    index->chunks[0] = chunk;
+    index->low_slots = count;
+    return true;
+}
+
+static uint32_t chunk_slots(const struct slot_index *index, uint64_t place)
+{
+    return index->first_chunk + place == 0 ? index->low_slots : SLOT_INDEX_CHUNK_SLOTS;
+}
+
 void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t position)
 {
     uint64_t chunk = slot / SLOT_INDEX_CHUNK_SLOTS, place;
@@ -50,6 +71,8 @@ void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t positio
         return;
     place = chunk - index->first_chunk;
     if (place >= index->chunk_count && !slot_index_grow(index, place))
+        return;
+    if (chunk == 0 && slot >= index->low_slots && !slot_index_grow_low(index, slot))
         return;
     if (index->chunks[place] == NULL) {
         index->chunks[place] = calloc(SLOT_INDEX_CHUNK_SLOTS, sizeof(uint64_t));
@@ -64,15 +87,16 @@ uint64_t slot_index_get(const struct slot_index *index, decree_slot slot)
     uint64_t place = slot / SLOT_INDEX_CHUNK_SLOTS - index->first_chunk; /* huge if it is before */
     uint64_t position;
 
-    if (place >= index->chunk_count || index->chunks[place] == NULL)
+    if (place >= index->chunk_count || index->chunks[place] == NULL ||
+        slot % SLOT_INDEX_CHUNK_SLOTS >= chunk_slots(index, place))
         return 0;
     position = index->chunks[place][slot % SLOT_INDEX_CHUNK_SLOTS];
     return position < index->lowest ? 0 : position;
 }
 
-static bool chunk_is_cut(const uint64_t *chunk, uint64_t lowest)
+static bool chunk_is_cut(const uint64_t *chunk, uint32_t slots, uint64_t lowest)
 {
-    for (uint32_t i = 0; chunk != NULL && i < SLOT_INDEX_CHUNK_SLOTS; i++)
+    for (uint32_t i = 0; chunk != NULL && i < slots; i++)
         if (chunk[i] >= lowest)
             return false;
     return true;
@@ -86,7 +110,7 @@ void slot_index_cut(struct slot_index *index, uint64_t position)
     index->lowest = position;
     while (last > 0 && index->chunks[last - 1] == NULL)
         last--;
-    while (gone < last && chunk_is_cut(index->chunks[gone], position))
+    while (gone < last && chunk_is_cut(index->chunks[gone], chunk_slots(index, gone), position))
         free(index->chunks[gone++]);
     if (gone == last) { /* the next slots may be far ahead, after a loaded snapshot */
         free(index->chunks);

@@ -18,7 +18,8 @@ struct slot_index {
         *chunks; /* from first_chunk on, by slot / SLOT_INDEX_CHUNK_SLOTS; NULL: nothing there */
     uint64_t first_chunk; /* slots before it are not found */
     uint64_t chunk_count;
-    uint64_t lowest; /* positions before it are not found */
+    uint64_t lowest;    /* positions before it are not found */
+    uint32_t low_slots; /* the chunk of the lowest slots has room for so many */
 };
 
 /* A zeroed struct is an empty index. */

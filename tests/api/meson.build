@@ -21,3 +21,5 @@ test('node_settings', executable('test_node_settings', 'test_node_settings.c', i
 test('storage', executable('test_storage', 'test_storage.c', dependencies: [node_dep, cmocka_dep]), suite: 'api', timeout: 60)
 test('driven_member', executable('test_member', 'test_member.c', '../io/loop/fake_resolver.c', include_directories: ['..', '../io/loop'],
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
+test('groups', executable('test_groups', 'test_groups.c', include_directories: '..', dependencies: [node_dep, cmocka_dep],
+  link_args: '-Wl,--wrap=fdatasync,--wrap=fsync'), suite: ['api', 'threads'], timeout: 120)

@@ -26,6 +26,7 @@ foreach name, needs : {
   'checkpoint': {'runs': 20000, 'source': 'fuzz_checkpoint.c', 'with': [fuzz_node, fuzz_store, node_dep]},
   'commands': {'runs': 2000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
   'database': {'runs': 20000, 'source': 'fuzz_database.c', 'with': [fuzz_store, etcd_dep]},
+  'groups': {'runs': 50000, 'source': 'fuzz_groups.c', 'with': sharing_dep},
   'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
   'journal': {'runs': 2000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
   'json': {'runs': 50000, 'source': 'fuzz_json.c', 'with': server_dep},

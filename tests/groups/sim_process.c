@@ -11,28 +11,28 @@
 
 #define COMMAND_BYTES_MAX 3000u
 
-static const struct sharing_limits limits = {
-    .log = {.entry_bytes = 2000,
-            .batch_bytes = 8000,
-            .spill_bytes = 30000,
-            .backlog_bytes = 60000,
-            .backlogs_bytes = 150000},
-    .links = {.heartbeat_ns = ELECTION_NS / 10,
-              .election_ns = ELECTION_NS,
-              .small_bytes = 1000,
-              .window_bytes = 4000,
-              .queue_bytes = 100000,
-              .inbox_bytes = 100000},
-    .own = {.idle_ns = 60000 * MS,
-            .second_ns = 100 * MS,
-            .hold_ns = 1000 * MS,
-            .checkpoint_bytes = CUT_BYTES,
-            .weight = 1,
-            .tail_bytes = 4096,
-            .fill_bytes = 4096,
-            .fetch_slots = 16},
-    .segment_bytes = 16384};
-static const struct disk_journal_options small_files = {.segment_bytes = 8192, .value_bytes_max = 1};
+static const struct sharing_limits limits = {.log = {.entry_bytes = 2000,
+                                                     .batch_bytes = 8000,
+                                                     .spill_bytes = 30000,
+                                                     .backlog_bytes = 60000,
+                                                     .backlogs_bytes = 150000},
+                                             .links = {.heartbeat_ns = ELECTION_NS / 10,
+                                                       .election_ns = ELECTION_NS,
+                                                       .small_bytes = 1000,
+                                                       .window_bytes = 4000,
+                                                       .queue_bytes = 100000,
+                                                       .inbox_bytes = 100000},
+                                             .own = {.idle_ns = 60000 * MS,
+                                                     .second_ns = 100 * MS,
+                                                     .hold_ns = 1000 * MS,
+                                                     .checkpoint_bytes = CUT_BYTES,
+                                                     .weight = 1,
+                                                     .tail_bytes = 4096,
+                                                     .fill_bytes = 4096,
+                                                     .fetch_slots = 16},
+                                             .segment_bytes = 32768};
+static const struct disk_journal_options small_files = {.segment_bytes = 16384,
+                                                        .value_bytes_max = 1};
 
 static void wake_within(uint64_t *due_ns, uint64_t delay_ns)
 {
@@ -218,7 +218,8 @@ static bool keep_life(struct group *group, uint64_t life)
 
 static bool member_read(struct sim_group *member, struct opening *opening)
 {
-    static const struct start_port port = {NULL, open_engine, salvage, load, restore, on_event, NULL};
+    static const struct start_port port = {NULL,    open_engine, salvage, load,
+                                           restore, on_event,    NULL};
     struct sim_process *process = member->process;
     char sentence[SENTENCE_BYTES];
     struct store_error error;
@@ -444,7 +445,8 @@ static void process_write(struct sim_process *process)
     process->writer_ns = NEVER;
     for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++) {
         if (schedule_next(schedule, worker, world.now_ns) == NULL) {
-            process->writer_ns = min_u64(process->writer_ns, schedule->workers[worker].asleep_until_ns);
+            process->writer_ns = min_u64(process->writer_ns,
+                                         schedule->workers[worker].asleep_until_ns);
             continue;
         }
         (void)driver_work(&process->driver, worker);

@@ -35,8 +35,8 @@ static uint64_t wanted_lives[GROUPS];
 
 void world_fail(const char *condition, const char *file, int line)
 {
-    fprintf(stderr, "seed %" PRIu64 ", at %" PRIu64 " ms: %s:%d: %s\n", world.seed, world.now_ns / MS,
-            file, line, condition);
+    fprintf(stderr, "seed %" PRIu64 ", at %" PRIu64 " ms: %s:%d: %s\n", world.seed,
+            world.now_ns / MS, file, line, condition);
     _Exit(1);
 }
 
@@ -57,7 +57,8 @@ void world_send(struct transport *transport, const struct peer_message *message)
     while (shared_links_id(world.processes[to].name) != message->u.paxos->to)
         to++;
     network.bytes += value->size;
-    if (network.is_cut_off[from] || network.is_cut_off[to] || prng_chance(&world.prng, network.loss))
+    if (network.is_cut_off[from] || network.is_cut_off[to] ||
+        prng_chance(&world.prng, network.loss))
         return;
     EXPECT((packet = malloc(sizeof(*packet))) != NULL);
     *packet = (struct packet){NULL, world.now_ns + draw(3 * MS), *message->u.paxos,
@@ -240,7 +241,8 @@ static void expect_agreement(void)
     run_for(ELECTION_NS / 2);
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++) {
         const struct sim_group *member = member_at(i);
-        const struct history *history = &world.histories[member->index][wanted_lives[member->index]];
+        const struct history *history =
+            &world.histories[member->index][wanted_lives[member->index]];
 
         EXPECT(member->done == 1 && member->tally.count == history->count);
         EXPECT(member->tally.hash == history->hashes[history->count - 1]);
@@ -284,7 +286,8 @@ static void expect_sleep_and_new_leaders(void)
     run_for(5 * ELECTION_NS / 2);
     for (unsigned i = 0; i < GROUPS; i++)
         EXPECT(member_leads(member_at(i)) + member_leads(member_at(GROUPS + i)) +
-                   member_leads(member_at(2 * GROUPS + i)) == 1);
+                   member_leads(member_at(2 * GROUPS + i)) ==
+               1);
 }
 
 static void run_seed(uint64_t seed)

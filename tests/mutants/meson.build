@@ -51,3 +51,6 @@ test('mutants-synod', import('python').find_installation(), suite: 'mutants', ti
 test('mutants-migration', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('migration.txt'), 'tests/server/test_mover'],
   depends: test_mover)
+test('mutants-groups', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('groups.txt'), 'tests/groups/test_groups_sim'],
+  depends: test_groups_sim)

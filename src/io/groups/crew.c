@@ -82,8 +82,8 @@ void crew_wake(struct crew *crew, struct crew_task *task)
     } else if (task->queue == &crew->disks) {
         list_append(&crew->disks.ready, &task->link);
         pthread_cond_signal(&crew->for_writers);
-    } else if (task->slowness >= SLOW_POINTS && (crew->idle > 0 || crew->helping > 0 ||
-                                                 crew->turner_count < CREW_TURNERS_MAX)) {
+    } else if (task->slowness >= SLOW_POINTS &&
+               (crew->idle > 0 || crew->helping > 0 || crew->turner_count < CREW_TURNERS_MAX)) {
         list_append(&crew->slow, &task->link);
         crew_call_helper(crew);
     } else {
@@ -181,7 +181,8 @@ static uint64_t crew_run_turn(struct crew *crew, struct crew_task *task)
     now_ns = uv_hrtime();
     crew_lock(crew);
     if (now_ns - began_ns >= LONG_TURN_NS)
-        task->slowness += now_ns - began_ns >= VERY_LONG_TURN_NS ? POINTS_MAX / 2 : LONG_TURN_POINTS;
+        task->slowness += now_ns - began_ns >= VERY_LONG_TURN_NS ? POINTS_MAX / 2
+                                                                 : LONG_TURN_POINTS;
     else if (task->slowness > 0)
         task->slowness--;
     task->slowness = task->slowness < POINTS_MAX ? task->slowness : POINTS_MAX;
@@ -347,7 +348,8 @@ static void crew_run_writer(void *argument)
 
         if (list_alone(&crew->disks.ready)) {
             (void)crew_sleep(crew, &crew->for_writers,
-                             next_ns == UINT64_MAX ? next_ns : thread_now_ns() + (next_ns - now_ns));
+                             next_ns == UINT64_MAX ? next_ns
+                                                   : thread_now_ns() + (next_ns - now_ns));
             continue;
         }
         task = crew_take(&crew->disks.ready);

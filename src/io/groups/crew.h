@@ -22,7 +22,7 @@
 #define CREW_WRITERS 4u
 #define CREW_TURNERS_MAX 32u
 
-struct crew_task { /* one thread at a time runs it */
+struct crew_task {           /* one thread at a time runs it */
     struct timer_node timer; /* first */
     /* Returns when it is due again, unless it is woken; 0: at once. A writer's task is called with the lock. */
     uint64_t (*run)(struct crew_task *task, uint64_t now_ns);

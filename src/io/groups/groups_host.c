@@ -290,7 +290,8 @@ static int host_open_transport(struct groups_host *host, char *sentence)
     static const struct transport_ops nobody_ops = {nobody_send, nobody_flush, nobody_close};
     const struct groups_host_options *options = &host->options;
     struct transport_sink sink = sharing_transport_sink(&host->sharing);
-    uint64_t cluster_id = checksum(options->token, strlen(options->token), shared_links_key("groups"));
+    uint64_t cluster_id = checksum(options->token, strlen(options->token),
+                                   shared_links_key("groups"));
     decree_node_id self = shared_links_id(options->name);
     struct memory_config memory = {.self = self,
                                    .cluster_id = cluster_id,
@@ -317,7 +318,8 @@ static int host_open_transport(struct groups_host *host, char *sentence)
     }
     error = memory_transport_open(&host->transport, options->hub, &memory, &sink);
     if (error == DECREE_INVALID)
-        return sentence_fail(sentence, error, "groups named %s are on the hub already", options->name);
+        return sentence_fail(sentence, error, "groups named %s are on the hub already",
+                             options->name);
     return sentence_explain(sentence, error);
 }
 

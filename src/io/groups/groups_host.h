@@ -30,7 +30,7 @@ struct groups_host_options { /* borrowed until the host is closed, without defau
     const struct logger *logger;
 };
 
-struct listed_group { /* a part of struct hosted_group */
+struct listed_group {       /* a part of struct hosted_group */
     struct hash_entry name; /* first */
     struct list_link link;
     struct crew_task turn, disk;

@@ -63,8 +63,8 @@ static void logger_add_name(void *context, enum decree_log_level level, const ch
 {
     const struct group_logger *own = context;
 
-    logger_write(own->target, level, event, "group=%s%s%s", own->name, details[0] == '\0' ? "" : " ",
-                 details);
+    logger_write(own->target, level, event, "group=%s%s%s", own->name,
+                 details[0] == '\0' ? "" : " ", details);
 }
 
 static const struct logger *group_logger_init(struct group_logger *own, const struct logger *target,
@@ -102,6 +102,7 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
                         carried->disk, &options);
     crew_lock(crew_of(group));
     group->has_journal = true;
+    pages_trim(pages_system(), group, sizeof(*group)); /* no other thread writes to it now */
     crew_let_run(crew_of(group), &group->listed.disk);
     crew_unlock(crew_of(group));
     *ret_journal = &group->journal.driver.port;
@@ -195,7 +196,8 @@ static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, boo
         group_count_awake(group, false);
         return UINT64_MAX;
     }
-    due_ns = group_end_turn(&group->group, uv_hrtime(), is_due || host_carried_is_busy(group->host));
+    due_ns = group_end_turn(&group->group, uv_hrtime(),
+                            is_due || host_carried_is_busy(group->host));
     group_count_awake(group, !group->group.sleep.is_asleep);
     return is_due ? 0 : due_ns;
 }
@@ -271,7 +273,8 @@ static int group_claim_closed(struct hosted_group *group, bool for_removal, char
 {
     if (group->is_claimed)
         return sentence_fail(sentence, DECREE_CONFLICT,
-                             "the group '%s' is open, or another thread uses its name", group->name);
+                             "the group '%s' is open, or another thread uses its name",
+                             group->name);
     if (!for_removal)
         return sentence_fail(sentence, DECREE_FULL,
                              "the group '%s' has not finished closing, because the disk is full or "
@@ -316,8 +319,9 @@ static struct hosted_group *group_new(struct groups_host *host, const char *name
     (void)snprintf(group->name, sizeof(group->name), "%s", name);
     group->listed.name.hash = group->group.tenant.key.hash = shared_links_key(name);
     list_init(&group->listed.link);
-    group->carrier = (struct host_carrier){carrier_wake, carrier_start, carrier_route,
-                                           carrier_measure, GROUP_FIRST_SEGMENT_BYTES, LOG_SLOTS};
+    group->carrier = (struct host_carrier){
+        carrier_wake, carrier_start, carrier_route, carrier_measure, GROUP_FIRST_SEGMENT_BYTES,
+        LOG_SLOTS};
     group->shared = host;
     group->group.sharing = &host->sharing;
     group->group.turn_task = &group->listed.turn;
@@ -407,9 +411,9 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
     for (uint32_t i = 0; i < options->cluster.count; i++) {
         const struct cluster_member *entry = &options->cluster.members[i];
 
-        wishes[i] = (struct route_wish){i + 1, entry->name, entry->host, entry->port,
-                                        entry->is_https || (options->tls.context != NULL &&
-                                                            !options->tls.allows_plain)};
+        wishes[i] = (struct route_wish){
+            i + 1, entry->name, entry->host, entry->port,
+            entry->is_https || (options->tls.context != NULL && !options->tls.allows_plain)};
     }
     if (error == 0)
         error = group_route(&group->group, wishes, options->cluster.count);

@@ -14,7 +14,7 @@
 
 struct hosted_group;
 
-struct hosted_group_calls { /* the first three on the thread of a turn */
+struct hosted_group_calls {                       /* the first three on the thread of a turn */
     void (*on_thread)(void *context, bool is_on); /* around each turn */
     /* After the carrier's call(), before the host's turn. While the group is asleep, it may only read. */
     void (*on_call)(void *context, bool is_awake);

@@ -72,8 +72,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
     bool is_offline;     /* for host_recover(): the node uses no network */
     struct host_memory memory;
-    struct host_carrier *carrier; /* see host_carrier.h; borrowed; NULL: none */
-    const struct pages *pages;    /* as in engine_config */
+    struct host_carrier *carrier;  /* see host_carrier.h; borrowed; NULL: none */
+    const struct pages *pages;     /* as in engine_config */
     struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
     const struct logger *logger;   /* borrowed; may be NULL */

@@ -246,7 +246,9 @@ static void describe_start(struct host *host, struct host_start *start)
         .engine = &host->engine};
     if (options->carrier != NULL) /* a large record gets a segment of its own size */
         start->run.files = (struct disk_journal_options){
-            .fs = host->fs, .segment_bytes = options->carrier->first_segment_bytes, .value_bytes_max = 1};
+            .fs = host->fs,
+            .segment_bytes = options->carrier->first_segment_bytes,
+            .value_bytes_max = 1};
 }
 
 static void log_plan(const struct host *host, const struct start_plan *plan)

@@ -60,7 +60,8 @@ void host_update_links(struct host *host)
                                                    peer_is_https(host, contact),
                                                    strchr(contact->urls, ',')};
     }
-    host->links_due = (carrier != NULL ? carrier->route(carrier, peers, names, count) : peer_links_set(host->peers, peers, count)) != 0;
+    host->links_due = (carrier != NULL ? carrier->route(carrier, peers, names, count)
+                                       : peer_links_set(host->peers, peers, count)) != 0;
 }
 
 /* ---- input ---- */

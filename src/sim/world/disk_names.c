@@ -101,6 +101,7 @@ bool disk_path_in(const char *path, const char *directory)
 
     if (strcmp(directory, "/") == 0)
         return path[0] == '/' && path[1] != '\0' && strchr(path + 1, '/') == NULL;
+    size -= size > 0 && directory[size - 1] == '/';
     return strncmp(path, directory, size) == 0 && path[size] == '/' &&
            strchr(path + size + 1, '/') == NULL;
 }

@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: MIT */
+/* test_groups.c -- decree/groups.h with real threads, sockets and files. tests/groups/ has the crashes. */
+#include <errno.h>
+#include <ftw.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include <decree/groups.h>
+
+#include "free_port.h"
+
+#define PROCESSES 3
+#define PATIENCE_MS 60000u
+
+#define WAIT_UNTIL(condition)                            \
+    for (uint64_t began_ns = uv_hrtime(); !(condition);) \
+    wait_for_news(began_ns)
+
+struct shard {
+    struct decree_node *node;
+    _Atomic uint64_t count;
+    uv_sem_t *gate; /* apply waits for it */
+};
+
+static char root[40], cluster[128];
+static struct decree_groups *processes[PROCESSES];
+static struct shard as[PROCESSES], bs[PROCESSES];
+static atomic_bool syncs_fail;
+static uv_mutex_t lock;
+static uv_cond_t news;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker demands these names */
+int __wrap_fdatasync(int file);
+int __wrap_fsync(int file);
+
+/* No test here loses power. */
+int __wrap_fdatasync(int file)
+{
+    (void)file;
+    errno = EIO;
+    return syncs_fail ? -1 : 0;
+}
+
+int __wrap_fsync(int file)
+{
+    return __wrap_fdatasync(file);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+/* Sleep and progress have no callback. */
+static void wait_for_news(uint64_t began_ns)
+{
+    assert_true(uv_hrtime() - began_ns < PATIENCE_MS * UINT64_C(1000000));
+    uv_mutex_lock(&lock);
+    (void)uv_cond_timedwait(&news, &lock, 20000000);
+    uv_mutex_unlock(&lock);
+}
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    struct shard *shard = context;
+
+    (void)slot, (void)data, (void)size;
+    shard->count++;
+    uv_cond_broadcast(&news);
+    if (shard->gate != NULL)
+        uv_sem_wait(shard->gate);
+    return NULL;
+}
+
+static void open_process(int at)
+{
+    char name[16], folder[64];
+    struct decree_groups_options options = {.struct_size = sizeof(options),
+                                            .name = name,
+                                            .cluster = cluster,
+                                            .data_dir = folder,
+                                            .heartbeat_ms = 30,
+                                            .election_ms = 300,
+                                            .log_level = DECREE_LOG_ERROR};
+
+    (void)snprintf(name, sizeof(name), "n%d", at + 1);
+    (void)snprintf(folder, sizeof(folder), "%s/%s", root, name);
+    assert_int_equal(decree_groups_open(&processes[at], &options, NULL), 0);
+}
+
+static void close_process(int at)
+{
+    decree_groups_close(processes[at]);
+    processes[at] = NULL;
+}
+
+static int try_open(int at, struct shard *shard, const char *name, const char *members, bool join)
+{
+    struct decree_node_options options = {
+        .cluster = members, .machine = {.context = shard, .apply = apply}, .members.join = join};
+    char *why = NULL;
+    int error;
+
+    shard->count = 0;
+    error = decree_group_open(&shard->node, processes[at], name, &options, NULL, &why);
+    if (error != 0)
+        print_message("%s\n", why);
+    free(why);
+    return error;
+}
+
+static void open_everywhere(struct shard *shards, const char *name)
+{
+    for (int i = 0; i < PROCESSES; i++)
+        assert_int_equal(try_open(i, &shards[i], name, NULL, false), 0);
+}
+
+static void propose(struct shard *shard)
+{
+    assert_int_equal(decree_node_propose_wait(shard->node, "+", 1, PATIENCE_MS, NULL, NULL), 0);
+}
+
+static uint64_t read_count(struct shard *shard)
+{
+    assert_int_equal(decree_node_read_wait(shard->node, PATIENCE_MS, NULL, NULL), 0);
+    return shard->count;
+}
+
+static uint64_t awake(int at)
+{
+    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    assert_int_equal(decree_groups_measure(processes[at], &metrics), 0);
+    return metrics.awake;
+}
+
+static bool leads(const struct shard *shard)
+{
+    struct decree_status status;
+
+    decree_node_status(shard->node, &status);
+    return status.leading;
+}
+
+static int add_name(void *context, const char *name)
+{
+    size_t used = strlen(context);
+
+    (void)snprintf((char *)context + used, 64 - used, "%s ", name);
+    return 0;
+}
+
+static void expect_names(int at, const char *expected)
+{
+    char names[64] = "";
+
+    assert_int_equal(decree_groups_list(processes[at], add_name, names), 0);
+    assert_string_equal(names, expected);
+}
+
+static void test_groups_are_apart_and_survive_a_restart(void **state)
+{
+    struct shard again = {.node = NULL};
+
+    (void)state;
+    open_everywhere(as, "a");
+    open_everywhere(bs, "../B");
+    assert_int_equal(try_open(0, &again, "a", NULL, false), DECREE_CONFLICT);
+    assert_int_equal(try_open(0, &again, "a b", NULL, false), DECREE_INVALID);
+    for (int i = 0; i < PROCESSES; i++)
+        propose(&as[i]);
+    propose(&bs[1]);
+    for (int i = 0; i < PROCESSES; i++)
+        close_process(i);
+    for (int i = 0; i < PROCESSES; i++)
+        open_process(i);
+    expect_names(2, "../B a ");
+    open_everywhere(as, "a");
+    open_everywhere(bs, "../B");
+    assert_int_equal(read_count(&as[2]), 3);
+    assert_int_equal(read_count(&bs[0]), 1);
+}
+
+static void test_a_group_that_is_made_again_is_empty(void **state)
+{
+    (void)state;
+    open_everywhere(as, "a");
+    propose(&as[0]);
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), DECREE_CONFLICT);
+    for (int i = 0; i < 2; i++) {
+        decree_node_close(as[i].node);
+        assert_int_equal(decree_group_remove(processes[i], "a", NULL), 0);
+        expect_names(i, "");
+        assert_int_equal(try_open(i, &as[i], "a", NULL, false), 0);
+    }
+    assert_int_equal(decree_group_remove(processes[0], "b", NULL), DECREE_NOT_FOUND);
+    assert_int_equal(read_count(&as[0]), 0);
+    propose(&as[1]);
+    decree_node_close(as[2].node);
+    assert_int_equal(decree_group_remove(processes[2], "a", NULL), 0);
+    assert_int_equal(try_open(2, &as[2], "a", NULL, false), 0);
+    assert_int_equal(read_count(&as[2]), 1);
+}
+
+static void test_a_sleeping_group_replaces_its_leader(void **state)
+{
+    int leader = 0;
+
+    (void)state;
+    open_everywhere(as, "a");
+    propose(&as[0]);
+    WAIT_UNTIL(awake(0) + awake(1) + awake(2) == 0);
+    assert_int_equal(decree_node_hand_over_wait(as[1].node, 2, PATIENCE_MS), 0);
+    WAIT_UNTIL(awake(0) + awake(1) + awake(2) == 0);
+    while (!leads(&as[leader]))
+        assert_true(++leader < PROCESSES);
+    close_process(leader);
+    WAIT_UNTIL(leads(&as[(leader + 1) % PROCESSES]) || leads(&as[(leader + 2) % PROCESSES]));
+}
+
+static void test_a_blocked_machine_holds_up_no_other_group(void **state)
+{
+    uv_sem_t gate;
+
+    (void)state;
+    assert_int_equal(uv_sem_init(&gate, 0), 0);
+    as[0].gate = &gate;
+    open_everywhere(as, "a");
+    open_everywhere(bs, "b");
+    assert_int_equal(decree_node_propose(as[1].node, "+", 1, NULL, NULL), 0);
+    WAIT_UNTIL(as[0].count == 1);
+    propose(&bs[0]);
+    uv_sem_post(&gate);
+    close_process(0);
+    as[0].gate = NULL;
+    uv_sem_destroy(&gate);
+}
+
+static void on_changed(void *argument, int error, decree_node_id added, const char *text)
+{
+    (void)added, (void)text;
+    *(atomic_int *)argument = error == 0 ? 1 : 2;
+}
+
+static void test_a_group_has_its_own_members(void **state)
+{
+    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "n3"};
+    atomic_int outcome = 0;
+
+    (void)state;
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(try_open(i, &as[i], "a", "n1,n2", false), 0);
+    propose(&as[0]);
+    assert_int_equal(decree_node_change(as[0].node, &add, on_changed, &outcome), 0);
+    WAIT_UNTIL(outcome != 0);
+    assert_int_equal(outcome, 1);
+    assert_int_equal(try_open(2, &as[2], "a", "n1,n2,n3", true), 0);
+    WAIT_UNTIL(as[2].count == 1);
+}
+
+/* A direct write needs no sync, but a group that closes does. */
+static void test_a_failed_sync_ends_all_groups(void **state)
+{
+    (void)state;
+    open_everywhere(as, "a");
+    assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
+    propose(&as[0]);
+    propose(&bs[0]);
+    close_process(1);
+    close_process(2);
+    syncs_fail = true;
+    decree_node_close(bs[0].node);
+    WAIT_UNTIL(decree_node_fate(as[0].node, NULL, NULL) == DECREE_FATE_FAILED);
+    close_process(0);
+    syncs_fail = false;
+    open_process(0);
+    assert_int_equal(try_open(0, &bs[0], "b", NULL, false), 0);
+    assert_int_equal(read_count(&bs[0]), 1);
+}
+
+static int setup(void **state)
+{
+    unsigned ports[PROCESSES];
+
+    (void)state;
+    for (int i = 0; i < PROCESSES; i++)
+        ports[i] = free_port();
+    (void)snprintf(root, sizeof(root), "/tmp/decree-groups-XXXXXX");
+    assert_non_null(mkdtemp(root));
+    (void)snprintf(cluster, sizeof(cluster), "n1=127.0.0.1:%u,n2=127.0.0.1:%u,n3=127.0.0.1:%u",
+                   ports[0], ports[1], ports[2]);
+    for (int i = 0; i < PROCESSES; i++)
+        open_process(i);
+    return 0;
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void)status, (void)kind, (void)walk;
+    return remove(path);
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    for (int i = 0; i < PROCESSES; i++)
+        close_process(i);
+    return nftw(root, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_groups_are_apart_and_survive_a_restart),
+        TEST(test_a_group_that_is_made_again_is_empty),
+        TEST(test_a_sleeping_group_replaces_its_leader),
+        TEST(test_a_blocked_machine_holds_up_no_other_group),
+        TEST(test_a_group_has_its_own_members),
+        TEST(test_a_failed_sync_ends_all_groups),
+    };
+
+    if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)
+        return 1;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: MIT */
+/* fuzz_groups.c -- bundles from another process (bundle.h), and batches of the shared journal (shared_log.h). */
+#include "fuzz.h"
+#include "shared_links.h"
+#include "shared_log.h"
+
+enum { PART_BUNDLE, PART_BATCH };
+
+static void ignore_mail(struct tenant *tenant)
+{
+    (void)tenant;
+}
+
+static void ignore_sync(struct log_share *share, decree_lsn lsn)
+{
+    (void)share, (void)lsn;
+}
+
+static bool take_bundle(const uint8_t *data, size_t size)
+{
+    static const struct shared_links_limits limits = {1, 10, 1000, 1000, 1000, 1000};
+    struct decree_value value = {.refs = 1, .size = (uint32_t)size, .data = data};
+    struct bundle *empty = bundle_new(1, 1, 0);
+    struct decree_pvalue carrier;
+    struct decree_message paxos = bundle_seal(empty, shared_links_id("n2"), shared_links_id("n1"),
+                                              &carrier);
+    struct peer_message message = {PEER_PAXOS, {.paxos = &paxos}};
+    struct tenant tenant = {.key.hash = 1, .wire_id = 1, .self = 1};
+    struct shared_links links;
+    struct section section;
+    struct reader sections;
+    uint64_t run, number;
+    bool is_valid;
+
+    carrier.command.value = &value;
+    shared_links_init(&links, &limits, ignore_mail, "n1", 1);
+    if (shared_links_enter(&links, &tenant) != 0 ||
+        shared_links_route(&links, &tenant, &(struct route_wish){2, "n2", "", 0, false}, 1) != 0)
+        abort();
+    shared_links_receive(&links, &message, 1);
+    shared_links_leave(&links, &tenant);
+    shared_links_release(&links);
+    is_valid = bundle_open(&message, &sections, &run, &number);
+    while (is_valid && reader_left(&sections) > 0)
+        is_valid = section_read(&sections, &section);
+    free(empty);
+    return is_valid;
+}
+
+static bool take_part(void *context, unsigned kind, const uint8_t *data, size_t size)
+{
+    struct decree_record record;
+    struct shared_entry entry;
+    struct reader batch;
+
+    (void)context;
+    if (kind == PART_BUNDLE)
+        return take_bundle(data, size);
+    for (reader_init(&batch, data, size); reader_left(&batch) > 0;) {
+        if (!shared_entry_read(&batch, &entry))
+            return false;
+        while (entry.count > 0 && shared_entry_next(&entry, &record) == 0)
+            decree_value_unref(record.pvalue.command.value);
+    }
+    return true;
+}
+
+bool fuzz_take(const uint8_t *data, size_t size)
+{
+    return fuzz_each_part(data, size, take_part, NULL);
+}
+
+void fuzz_make_seeds(void)
+{
+    static const struct shared_log_limits limits = {1000, 1000, 1000, 1000, 1000};
+    struct decree_value *value = decree_value_copy("abc", 3), *batch;
+    struct decree_record record = {
+        .lsn = 1, .type = DECREE_RECORD_FOREIGN, .pvalue.command.value = value};
+    struct bundle *bundle = bundle_new(1, 1, 0);
+    struct decree_pvalue carrier;
+    struct shared_log log;
+    struct log_share share;
+    decree_lsn sync_lsn;
+
+    for (uint64_t kind = SECTION_MESSAGE; kind <= SECTION_ROSTER; kind++)
+        if (!bundle_add(&bundle, &(struct section){1, 1, 0, kind, 2, 1, NULL, 0}, NULL, 0))
+            abort();
+    (void)bundle_seal(bundle, 2, 1, &carrier);
+    fuzz_seed_part(PART_BUNDLE, bundle->value.data, bundle->value.size);
+    free(bundle);
+    shared_log_init(&log, &limits, &(struct shared_log_hooks){ignore_sync, NULL}, 0);
+    log_share_init(&share, 1, 0);
+    shared_log_append(&log, &share, &record, 1, true);
+    batch = shared_log_take(&log, &sync_lsn);
+    fuzz_seed_part(PART_BATCH, batch->data, batch->size);
+    decree_value_unref(batch);
+    decree_value_unref(value);
+    shared_log_release(&log);
+}
