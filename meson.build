@@ -51,7 +51,8 @@ cold_rules = library_rules + {'c_args': library_args + cold_args}
 
 public_inc = include_directories('include')
 public_headers = []
-foreach name : ['broadcast', 'error', 'groups', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage', 'synod', 'transport', 'version']
+foreach name : ['broadcast', 'disk', 'error', 'groups', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage',
+    'synod', 'transport', 'version']
   public_headers += files('include/decree' / name + '.h')
 endforeach
 

@@ -14,7 +14,7 @@ uint64_t engine_activity(const struct engine *engine)
 
 bool engine_is_idle(const struct engine *engine)
 {
-    return engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
+    return engine->applier == NULL && engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
            engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
            engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
            engine->transfer.from == 0 && engine->taker.taking.state == TAKER_NONE &&
