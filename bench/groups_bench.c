@@ -22,7 +22,8 @@
 #include <decree/groups.h>
 
 #define PROCESSES 3
-#define OPENERS 32 /* threads, whose syncs overlap */
+#define AWAKE_MAX 100u
+#define OPENERS 8 /* threads, whose syncs overlap */
 #define GROUPS_MAX 20000u
 #define PATIENCE_S 120
 
@@ -121,6 +122,15 @@ struct openers {
     atomic_uint next;
 };
 
+/* Waits until only a few groups are awake. On a busy machine a thousand would spend all its time on heartbeats. */
+static void await_sleep(struct decree_groups *groups)
+{
+    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    while (outstanding == 0 && decree_groups_measure(groups, &metrics) == 0 && metrics.awake > AWAKE_MAX)
+        pause_for(50000);
+}
+
 static void *open_some(void *context)
 {
     struct decree_node_options options = {.machine = empty_machine(NULL)};
@@ -130,6 +140,7 @@ static void *open_some(void *context)
     for (unsigned i; (i = openers->next++) < group_count;) {
         int error;
 
+        await_sleep(openers->groups);
         (void)snprintf(name, sizeof(name), "shard-%u", i);
         error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL,
                                   &why);
@@ -163,13 +174,14 @@ static struct decree_groups *open_all(struct shard *shards, const char *name, co
 }
 
 /* Each leader begins the load of its group. Returns true when all groups have one. */
-static bool begin_loads(struct shard *shards, unsigned count)
+static bool begin_loads(struct decree_groups *groups, struct shard *shards, unsigned count)
 {
     bool all = true;
 
     for (unsigned i = 0; i < count; i++) {
         struct decree_status status;
 
+        await_sleep(groups);
         decree_node_status(shards[i].node, &status);
         if (status.leading && !atomic_exchange(&board->is_loaded[i], true))
             for (unsigned j = 0; j == 0 || j < outstanding; j++)
@@ -194,7 +206,7 @@ static void run_process(int index, const char *cluster, const char *root)
     check(shards == NULL ? DECREE_NOMEM : 0, NULL);
     groups = open_all(shards, name, cluster, folder);
     meet(OPENING);
-    while (!begin_loads(shards, count))
+    while (!begin_loads(groups, shards, count))
         pause_for(10000);
     board->awake[index] = 1;
     meet(FIRST_COMMANDS);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sharded_store.c [NAME CLUSTER] -- a store of words in eight shards. Each shard is a group with its own leader.
+/* sharded_store.c -- a store of words in eight shards, each a group with its own leader: sharded_store [NAME CLUSTER]
  *
  * A line "KEY VALUE" on standard input sets a key, and a line "KEY" prints its value.
  */

@@ -222,6 +222,11 @@ static void test_a_sleeping_group_replaces_its_leader(void **state)
     WAIT_UNTIL(leads(&as[(leader + 1) % PROCESSES]) || leads(&as[(leader + 2) % PROCESSES]));
 }
 
+static void ignore_outcome(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)argument, (void)error, (void)slot, (void)result;
+}
+
 static void test_a_blocked_machine_holds_up_no_other_group(void **state)
 {
     uv_sem_t gate;
@@ -231,7 +236,7 @@ static void test_a_blocked_machine_holds_up_no_other_group(void **state)
     as[0].gate = &gate;
     open_everywhere(as, "a");
     open_everywhere(bs, "b");
-    assert_int_equal(decree_node_propose(as[1].node, "+", 1, NULL, NULL), 0);
+    assert_int_equal(decree_node_propose(as[1].node, "+", 1, ignore_outcome, NULL), 0);
     WAIT_UNTIL(as[0].count == 1);
     propose(&bs[0]);
     uv_sem_post(&gate);
