@@ -247,13 +247,15 @@ static void test_a_blocked_machine_holds_up_no_other_group(void **state)
 
 static void on_changed(void *argument, int error, decree_node_id added, const char *text)
 {
-    (void)added, (void)text;
+    (void)added;
+    if (error != 0)
+        print_message("%s\n", text);
     *(atomic_int *)argument = error == 0 ? 1 : 2;
 }
 
 static void test_a_group_has_its_own_members(void **state)
 {
-    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "n3"};
+    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = strstr(cluster, "n3=")};
     atomic_int outcome = 0;
 
     (void)state;
