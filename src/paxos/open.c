@@ -296,12 +296,17 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
     const struct log *log = &paxos->log;
+    struct decree_status status;
 
+    /* A follower may keep votes of an old ballot, for slots that the leader has not used yet. */
+    decree_paxos_status(paxos, &status);
+    if (status.leading && log->last != log->settled)
+        return false;
     for (enum timer timer = TIMER_PREPARE; timer < TIMERS; timer++)
         if (outbox->timers_ns[timer] != UINT64_MAX)
             return false;
     return paxos->speaking && (outbox->taken || outbox->held == NULL) && !paxos->scout.running &&
-           !paxos->scout.holding && log->last == log->settled && log->last == log->delivered &&
+           !paxos->scout.holding && log->settled == log->delivered &&
            outbox->persisted == outbox->appended && outbox->held_first == outbox->held_end &&
            paxos->replica.first == paxos->replica.next && paxos->replica.configured == NULL &&
            paxos->reads.first == paxos->reads.end;
