@@ -127,7 +127,8 @@ static void await_sleep(struct decree_groups *groups)
 {
     struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
 
-    while (outstanding == 0 && decree_groups_measure(groups, &metrics) == 0 && metrics.awake > AWAKE_MAX)
+    while (outstanding == 0 && decree_groups_measure(groups, &metrics) == 0 &&
+           metrics.awake > AWAKE_MAX)
         pause_for(50000);
 }
 
