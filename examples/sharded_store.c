@@ -85,16 +85,21 @@ static void print_value(void *key, void *result)
     puts(pair != NULL && pair->key[0] != '\0' ? pair->value : "(none)");
 }
 
-static int serve(const char *line)
+static int serve(char *line)
 {
+    char *rest, *key = strtok_r(line, " \n", &rest), *value = strtok_r(NULL, " \n", &rest);
     struct pair pair = {"", ""};
-    int words = sscanf(line, "%31s %31s", pair.key, pair.value);
-    struct decree_node *node = nodes[shard_of(pair.key)];
+    struct decree_node *node;
 
-    if (words == 2)
+    if (key == NULL)
+        return 0;
+    (void)snprintf(pair.key, sizeof(pair.key), "%s", key);
+    (void)snprintf(pair.value, sizeof(pair.value), "%s", value != NULL ? value : "");
+    node = nodes[shard_of(pair.key)];
+    if (value != NULL)
         return decree_node_propose_wait(node, &pair, sizeof(pair), DECREE_FOREVER, print_outcome,
                                         NULL);
-    return words == 1 ? decree_node_read_wait(node, DECREE_FOREVER, print_value, pair.key) : 0;
+    return decree_node_read_wait(node, DECREE_FOREVER, print_value, pair.key);
 }
 
 int main(int argc, char **argv)

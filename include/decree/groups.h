@@ -16,7 +16,7 @@
  * A group is a node of node.h, with its own members, leader, log and machine. All functions of node.h
  * work on it, except decree_node_spin(). Each process opens the group under the same name, at any time.
  *
- * THREADS. What node.h calls the loop thread is one of the shared threads here, and not always the same
+ * THREADS. The loop thread of node.h is one of the shared threads here, and not always the same
  * one; during decree_group_open() it is the caller's. The callbacks of one group never run at the same
  * time, but those of different groups may. A callback that takes long delays the other groups by about
  * 10 ms; then another thread continues without it.
