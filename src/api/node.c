@@ -629,6 +629,8 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
         error = read_options(node, options);
     if (error == 0)
         error = choose_disk_and_network(node);
+    if (error == 0)
+        error = choose_disk_machine(node);
     if (error == 0) {
         node->group = group;
         error = open_in_group(node);

@@ -18,6 +18,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include <decree/groups.h>
 #include <decree/member.h>
 
 #include "ledger.h"
@@ -392,6 +393,31 @@ static void a_member_without_threads_applies_on_its_loop(void **state)
     assert_true(pthread_equal(places[0].thread, pthread_self()));
 }
 
+static void a_group_may_have_a_machine_on_disk(void **state)
+{
+    struct decree_disk_machine machine = ledger_machine;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    struct decree_node_options options = {.journal_bytes = 1u << 20};
+    struct decree_groups_options process = {.struct_size = sizeof(process),
+                                            .name = "n1",
+                                            .cluster = cluster,
+                                            .data_dir = places[0].data_dir,
+                                            .hub = hub};
+    struct decree_groups *groups;
+
+    (void)state;
+    machine.context = &places[0];
+    for (uint64_t start = 0; start < 2; start++) {
+        assert_int_equal(decree_groups_open(&groups, &process, NULL), 0);
+        if (decree_group_open(&places[0].node, groups, "g", &options, &extras, &why) != 0)
+            fail_msg("%s", why);
+        cut_journal(0);
+        assert_int_equal(read_ledger(0).count, 5 * (start + 1));
+        close_node(0);
+        decree_groups_close(groups);
+    }
+}
+
 /* ---- three members ---- */
 
 static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
@@ -455,6 +481,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_child_keeps_the_programs_own_files, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_without_threads_applies_on_its_loop, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_group_may_have_a_machine_on_disk, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stuck_machine_holds_up_only_its_own_requests, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(lost_and_wrong_states_are_replaced, set_up, tear_down),

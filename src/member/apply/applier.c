@@ -170,7 +170,9 @@ static void applier_end_apply(struct applier *applier)
             applier_complete_read(applier, item);
             continue;
         }
-        log_core_complete(applier->log, &decision, 0, entry++->result);
+        if (applier->log->proposals_open > 0) /* else the table of waiters may not exist */
+            log_core_complete(applier->log, &decision, 0, entry->result);
+        entry++;
         decree_value_unref(item.command.value);
     }
 }
