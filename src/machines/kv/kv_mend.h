@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_mend.h -- finds the damaged slabs of a store, and replaces their records with those of other stores.
+ *
+ *     damaged store                                   any other store
+ *     kv_damage_next -> kv_mender_new -> its range -> kv_mend_give
+ *     kv_mender_add ... <----------------------------
+ *     kv_mender_finish
+ *
+ * Each read checks its record (slab_file.h). What follows depends on the part that is damaged:
+ *
+ *     a value    The reader gets the damaged bytes, and kv_spoiled_reads() rises, so whoever passes values on compares that
+ *                number before and after. A command whose effect depends on the value returns KV_DAMAGED.
+ *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
+ *                returns KV_DAMAGED. Later the scrub reports rot, and any other reader calls slab_disk.halt.
+ *
+ * KV_DAMAGED changes nothing. The command and all later ones must wait, and be applied in order after the repair.
+ *
+ * The other stores need not be trusted, equal or whole, because the slab's own sum decides.
+ */
+#ifndef DECREE_KV_KV_MEND_H
+#define DECREE_KV_KV_MEND_H
+
+#include "byte_buffer.h"
+#include "kv.h"
+#include "revision.h"
+
+struct revision_range {
+    struct revision first, last; /* both belong to it */
+};
+
+struct kv_damage {
+    uint32_t slab;
+    uint64_t file; /* its number */
+    struct revision_range range;
+};
+
+/* How often a reader has got a damaged value, of this store or of another one in its folder. */
+uint64_t kv_spoiled_reads(const struct kv *kv);
+
+/* Returns false until all tables are whole, and kv_tidy() has put their keys into the index. */
+bool kv_is_complete(const struct kv *kv);
+
+/* Finds the first damaged slab whose number is at least `from`. Is quick if there is none. */
+bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage);
+
+/* Appends the undamaged records of the range (kv_record.h), until out has bytes_max or more, and moves range->first behind
+ * them. Returns true if there may be more. The range may be any numbers. */
+bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
+                  struct byte_buffer *out);
+
+enum kv_mend_result {
+    KV_MENDED = 1, /* or the slab is not damaged any more */
+    KV_MEND_LACKS, /* records are missing; another store may have them */
+    KV_MEND_WAITS  /* readers pin the store; call again */
+};
+
+/* A mender only collects records, so the store may go on, or be replaced. Returns NULL when out of memory. */
+struct kv_mender;
+struct kv_mender *kv_mender_new(const struct kv_damage *damage);
+void kv_mender_free(struct kv_mender *mender); /* NULL is fine */
+
+/* The bytes of another store follow. Call it before each but the first. */
+void kv_mender_next_giver(struct kv_mender *mender);
+
+/* Takes the bytes of kv_mend_give(), in portions of any size. They may be anything. Returns false if there is no room. */
+bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size);
+
+/* Between commands. After KV_MENDED, bytes borrowed from the store are invalid. */
+enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv);
+
+#endif
