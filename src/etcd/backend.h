@@ -58,6 +58,7 @@ struct backend {
     uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
     const struct annex_source
         *annex; /* the state beside the store, for snapshots; NULL: there is none */
+    const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
     struct member_memory *memory; /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "fs_direct.h"
@@ -248,4 +249,11 @@ int fs_make_directories(struct fs *fs, const char *path)
             return result;
     }
     return fs_make_durably(fs, path);
+}
+
+uint64_t fs_slabs_number(const char *name)
+{
+    return strspn(name, "0123456789abcdef") == 16 && strcmp(name + 16, FS_SLABS_ENDING) == 0
+               ? strtoull(name, NULL, 16)
+               : 0;
 }

@@ -49,17 +49,18 @@ static void change_lease(struct kv *kv, struct kv_bytes key, int64_t before, int
 
 /* ---- puts ---- */
 
-/* Reads the present pair of a key that index_seek() has looked for. Returns false if there is
- * none. */
-static bool read_present(const struct kv *kv, struct index_cursor *cursor, bool found,
-                         struct record *ret_record)
+/* Reads the present pair of a key that index_seek() has looked for. Errors: KEY_NOT_FOUND; DAMAGED, with the pair. */
+static enum kv_error read_present(const struct kv *kv, struct index_cursor *cursor, bool found,
+                                  bool needs_value, struct record *ret_record)
 {
     const struct key_index *key_index = found ? index_at(&kv->index, cursor) : NULL;
 
     if (key_index == NULL || !key_index_alive(*key_index))
-        return false;
-    store_read(&kv->store, key_index_last(*key_index), ret_record);
-    return true;
+        return KV_KEY_NOT_FOUND;
+    if (needs_value)
+        return store_read(&kv->store, key_index_last(*key_index), ret_record) ? KV_OK : KV_DAMAGED;
+    store_read_head(&kv->store, key_index_last(*key_index), ret_record);
+    return KV_OK;
 }
 
 enum kv_error kv_check_lease(const struct kv *kv, const struct command_put *put)
@@ -75,9 +76,7 @@ enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put)
 
     if (!put->ignore_value && !put->ignore_lease)
         return KV_OK;
-    return read_present(kv, &cursor, index_seek(&kv->index, put->key, &cursor), &before)
-               ? KV_OK
-               : KV_KEY_NOT_FOUND;
+    return read_present(kv, &cursor, index_seek(&kv->index, put->key, &cursor), put->ignore_value, &before);
 }
 
 /* A large deletion takes keys from their leases when it writes their tombstones. That is too late if
@@ -89,7 +88,7 @@ static void leave_old_lease(struct kv *kv, struct index_cursor *cursor)
 
     if (!key_index_is_doomed(*key_index))
         return;
-    store_read(&kv->store, key_index_last(*key_index), &record);
+    store_read_head(&kv->store, key_index_last(*key_index), &record);
     if (record.lease != 0)
         kv_leave_lease(kv, record.key, record.lease);
 }
@@ -113,7 +112,7 @@ void kv_put(struct kv *kv, const struct command_put *put)
     struct index_cursor cursor;
     bool found = index_seek(&kv->index, put->key, &cursor);
 
-    if (read_present(kv, &cursor, found, &before)) {
+    if (read_present(kv, &cursor, found, put->prev_kv || put->ignore_value, &before) != KV_KEY_NOT_FOUND) {
         record.create_revision = before.create_revision;
         record.version = before.version + 1;
         if (put->prev_kv)
@@ -156,9 +155,11 @@ static uint64_t delete_now(struct kv *kv, struct span *span, uint64_t count, boo
         if (!key_index_alive(*key_index))
             continue;
         index_prefetch(&kv->index, &span->from);
-        store_read(&kv->store, key_index_last(*key_index), &record);
-        if (prev_kv)
+        store_read_head(&kv->store, key_index_last(*key_index), &record);
+        if (prev_kv) {
+            (void)store_read_value(&kv->store, key_index_last(*key_index), &record);
             keep_record(kv, &record);
+        }
         bytes += record.key.size + record.value.size;
         change_lease(kv, record.key, record.lease, 0);
         kv_delete_at(kv, &span->from, key_index, record.key);

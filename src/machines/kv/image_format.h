@@ -13,6 +13,7 @@
 #define IMAGE_MAGIC "decreeI\n"
 #define IMAGE_VERSION 1u
 #define IMAGE_VERSION_WITH_MIGRATION 2u
+#define IMAGE_VERSION_LIST 3u
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u
@@ -29,8 +30,11 @@ enum image_kind {
     IMAGE_RECORDS,
     IMAGE_LEAVES,
     IMAGE_END,
-    IMAGE_MIGRATION
+    IMAGE_MIGRATION,
+    IMAGE_LIST
 };
+
+enum image_entry { IMAGE_ENTRY_FILE = 1, IMAGE_ENTRY_SLAB };
 
 /* Compilers make one instruction of each. */
 

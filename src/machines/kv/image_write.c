@@ -5,6 +5,7 @@
 
 #include "image.h"
 #include "image_leaves.h"
+#include "image_list.h"
 #include "kv_inside.h"
 #include "snapshot_format.h"
 
@@ -30,6 +31,7 @@ struct image_writer {
     struct image_slabs slabs;
     struct slabs_check check;
     struct image_leaves leaves;
+    struct image_list list; /* its store is NULL unless this is a list */
     struct image_out out;
 };
 
@@ -50,9 +52,9 @@ static bool copy_migration(struct image_writer *writer)
     return true;
 }
 
-struct image_writer *image_writer_new(const struct kv *kv)
+static struct image_writer *writer_new(const struct kv *kv, uint32_t version)
 {
-    struct image_writer *writer = calloc(1, sizeof(*writer));
+    struct image_writer *writer = kv->is_incomplete ? NULL : calloc(1, sizeof(*writer));
 
     if (writer == NULL)
         return NULL;
@@ -60,15 +62,41 @@ struct image_writer *image_writer_new(const struct kv *kv)
     writer->kv = kv;
     writer->phase = PHASE_MEASURE;
     writer->rest = snapshot_writer_new_bare(kv);
-    image_out_init(&writer->out,
-                   kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION : IMAGE_VERSION);
-    if (!image_slabs_init(&writer->slabs, &kv->store) || writer->rest == NULL ||
-        writer->out.failed || !copy_migration(writer)) {
+    image_out_init(&writer->out, version);
+    if (writer->rest != NULL && !writer->out.failed && copy_migration(writer))
+        return writer;
+    image_writer_free(writer);
+    return NULL;
+}
+
+struct image_writer *image_writer_new(const struct kv *kv)
+{
+    struct image_writer *writer = writer_new(
+        kv, kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION : IMAGE_VERSION);
+
+    if (writer == NULL || !image_slabs_init(&writer->slabs, &kv->store)) {
         image_writer_free(writer);
         return NULL;
     }
     image_leaves_init(&writer->leaves, kv, &writer->slabs);
     return writer;
+}
+
+struct image_writer *image_writer_new_list(struct kv *kv)
+{
+    struct image_writer *writer = writer_new(kv, IMAGE_VERSION_LIST);
+
+    if (writer != NULL)
+        image_list_init(&writer->list, kv);
+    return writer;
+}
+
+bool image_should_be_list(const struct kv *kv)
+{
+    const struct store *store = &kv->store;
+
+    return store->folder != NULL &&
+           (store->mapped_bytes > 0 || store->record_bytes > store->folder->limits.small);
 }
 
 void image_writer_free(struct image_writer *writer)
@@ -147,8 +175,10 @@ static bool write_end(struct image_writer *writer)
     uint8_t *data = image_out_add(&writer->out, IMAGE_END_BYTES);
 
     if (data != NULL) {
-        image_put_u64(data, writer->slabs.records_written);
-        image_put_u64(data + 8, writer->leaves.key_count);
+        bool is_list = writer->list.store != NULL;
+
+        image_put_u64(data, is_list ? writer->list.record_count : writer->slabs.records_written);
+        image_put_u64(data + 8, is_list ? (uint64_t)writer->list.trimmed : writer->leaves.key_count);
     }
     image_out_complete(&writer->out, IMAGE_END);
     return false;
@@ -156,6 +186,8 @@ static bool write_end(struct image_writer *writer)
 
 static bool work_on_phase(struct image_writer *writer)
 {
+    struct image_list *list = writer->list.store != NULL ? &writer->list : NULL;
+
     switch (writer->phase) {
     case PHASE_MEASURE:
         return measure_rest(writer);
@@ -164,17 +196,22 @@ static bool work_on_phase(struct image_writer *writer)
     case PHASE_MIGRATION:
         return write_migration(writer);
     case PHASE_SURVEY:
-        return image_leaves_survey(&writer->leaves, &writer->out);
+        return list != NULL ? image_list_await(list, &writer->out) : image_leaves_survey(&writer->leaves, &writer->out);
     case PHASE_SLABS:
-        return write_slabs(writer);
+        return list != NULL ? image_list_write(list, &writer->out) : write_slabs(writer);
     case PHASE_LEAVES:
-        return image_leaves_write(&writer->leaves, &writer->out);
+        return list != NULL ? image_list_end(list, &writer->out) : image_leaves_write(&writer->leaves, &writer->out);
     case PHASE_END:
         return write_end(writer);
     case PHASE_DONE:
         break;
     }
     return true;
+}
+
+bool image_writer_waits(const struct image_writer *writer)
+{
+    return writer->list.store != NULL && writer->phase == PHASE_SURVEY && writer->out.ready == 0;
 }
 
 bool image_writer_is_done(const struct image_writer *writer)

@@ -105,10 +105,11 @@ static bool flags_make_sense(unsigned flags)
                                   (flags & (RECORD_OVERWRITES | RECORD_HAS_LEASE)) == 0);
 }
 
-const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct record *ret_record)
+const uint8_t *kv_record_check_head(const uint8_t *at, const uint8_t *end,
+                                    struct record *ret_record)
 {
     unsigned flags = at < end ? *at++ : FLAGS_MAX + 1;
-    uint64_t main = 0, sub = 0;
+    uint64_t main = 0, sub = 0, size = 0;
     struct record record = {.version = 1, .tombstone = (flags & RECORD_TOMBSTONE) != 0};
 
     if (!flags_make_sense(flags))
@@ -129,8 +130,19 @@ const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct rec
         for (unsigned i = 0; i < 8; i++)
             record.lease |= (int64_t)((uint64_t)*at++ << (8 * i));
     }
-    if (!record.tombstone)
-        at = check_bytes(at, end, &record.value);
+    if (record.tombstone) {
+        record.create_revision = record.version = 0;
+    } else {
+        at = check_varint(at, end, &size);
+        record.value = (struct kv_bytes){at, (size_t)size};
+    }
     *ret_record = record;
-    return at;
+    return size <= UINT32_MAX ? at : NULL;
+}
+
+const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct record *ret_record)
+{
+    at = kv_record_check_head(at, end, ret_record);
+    return at == NULL || ret_record->value.size > (size_t)(end - at) ? NULL
+                                                                     : at + ret_record->value.size;
 }

@@ -4,20 +4,21 @@
  * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
  * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
  * there. The count is void if the slab gets more waste meanwhile.
+ *
+ * A job reads the slabs in files first, so that the scrub does not wait for the disk. It also checks their values.
  */
 #include <assert.h>
 
 #include "kv_digest.h"
 #include "kv_inside.h"
+#include "store_files.h"
 
-#define ROT_IN_MEMORY "records in memory have a wrong checksum"
-#define ROT_IN_FILE "records in a slab file have a wrong checksum"
 #define ROT_IN_INDEX "the index does not match the records"
 
 /* A reader may change this of a const store, because no answer depends on it. */
-static void scrub_note_rot(const struct kv *kv, const struct slab *slab)
+static void scrub_note_rot(const struct kv *kv)
 {
-    ((struct kv *)(uintptr_t)kv)->scrub.rot = slab->in_file ? ROT_IN_FILE : ROT_IN_MEMORY;
+    ((struct kv *)(uintptr_t)kv)->store.rot = STORE_ROT_IN_MEMORY;
 }
 
 /* Returns the work. */
@@ -28,9 +29,13 @@ static uint64_t scrub_step(const struct kv *kv, struct slab_walk *walk, uint32_t
     uint32_t offset = walk->offset;
 
     assert(number < kv->store.slab_count);
+    if (slab->bytes == NULL) { /* a file has checks of its own */
+        *ret_step = SLAB_WHOLE;
+        return 1;
+    }
     *ret_step = slab_walk_next(walk, slab, ret_record);
     if (*ret_step == SLAB_ROTTEN)
-        scrub_note_rot(kv, slab);
+        scrub_note_rot(kv);
     return *ret_step == SLAB_RECORD ? walk->offset - offset + SCRUB_RECORD_WORK : 1;
 }
 
@@ -41,7 +46,7 @@ bool kv_may_copy_slab(struct kv *kv, uint32_t number)
     const struct slab *slab = &kv->store.slabs[number];
 
     if (slab->waste < slab->used && !slab_is_whole(slab)) {
-        scrub_note_rot(kv, slab);
+        scrub_note_rot(kv);
         return false;
     }
     if (kv->scrub.slab == number)
@@ -54,12 +59,12 @@ bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end
     struct record record;
     enum slab_step step;
 
-    for (uint64_t done = 0; done < work && check->slab < end && kv->scrub.rot == NULL;) {
+    for (uint64_t done = 0; done < work && check->slab < end && kv->store.rot == NULL;) {
         done += scrub_step(kv, &check->walk, check->slab, &step, &record);
         if (step == SLAB_WHOLE)
             *check = (struct slabs_check){.slab = check->slab + 1};
     }
-    return kv->scrub.rot == NULL;
+    return kv->store.rot == NULL;
 }
 
 /* ---- the scrub ---- */
@@ -75,39 +80,46 @@ static bool scrub_is_indexed(const struct kv *kv, const struct record *record, u
     return mark != NULL && ((*mark & KEY_INDEX_DELETED) != 0) == record->tombstone;
 }
 
-static void scrub_begin_slab(struct kv *kv)
-{
-    const struct kv_slab_file_port *files = &kv->store.files;
-    struct kv_scrub *scrub = &kv->scrub;
-    const struct slab *slab = &kv->store.slabs[scrub->slab];
-
-    scrub->indexed = 0;
-    scrub->wasted_count = slab->wasted_count;
-    if (scrub->slab + 1 < scrub->end && slab[1].in_file && files->prefetch != NULL)
-        files->prefetch(files->context, slab[1].bytes, slab[1].used);
-}
-
 static void scrub_end_slab(struct kv *kv)
 {
     struct kv_scrub *scrub = &kv->scrub;
     const struct slab *slab = &kv->store.slabs[scrub->slab];
 
-    if (scrub->wasted_count == slab->wasted_count &&
-        scrub->indexed + slab->wasted_count != slab->record_count)
-        scrub->rot = ROT_IN_INDEX;
+    if (scrub->live == slab->record_count - slab->wasted_count && scrub->indexed != scrub->live)
+        kv->store.rot = ROT_IN_INDEX;
     scrub->slab++;
     scrub->walk = (struct slab_walk){.offset = 0};
+}
+
+/* The slab may have moved to its file in the midst of the walk. */
+static uint64_t scrub_filed_record(struct kv *kv, const struct slab *slab)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+    struct slab_item item;
+
+    if (!store_filed_next(&kv->store, slab, scrub->walk.offset, &item)) {
+        scrub_end_slab(kv);
+        return 1;
+    }
+    scrub->indexed += scrub_is_indexed(kv, &item.record, (uint64_t)scrub->slab << 32 | item.name);
+    scrub->walk.offset = item.name + item.size;
+    return item.size + SCRUB_RECORD_WORK;
 }
 
 static uint64_t scrub_record(struct kv *kv)
 {
     struct kv_scrub *scrub = &kv->scrub;
+    const struct slab *slab = &kv->store.slabs[scrub->slab];
     uint64_t position = (uint64_t)scrub->slab << 32 | scrub->walk.offset, work;
     struct record record;
     enum slab_step step;
 
-    if (scrub->walk.offset == 0)
-        scrub_begin_slab(kv);
+    if (scrub->walk.offset == 0) {
+        scrub->indexed = 0;
+        scrub->live = slab->record_count - slab->wasted_count;
+    }
+    if (slab->filed != NULL)
+        return scrub_filed_record(kv, slab);
     work = scrub_step(kv, &scrub->walk, scrub->slab, &step, &record);
     if (step == SLAB_RECORD)
         scrub->indexed += scrub_is_indexed(kv, &record, position);
@@ -116,12 +128,23 @@ static uint64_t scrub_record(struct kv *kv)
     return work;
 }
 
+/* Returns false while the next slab waits for its job. */
+static bool scrub_is_checked(struct kv *kv, uint64_t work)
+{
+    struct kv_scrub *scrub = &kv->scrub;
+
+    if (kv->store.slabs[scrub->slab].filed == NULL || scrub->slab < scrub->checked)
+        return true;
+    scrub->checked = store_begin_check(&kv->store, scrub->slab, work);
+    return false;
+}
+
 static uint64_t scrub_work_left(const struct kv *kv)
 {
     uint64_t work = 0;
 
     for (uint32_t i = kv->scrub.slab; i < kv->scrub.end; i++)
-        work += 1 + kv->store.slabs[i].used +
+        work += 1 + kv->store.slabs[i].used - kv->store.slabs[i].waste +
                 (uint64_t)kv->store.slabs[i].record_count * SCRUB_RECORD_WORK;
     return work;
 }
@@ -132,11 +155,18 @@ struct scrub_slice kv_scrub(struct kv *kv, uint64_t work)
     uint64_t done = 0;
 
     assert(kv->sub == 0);
+    if (kv->is_incomplete)
+        return (struct scrub_slice){.left = 1};
+    if (!store_end_check(&kv->store))
+        work = 0;
+    if (scrub->end > kv->store.slab_count) /* the store was truncated */
+        *scrub = (struct kv_scrub){.summed_compacted = scrub->summed_compacted};
     if (scrub->slab == scrub->end) {
-        scrub->slab = 0;
+        scrub->slab = scrub->checked = 0;
         scrub->end = kv->store.slab_count;
     }
-    while (done < work && scrub->slab < scrub->end && scrub->rot == NULL)
+    while (done < work && scrub->slab < scrub->end && kv->store.rot == NULL &&
+           scrub_is_checked(kv, work))
         done += scrub_record(kv);
-    return (struct scrub_slice){scrub->rot, done, scrub_work_left(kv)};
+    return (struct scrub_slice){kv->store.rot, done, scrub_work_left(kv)};
 }

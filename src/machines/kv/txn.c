@@ -55,8 +55,9 @@ static bool pair_holds(const struct kv_pair *pair, const struct command_compare 
     }
 }
 
-/* A missing key compares as zeros, and every compare of its value is false. */
-static bool compare_holds(const struct kv *kv, const struct command_compare *compare)
+/* A missing key compares as zeros, and every compare of its value is false. Sets the error if a value is damaged. */
+static bool compare_holds(const struct kv *kv, const struct command_compare *compare,
+                          enum kv_error *error)
 {
     static const struct kv_pair missing = {0};
     struct key_index *key_index;
@@ -70,7 +71,10 @@ static bool compare_holds(const struct kv *kv, const struct command_compare *com
     for (; (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
         if (!key_index_alive(*key_index))
             continue;
-        store_read(&kv->store, key_index_last(*key_index), &record);
+        store_read_head(&kv->store, key_index_last(*key_index), &record);
+        if (compare->target == COMPARE_VALUE &&
+            !store_read_value(&kv->store, key_index_last(*key_index), &record))
+            *error = KV_DAMAGED;
         pair = kv_pair_of(&record);
         if (!pair_holds(&pair, compare))
             return false;
@@ -157,7 +161,7 @@ static void check_txn(struct kv *kv, const struct command_txn_body *body, struct
     for (size_t i = 0; i < body->compare_count; i++) {
         struct command_compare compare = command_read_compare(&reader);
 
-        succeeded = succeeded && compare_holds(kv, &compare);
+        succeeded = succeeded && compare_holds(kv, &compare, &errors->put);
     }
     note_branch(kv, succeeded);
     if (!succeeded)

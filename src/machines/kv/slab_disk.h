@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_disk.h -- a port: the folder that has the slab files (slab_file.h), and the workers that may wait for it.
+ *
+ *     the store's thread                     a worker
+ *     start(job) --------------------------> slab_job_run(job): create, write, sync, map, punch, remove ...
+ *     is_done(job) <------------------------
+ *
+ * No answer of the store depends on when a job ends, or whether it succeeds. Functions that return an int return 0 or an
+ * errno. A crash keeps what sync() and sync_folder() have covered, and any part of the rest.
+ */
+#ifndef DECREE_KV_SLAB_DISK_H
+#define DECREE_KV_SLAB_DISK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct slab_job;
+
+enum slab_event_kind {
+    SLAB_WRITE_FAILED = 1, /* the first failure of a series */
+    SLAB_WRITES_AGAIN,
+    SLAB_FILE_FLAWED, /* it is missing, short or unreadable, or has a wrong header (error 0) */
+    SLAB_VALUE_DAMAGED,
+    SLAB_TABLE_DAMAGED,
+    SLAB_TABLE_NEEDED, /* a reader has met a damaged table, and cannot go on: report() must not return */
+    SLAB_MENDED
+};
+
+struct slab_event {
+    enum slab_event_kind kind;
+    uint64_t file;
+    int error;           /* ENODATA: the file is too short */
+    int64_t first, last; /* revisions of the slab */
+};
+
+struct slab_disk {
+    void *context;
+
+    /* ---- for the store's thread ---- */
+
+    /* Jobs with the same is_urgent run one after the other, in order. */
+    void (*start)(void *context, struct slab_job *job);
+    /* With wait set, it returns true. */
+    bool (*is_done)(void *context, struct slab_job *job, bool wait);
+    void (*report)(void *context, const struct slab_event *event);
+    /* These two may be NULL. The store is about to fill the memory of a new slab; it is about to free that of one, which has
+     * moved to a file or not. */
+    void (*prepare)(void *context, uint8_t *bytes, size_t size);
+    void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
+
+    /* ---- for any thread ---- */
+
+    /* Makes a new file, which will have this size. Unless it frees other space, it leaves room for the journal. */
+    int (*create)(void *context, uint64_t number, uint64_t size, bool frees_space, int *ret_file);
+    int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
+    void (*close)(void *context, int file);
+    /* Each write follows the one before. Without hurry it leaves most of the disk's time to others. */
+    int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
+                 bool hurries);
+    int (*sync)(void *context, int file);
+    int (*sync_folder)(void *context);
+    /* The size of the file, and the space that it takes. */
+    int (*measure)(void *context, int file, uint64_t *ret_size, uint64_t *ret_disk_bytes);
+    /* Frees the space of whole blocks. They read as zeros afterwards. */
+    int (*punch)(void *context, int file, uint64_t offset, uint64_t size);
+    void (*remove)(void *context, uint64_t number);
+    int (*list)(void *context, void (*visit)(void *argument, uint64_t number), void *argument);
+
+    /* Maps so many bytes, also if the file has fewer, or is -1. What it lacks, or the disk cannot read, is zeros. The
+     * mapping outlasts the file's name and its descriptor. Returns NULL when out of memory. */
+    const uint8_t *(*map)(void *context, int file, uint64_t size);
+    void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
+    /* These mapped bytes will be read soon. Does not wait for them. May be NULL. */
+    void (*prefetch)(void *context, const uint8_t *bytes, size_t size);
+};
+
+#endif
