@@ -71,7 +71,7 @@ struct grpc_call {
     bool half_closed;             /* ... and that the client has said all */
     bool wants_writable;          /* ... and waits for room */
     struct list_link stream_link; /* the server's open streams */
-    uint64_t spoils; /* of the server, when the call began */
+    uint64_t spoils;              /* of the server, when the call began */
     uint64_t timeout_ms;
     uint64_t started_ms;
     uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */

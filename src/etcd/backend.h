@@ -59,7 +59,7 @@ struct backend {
     const struct annex_source
         *annex; /* the state beside the store, for snapshots; NULL: there is none */
     const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
-    struct member_memory *memory; /* NULL: there is no budget of memory */
+    struct member_memory *memory;  /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };

@@ -118,9 +118,13 @@ static bool finds_leader(struct grpc_call *call)
 /* The others tell nothing of keys. */
 static bool shows_keys(const struct grpc_call *call)
 {
-    static const char *const others[] = {"/etcdserverpb.Cluster/", "/etcdserverpb.Auth/",
-                                         "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Alarm",
-                                         "/etcdserverpb.Maintenance/MoveLeader", "/decree.v1.Members/", "/grpc."};
+    static const char *const others[] = {"/etcdserverpb.Cluster/",
+                                         "/etcdserverpb.Auth/",
+                                         "/etcdserverpb.Maintenance/Status",
+                                         "/etcdserverpb.Maintenance/Alarm",
+                                         "/etcdserverpb.Maintenance/MoveLeader",
+                                         "/decree.v1.Members/",
+                                         "/grpc."};
 
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
         if (strncmp(call_method(call)->path, others[i], strlen(others[i])) == 0)

@@ -17,7 +17,8 @@
 #include "snapshot_file.h"
 
 #define MIB (UINT64_C(1) << 20)
-#define HELD_BYTES_MAX (96 * MIB) /* more than a restart usually replays, so that it writes nothing */
+#define HELD_BYTES_MAX \
+    (96 * MIB) /* more than a restart usually replays, so that it writes nothing */
 #define SLAB_BYTES_MAX (512 * MIB)
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
@@ -65,13 +66,13 @@ static struct slab_limits store_limits(const struct memory_budget *budget, enum 
     uint64_t most = use == HOST_STORE_SERVES ? min_u64(budget->slabs, SLAB_BYTES_MAX)
                                              : budget->slabs;
 
-    return (struct slab_limits){
-        .held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX) : most - most / 4,
-        .most = most,
-        .file = min_u64(most / 3, FILE_BYTES_MAX),
-        .small = SMALL_BYTES,
-        .slack = SLACK_BYTES,
-        .block = SLAB_FILES_BLOCK_BYTES};
+    return (struct slab_limits){.held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX)
+                                                                 : most - most / 4,
+                                .most = most,
+                                .file = min_u64(most / 3, FILE_BYTES_MAX),
+                                .small = SMALL_BYTES,
+                                .slack = SLACK_BYTES,
+                                .block = SLAB_FILES_BLOCK_BYTES};
 }
 
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
@@ -248,7 +249,8 @@ int host_store_load_base(struct host_store *store, char *error_text)
         return sentence_fail(error_text, DECREE_LOCKED, "%.500s is in use by another process",
                              store->data_dir);
     if (error != 0)
-        return sentence_fail(error_text, DECREE_IO, "cannot lock %.500s: %s", path, strerror(-error));
+        return sentence_fail(error_text, DECREE_IO, "cannot lock %.500s: %s", path,
+                             strerror(-error));
     kv_free(stores->kv);
     stores->kv = NULL;
     error = snapshot_base_load(store->data_dir, &options, stores->logger, &stores->kv, error_text);

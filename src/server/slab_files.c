@@ -24,10 +24,11 @@
 #include "unnamed_file.h"
 
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
-#define TRIMS_PER_ROUND 8u                     /* after so many, each mapping had its turn */
-#define HURRIED_BYTES (UINT64_C(4) << 20)      /* that may be on their way to the disk */
+#define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
+#define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
 #define REST_NS_MAX UINT64_C(50000000)
-#define PREFETCH_BYTES ((size_t)128 << 10)     /* Linux reads no more for one advice than it reads ahead */
+#define PREFETCH_BYTES \
+    ((size_t)128 << 10) /* Linux reads no more for one advice than it reads ahead */
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
 #endif
@@ -135,7 +136,8 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
     began_ns = thread_now_ns();
     (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
     if (end > behind + size &&
-        sync_file_range(file, (off_t)(offset - behind), (off_t)size, SYNC_FILE_RANGE_WAIT_AFTER) != 0 &&
+        sync_file_range(file, (off_t)(offset - behind), (off_t)size, SYNC_FILE_RANGE_WAIT_AFTER) !=
+            0 &&
         errno != ENOSYS && errno != EINVAL && errno != EPERM)
         return errno;
     if (!hurries)
@@ -182,7 +184,8 @@ static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
         return ECANCELED;
     if (data < 0 ? errno == ENXIO : (uint64_t)data >= offset + size)
         return 0;
-    if (fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) == 0)
+    if (fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) ==
+        0)
         return 0;
     return errno == ENOSYS || errno == EINVAL ? EOPNOTSUPP : errno;
 }
@@ -290,12 +293,13 @@ static uint64_t resident_file_bytes(void)
 static void report_damage(const struct slab_files *files, const struct slab_event *event,
                           const char *path, const char *effect)
 {
-    log_error(files->options.logger, "slab_damaged",
-              "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
-              " reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
-              " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
-              path, event->first, event->last, event->kind == SLAB_VALUE_DAMAGED ? "values" : "keys",
-              effect);
+    log_error(
+        files->options.logger, "slab_damaged",
+        "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
+        " reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
+        " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
+        path, event->first, event->last, event->kind == SLAB_VALUE_DAMAGED ? "values" : "keys",
+        effect);
 }
 
 static void files_report(void *context, const struct slab_event *event)
@@ -307,9 +311,10 @@ static void files_report(void *context, const struct slab_event *event)
     slab_files_path(files, event->file, path);
     switch (event->kind) {
     case SLAB_WRITE_FAILED:
-        log_warn(logger, "no_shelf",
-                 "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
-                 files->options.directory, event->error, strerror(event->error));
+        log_warn(
+            logger, "no_shelf",
+            "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
+            files->options.directory, event->error, strerror(event->error));
         break;
     case SLAB_WRITES_AGAIN:
         log_info(logger, "slabs_written", "path=%s", files->options.directory);
@@ -328,7 +333,9 @@ static void files_report(void *context, const struct slab_event *event)
         break;
     case SLAB_TABLE_NEEDED:
         report_damage(files, event, path, "the process ends");
-        (void)fprintf(stderr, "decree: %s is damaged; start the member again, so that its peers repair it\n", path);
+        (void)fprintf(
+            stderr, "decree: %s is damaged; start the member again, so that its peers repair it\n",
+            path);
         _exit(EX_IOERR);
     case SLAB_MENDED:
         log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,
@@ -427,13 +434,25 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
     if (files == NULL)
         return DECREE_NOMEM;
     files->options = *options;
-    files->disk = (struct slab_disk){
-        .context = files, .start = files_start, .is_done = files_is_done, .report = files_report,
-        .prepare = files_prepare, .discard = files_discard, .create = files_create,
-        .open = files_open, .close = files_close, .write = files_write, .sync = files_sync,
-        .sync_folder = files_sync_folder, .measure = files_measure, .punch = files_punch,
-        .remove = files_remove, .list = files_list, .map = files_map, .unmap = files_unmap,
-        .prefetch = files_prefetch};
+    files->disk = (struct slab_disk){.context = files,
+                                     .start = files_start,
+                                     .is_done = files_is_done,
+                                     .report = files_report,
+                                     .prepare = files_prepare,
+                                     .discard = files_discard,
+                                     .create = files_create,
+                                     .open = files_open,
+                                     .close = files_close,
+                                     .write = files_write,
+                                     .sync = files_sync,
+                                     .sync_folder = files_sync_folder,
+                                     .measure = files_measure,
+                                     .punch = files_punch,
+                                     .remove = files_remove,
+                                     .list = files_list,
+                                     .map = files_map,
+                                     .unmap = files_unmap,
+                                     .prefetch = files_prefetch};
     pthread_mutex_init(&files->mutex, NULL);
     thread_condition_init(&files->done);
     for (size_t i = 0; i < 2; i++) {

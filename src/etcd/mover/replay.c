@@ -150,7 +150,8 @@ static bool portion_read(struct mover *mover, struct portion *portion)
     if (portion->bytes.failed || portion->last_key.failed)
         return mover_fail_memory(mover);
     if (portion->is_spoiled)
-        return mover_fail(mover, MOVER_TRIES_AGAIN, "a slab file of this member is damaged; see its log");
+        return mover_fail(mover, MOVER_TRIES_AGAIN,
+                          "a slab file of this member is damaged; see its log");
     if (portion->is_lost || portion->main == 0)
         return mover_fail(mover, MOVER_GIVES_UP,
                           "decree has compacted the revision %" PRId64 ", which etcd lacks" RESTORE,

@@ -44,7 +44,7 @@ struct kv_backend {
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
     uint64_t (*upkeep)(struct kv_backend *backend);
     uint64_t retried_ms; /* when files that could not be written last got another try */
-    bool has_skipped; /* a command that this release does not know */
+    bool has_skipped;    /* a command that this release does not know */
     struct kv_stores stores;
     struct kv_result result; /* of the last command applied */
     struct kv_quota quota;

@@ -76,7 +76,8 @@ enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put)
 
     if (!put->ignore_value && !put->ignore_lease)
         return KV_OK;
-    return read_present(kv, &cursor, index_seek(&kv->index, put->key, &cursor), put->ignore_value, &before);
+    return read_present(kv, &cursor, index_seek(&kv->index, put->key, &cursor), put->ignore_value,
+                        &before);
 }
 
 /* A large deletion takes keys from their leases when it writes their tombstones. That is too late if
@@ -112,7 +113,8 @@ void kv_put(struct kv *kv, const struct command_put *put)
     struct index_cursor cursor;
     bool found = index_seek(&kv->index, put->key, &cursor);
 
-    if (read_present(kv, &cursor, found, put->prev_kv || put->ignore_value, &before) != KV_KEY_NOT_FOUND) {
+    if (read_present(kv, &cursor, found, put->prev_kv || put->ignore_value, &before) !=
+        KV_KEY_NOT_FOUND) {
         record.create_revision = before.create_revision;
         record.version = before.version + 1;
         if (put->prev_kv)

@@ -166,7 +166,8 @@ static void trim_some(struct kv *kv)
     kv->trim_begun = true;
     for (uint32_t trims = 0; trims < TRIMS_PER_TIDY && wastes_left > 0; trims++) {
         kv->trim_at = next;
-        if (!store_next_head(&kv->store, &next, &record, &place) || record.revision.main > kv->forgotten) {
+        if (!store_next_head(&kv->store, &next, &record, &place) ||
+            record.revision.main > kv->forgotten) {
             kv->store.is_warm = false;
             kv->trimmed = kv->forgotten + 1;
             kv->trim_begun = false;
@@ -270,6 +271,7 @@ bool kv_tidy(struct kv *kv)
 
 bool kv_is_tidy(const struct kv *kv)
 {
-    return kv->deletions == NULL && !kv->is_incomplete && (kv->forgotten < 0 || (kv->trimmed > kv->forgotten &&
-                                                           kv->swept >= kv->store.slab_count));
+    return kv->deletions == NULL && !kv->is_incomplete &&
+           (kv->forgotten < 0 ||
+            (kv->trimmed > kv->forgotten && kv->swept >= kv->store.slab_count));
 }

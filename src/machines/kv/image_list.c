@@ -4,7 +4,8 @@
 
 #define SLAB_NS 200u /* to write an entry */
 #define EMPTY_NS 4u
-#define ENTRY_BYTES_MAX (2u + 2u * 8u + 14u * VARINT_BYTES_MAX) /* a file and a slab, without the bits */
+#define ENTRY_BYTES_MAX \
+    (2u + 2u * 8u + 14u * VARINT_BYTES_MAX) /* a file and a slab, without the bits */
 
 void image_list_init(struct image_list *list, struct kv *kv)
 {

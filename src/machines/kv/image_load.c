@@ -102,7 +102,8 @@ static enum snapshot_error end_rest(struct image_loader *loader)
         return fail(loader, SNAPSHOT_DAMAGED, snapshot_loader_reason(loader->rest, &offset));
     if (loader->kv->store.record_count > 0)
         return fail(loader, SNAPSHOT_DAMAGED, "there are records where none belong");
-    if (loader->is_list && (loader->kv->store.folder == NULL || loader->kv->store.folder->is_started))
+    if (loader->is_list &&
+        (loader->kv->store.folder == NULL || loader->kv->store.folder->is_started))
         return fail(loader, SNAPSHOT_FOREIGN, "it only names the files of another data directory");
     loader->records.kv = loader->index.kv = loader->files.kv = loader->kv;
     loader->index.records = &loader->records;
@@ -114,7 +115,8 @@ static const char *check_list_end(const struct image_loader *loader)
     struct kv *kv = loader->kv;
     int64_t trimmed;
 
-    if (loader->size != IMAGE_END_BYTES || image_get_u64(loader->contents) != kv->store.record_count)
+    if (loader->size != IMAGE_END_BYTES ||
+        image_get_u64(loader->contents) != kv->store.record_count)
         return "the list has more or less than its end says";
     trimmed = (int64_t)image_get_u64(loader->contents + 8);
     if (trimmed < kv->trimmed)
@@ -167,7 +169,10 @@ static enum snapshot_error take_contents(struct image_loader *loader)
     }
     if (reason == NULL)
         return SNAPSHOT_OK;
-    return fail(loader, loader->records.no_memory || loader->files.no_memory ? SNAPSHOT_NO_MEMORY : SNAPSHOT_DAMAGED, reason);
+    return fail(loader,
+                loader->records.no_memory || loader->files.no_memory ? SNAPSHOT_NO_MEMORY
+                                                                     : SNAPSHOT_DAMAGED,
+                reason);
 }
 
 /* ---- heads ---- */

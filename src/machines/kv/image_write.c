@@ -178,7 +178,8 @@ static bool write_end(struct image_writer *writer)
         bool is_list = writer->list.store != NULL;
 
         image_put_u64(data, is_list ? writer->list.record_count : writer->slabs.records_written);
-        image_put_u64(data + 8, is_list ? (uint64_t)writer->list.trimmed : writer->leaves.key_count);
+        image_put_u64(data + 8,
+                      is_list ? (uint64_t)writer->list.trimmed : writer->leaves.key_count);
     }
     image_out_complete(&writer->out, IMAGE_END);
     return false;
@@ -196,11 +197,13 @@ static bool work_on_phase(struct image_writer *writer)
     case PHASE_MIGRATION:
         return write_migration(writer);
     case PHASE_SURVEY:
-        return list != NULL ? image_list_await(list, &writer->out) : image_leaves_survey(&writer->leaves, &writer->out);
+        return list != NULL ? image_list_await(list, &writer->out)
+                            : image_leaves_survey(&writer->leaves, &writer->out);
     case PHASE_SLABS:
         return list != NULL ? image_list_write(list, &writer->out) : write_slabs(writer);
     case PHASE_LEAVES:
-        return list != NULL ? image_list_end(list, &writer->out) : image_leaves_write(&writer->leaves, &writer->out);
+        return list != NULL ? image_list_end(list, &writer->out)
+                            : image_leaves_write(&writer->leaves, &writer->out);
     case PHASE_END:
         return write_end(writer);
     case PHASE_DONE:

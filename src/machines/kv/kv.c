@@ -229,7 +229,7 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     if (kv->is_incomplete)
         ret_result->error = KV_DAMAGED;
     else if (command_decode(data, size, &command) && command.op == COMMAND_TXN &&
-        !kv_txn_writes(&command.u.txn_body))
+             !kv_txn_writes(&command.u.txn_body))
         ret_result->error = kv_judge(kv, &command);
     if (ret_result->error == KV_OK)
         ret_result->error = kv_txn(kv, &command.u.txn_body, ret_result);
@@ -341,6 +341,11 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats)
         .mapped_bytes = kv->store.mapped_bytes,
         .leases = kv->leases.count,
     };
+    if (kv->shown.end == 0)
+        return;
+    ret_stats->keys = kv->shown.keys;
+    ret_stats->changes = kv->shown.changes;
+    ret_stats->record_bytes = kv->shown.record_bytes;
 }
 
 const char *kv_error_text(enum kv_error error)

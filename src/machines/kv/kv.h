@@ -74,7 +74,7 @@ struct slab_folder;
     X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
     X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")             \
     X(MIGRATING, -28, "the store does not serve during this phase of a migration")         \
-    X(OUT_OF_TURN, -29, "the migration is in another phase")                           \
+    X(OUT_OF_TURN, -29, "the migration is in another phase")                               \
     X(DAMAGED, -30, "the command needs damaged records") /* see kv_mend.h */
 
 enum kv_error {

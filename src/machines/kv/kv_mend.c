@@ -104,11 +104,11 @@ bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t byte
 
 /* ---- collecting ---- */
 
-struct choice { /* a record for the new slab */
+struct choice {                  /* a record for the new slab */
     struct kv_bytes head, value; /* its bytes; the first may be all */
     struct revision revision;
     uint64_t sum;
-    uint32_t name;  /* in the old slab, unless is_guess */
+    uint32_t name; /* in the old slab, unless is_guess */
     bool is_guess; /* for a damaged item */
 };
 
@@ -195,7 +195,9 @@ static int compare_offers(const void *a, const void *b)
     const struct choice *one = a, *other = b;
     int order = revision_compare(one->revision, other->revision);
 
-    return order != 0 ? order : (one->head.data > other->head.data) ? -1 : 1; /* the later giver first */
+    return order != 0                            ? order
+           : (one->head.data > other->head.data) ? -1
+                                                 : 1; /* the later giver first */
 }
 
 /* Passes the offers before the revision, and may take one of each. */
@@ -213,14 +215,15 @@ static void choose_before(struct chooser *chooser, struct revision end, bool tak
 
 static void choose_item(struct chooser *chooser, const struct slab_item *item)
 {
-    struct choice choice = {item->head, {NULL, 0}, item->record.revision, item->sum, item->name, false};
+    struct choice choice = {item->head, {NULL, 0},  item->record.revision,
+                            item->sum,  item->name, false};
     bool is_found = slab_item_is_whole(item);
 
     if (is_found && slab_item_is_apart(item))
         choice.value = item->record.value;
-    for (size_t i = chooser->next; !is_found && i < chooser->offers.count &&
-                                   revision_compare(chooser->offers.all[i].revision,
-                                                    choice.revision) == 0;
+    for (size_t i = chooser->next;
+         !is_found && i < chooser->offers.count &&
+         revision_compare(chooser->offers.all[i].revision, choice.revision) == 0;
          i++) {
         choice.head = chooser->offers.all[i].head;
         is_found = chooser->offers.all[i].sum == item->sum;

@@ -155,12 +155,11 @@ struct scrub_slice kv_scrub(struct kv *kv, uint64_t work)
     uint64_t done = 0;
 
     assert(kv->sub == 0);
-    if (kv->is_incomplete)
-        return (struct scrub_slice){.left = 1};
+    if (kv->is_incomplete ||
+        kv->shown.end != 0) /* the index lacks records, perhaps those of a delta */
+        return (struct scrub_slice){kv->store.rot, 0, 1};
     if (!store_end_check(&kv->store))
         work = 0;
-    if (scrub->end > kv->store.slab_count) /* the store was truncated */
-        *scrub = (struct kv_scrub){.summed_compacted = scrub->summed_compacted};
     if (scrub->slab == scrub->end) {
         scrub->slab = scrub->checked = 0;
         scrub->end = kv->store.slab_count;

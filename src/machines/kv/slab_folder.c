@@ -9,7 +9,7 @@
 #include "arithmetic.h"
 #include "array.h"
 
-#define FREEABLE_PART 32u   /* of the live bytes: so much is worth a checkpoint, or holes in a file */
+#define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
 #define PLANNED_SLABS 1024u /* in one call */
 
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,

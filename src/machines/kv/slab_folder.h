@@ -25,12 +25,14 @@
 struct store;
 
 struct slab_limits { /* in bytes */
-    uint64_t held;   /* slabs move to files at a checkpoint, or when they take more memory than this */
-    uint64_t most;   /* with more, the store waits for the disk; 0: it never waits */
-    uint64_t file;   /* of records in a file, about */
-    uint64_t small;  /* the checkpoint of a store without files has up to so many records in itself */
-    uint64_t slack;  /* less unused space is not worth a checkpoint, or a costly rewrite */
-    uint32_t block;  /* of the file system */
+    uint64_t
+        held; /* slabs move to files at a checkpoint, or when they take more memory than this */
+    uint64_t most; /* with more, the store waits for the disk; 0: it never waits */
+    uint64_t file; /* of records in a file, about */
+    uint64_t
+        small; /* the checkpoint of a store without files has up to so many records in itself */
+    uint64_t slack; /* less unused space is not worth a checkpoint, or a costly rewrite */
+    uint32_t block; /* of the file system */
 };
 
 struct filed_slab { /* a slab in a file */
@@ -66,24 +68,25 @@ struct slab_folder {
     struct slab_limits limits;
     struct list_link files;
     uint64_t first_number, next_number;
-    uint64_t lists, durable;  /* the numbers of the last list that has begun, and of the durable one */
-    bool has_whole_list;      /* the last one is complete, and may become durable */
-    bool has_lists;           /* the last checkpoint was local: a list, or a small image */
-    bool wants_list;          /* files have taken the place of others, or of a large image */
-    bool wanted_in_list;      /* likewise before a list began, which is not durable yet */
-    bool is_started;          /* no list is loaded any more: a peer's would name files of its own */
-    bool must_sweep;          /* set by the owner of a data directory, until it is done */
-    bool is_resting;          /* after a failed write: only a checkpoint tries again */
-    bool has_failed;          /* the last write */
-    bool lacks_holes;         /* the file system cannot punch them */
-    bool has_work;            /* for the next turn */
-    uint64_t freeable_bytes;  /* by the next checkpoint, as of the last turn */
-    uint64_t live_bytes;      /* likewise */
-    struct slab_job *chore;   /* the folder's own job; NULL: it has none */
-    struct slab_file *holed;  /* by the chore */
+    uint64_t lists,
+        durable;         /* the numbers of the last list that has begun, and of the durable one */
+    bool has_whole_list; /* the last one is complete, and may become durable */
+    bool has_lists;      /* the last checkpoint was local: a list, or a small image */
+    bool wants_list;     /* files have taken the place of others, or of a large image */
+    bool wanted_in_list; /* likewise before a list began, which is not durable yet */
+    bool is_started;     /* no list is loaded any more: a peer's would name files of its own */
+    bool must_sweep;     /* set by the owner of a data directory, until it is done */
+    bool is_resting;     /* after a failed write: only a checkpoint tries again */
+    bool has_failed;     /* the last write */
+    bool lacks_holes;    /* the file system cannot punch them */
+    bool has_work;       /* for the next turn */
+    uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
+    uint64_t live_bytes;     /* likewise */
+    struct slab_job *chore;  /* the folder's own job; NULL: it has none */
+    struct slab_file *holed; /* by the chore */
     struct slab_job *sweep;
-    uint32_t jobs;            /* under way, beside those of scrubs */
-    uint64_t spoiled_reads;   /* see kv_mend.h */
+    uint32_t jobs;          /* under way, beside those of scrubs */
+    uint64_t spoiled_reads; /* see kv_mend.h */
 };
 
 /* ---- for the owner ---- */

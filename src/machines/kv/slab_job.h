@@ -14,9 +14,9 @@ enum slab_job_kind {
     SLAB_JOB_WRITE = 1, /* makes a durable file of the sources' live records, and maps it */
     SLAB_JOB_CHECK,     /* reads the sources' live records, and looks for their files */
     SLAB_JOB_WARM,      /* reads the bytes of the sources' tables */
-    SLAB_JOB_PUNCH,     /* frees the space between the sources' live values; they are all that the file has */
-    SLAB_JOB_REMOVE,    /* unmaps a file, and deletes it unless the number is 0 */
-    SLAB_JOB_SWEEP      /* deletes the files of earlier runs, but not the kept ones */
+    SLAB_JOB_PUNCH, /* frees the space between the sources' live values; they are all that the file has */
+    SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless the number is 0 */
+    SLAB_JOB_SWEEP   /* deletes the files of earlier runs, but not the kept ones */
 };
 
 enum slab_damage { SLAB_UNDAMAGED = 0, SLAB_BAD_VALUE, SLAB_BAD_TABLE };
@@ -28,8 +28,9 @@ struct slab_layout { /* of a slab in a file */
 };
 
 struct slab_source {
-    uint32_t number;        /* in its store */
-    struct slab_file *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
+    uint32_t number; /* in its store */
+    struct slab_file
+        *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
     uint64_t file_number, file_size;
     struct slab_table table;
     /* A bit for each record; in memory, for each SLAB_UNIT_BYTES. NULL: none is dead. */

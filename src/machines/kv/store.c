@@ -14,8 +14,8 @@
 #include "store_files.h"
 
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
-#define SLAB_RECORDS 8192u                  /* that fit into a slab, at their average size */
-#define WASTE_ALLOWED 4u                    /* a slab may have a quarter of waste */
+#define SLAB_RECORDS 8192u  /* that fit into a slab, at their average size */
+#define WASTE_ALLOWED 4u    /* a slab may have a quarter of waste */
 #define FILED_PER_SLAB 256u /* slabs in files that are freed in the time of one in memory */
 #define SLAB_COUNT_MAX (UINT32_C(1) << (STORE_POSITION_BITS - 32))
 
@@ -67,6 +67,11 @@ void store_release(struct store *store)
     allocator_free(store->allocator, store->slabs, store->slab_capacity * sizeof(struct slab));
     allocator_free(store->allocator, store->raw, store->raw_capacity);
     *store = (struct store){.allocator = store->allocator};
+}
+
+void store_seal(struct store *store)
+{
+    store->gap_end = store->slab_count;
 }
 
 /* ---- records ---- */
@@ -217,6 +222,21 @@ void store_read_head(const struct store *store, uint64_t position, struct record
     *ret_record = head_of(&item);
 }
 
+uint64_t store_record_sum(const struct store *store, uint64_t position)
+{
+    const struct slab *slab = slab_at(store, position);
+    struct slab_item item;
+    const uint8_t *at, *end;
+
+    if (slab->filed != NULL) {
+        (void)store_filed_item(store, slab, (uint32_t)position, &item);
+        return item.sum;
+    }
+    at = slab->bytes + (uint32_t)position;
+    end = kv_record_read(at, &item.record);
+    return slab_record_sum(at, (size_t)(end - at), &item.record);
+}
+
 struct kv_bytes store_key(const struct store *store, uint64_t position)
 {
     return kv_record_read_key(record_at(store, position));
@@ -271,7 +291,8 @@ bool store_visible(const struct store *store, const struct horizon *horizon, uin
 static uint32_t waste_in_memory(struct store *store, struct slab *slab, uint32_t offset)
 {
     struct record record;
-    uint32_t size = (uint32_t)(kv_record_read(slab->bytes + offset, &record) - slab->bytes) - offset;
+    uint32_t size = (uint32_t)(kv_record_read(slab->bytes + offset, &record) - slab->bytes) -
+                    offset;
 
     if (slab->wasted_count == slab->wasted_capacity)
         slab->wasted = allocator_grow(store->allocator, slab->wasted, &slab->wasted_capacity,

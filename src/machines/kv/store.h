@@ -61,7 +61,7 @@ struct store {
     /* For files: */
     struct slab_folder *folder;        /* NULL: all slabs stay in memory */
     uint64_t file_bytes, mapped_bytes; /* of live records; of the files that have them */
-    uint32_t next_to_write;            /* slabs before this one are in files, on their way, or empty */
+    uint32_t next_to_write; /* slabs before this one are in files, on their way, or empty */
     uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
     uint32_t damaged_slabs;
     struct slab_job *flush, *rewrite, *warming, *check; /* NULL: none is under way */
@@ -95,11 +95,11 @@ uint64_t store_append(struct store *store, const struct record *record);
 /* The position after the last record; all that are added later are there or behind it. */
 uint64_t store_end(const struct store *store);
 
-/* The newest slab is full now. */
-static inline void store_seal(struct store *store)
-{
-    store->gap_end = store->slab_count;
-}
+/* The next record begins a slab. */
+void store_seal(struct store *store);
+
+/* Frees the slabs from this one on, which the index must not know, and seals the store. Waits for its jobs. */
+void store_truncate(struct store *store, uint32_t first);
 
 /* ---- gaps: slabs that get their records later, see store_gap.c ---- */
 
@@ -133,6 +133,9 @@ static inline bool store_read_value(const struct store *store, uint64_t position
     return record->value.data != NULL || record->value.size == 0 ||
            store_read(store, position, record);
 }
+
+/* Its sum (slab_sums.h), for which no value in a file is read. */
+uint64_t store_record_sum(const struct store *store, uint64_t position);
 
 /* Its key only, which is quicker. */
 struct kv_bytes store_key(const struct store *store, uint64_t position);

@@ -34,10 +34,6 @@ bool store_end_check(struct store *store);
 /* Returns true if no job is under way any more. With wait set, always. */
 bool store_end_jobs(struct store *store, bool wait);
 
-/* Frees the slabs from this one on, which the index must not know. The next record begins a new slab. Waits for the jobs
- * that are under way. */
-void store_truncate(struct store *store, uint32_t first);
-
 /* ---- store_filed.c ---- */
 
 /* The slab, which is empty, gets the records at this place of the file. None is dead, and the caller sets sum and waste. */

@@ -6,12 +6,13 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
-#define SPARSE_PART 6u      /* a file with at most this part alive is cheap to rewrite */
-#define SPACE_FACTOR 2u     /* if the files take more than so many times their live bytes, any is rewritten */
+#define SPARSE_PART 6u /* a file with at most this part alive is cheap to rewrite */
+#define SPACE_FACTOR \
+    2u /* if the files take more than so many times their live bytes, any is rewritten */
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
-#define WARM_PART 4u        /* tables that are more of their file are too large to be read in advance */
+#define WARM_PART 4u /* tables that are more of their file are too large to be read in advance */
 
 /* ---- the end of a job that writes ---- */
 
@@ -266,8 +267,8 @@ static uint64_t file_used_bytes(const struct slab_folder *folder, const struct s
 static struct file_survey store_survey(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
-    struct file_survey survey = {.small_bytes = max_u64(folder->limits.file / SMALL_PART,
-                                                        store->file_bytes / FILES_WANTED)};
+    struct file_survey survey = {
+        .small_bytes = max_u64(folder->limits.file / SMALL_PART, store->file_bytes / FILES_WANTED)};
     uint64_t best = 0;
 
     for (const struct slab_file *file = NULL; (file = store_next_file(store, file)) != NULL;) {

@@ -39,7 +39,7 @@ static bool engine_wants_checkpoint(struct engine *engine)
                 journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
     }
     if (engine->exchange.wants_checkpoint != NULL && !is_smaller)
-        is_smaller = engine->exchange.wants_checkpoint(engine->machine.context) &&
+        is_smaller = engine->exchange.wants_checkpoint(engine->exchange.context) &&
                      engine_saves_locally(engine);
     return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
@@ -78,7 +78,7 @@ void engine_turn_saver(struct engine *engine)
 static void engine_tell_machine_of_checkpoint(struct engine *engine)
 {
     if (engine->exchange.on_checkpoint != NULL)
-        engine->exchange.on_checkpoint(engine->machine.context);
+        engine->exchange.on_checkpoint(engine->exchange.context);
 }
 
 void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
