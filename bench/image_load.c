@@ -22,10 +22,9 @@
 #include "image.h"
 #include "prng.h"
 #include "slab_files.h"
+#include "slab_folder.h"
 
 #define PORTION_BYTES ((size_t)64 << 10)
-#define SLABS_IN_MEMORY 16u
-#define SLABS_WAITING 256u
 #define RUNS 3
 
 struct bytes {
@@ -214,24 +213,22 @@ static struct kv *load_image(const struct bytes *bytes, const struct kv_options 
 
 static void measure_images(const struct kv *kv, struct bytes *bytes, const char *folder)
 {
-    struct kv_slab_file_port port = {.slabs_in_memory = SLABS_IN_MEMORY,
-                                     .write = slab_files_write,
-                                     .finish = slab_files_finish,
-                                     .unmap = slab_files_unmap,
-                                     .bytes_max = (uint64_t)SLABS_WAITING << 20};
-    struct kv_options options = {.slab_files = folder != NULL ? &port : NULL};
+    const struct slab_limits limits = {
+        .held = 96 << 20, .most = 256 << 20, .file = 64 << 20, .block = SLAB_FILES_BLOCK_BYTES};
+    const struct slab_files_options place = {folder, NULL, 64u << 20, true};
     struct watch writing = {0}, loading = {0}, freeing = {0};
 
     for (int i = 0; i < RUNS; i++) {
-        struct slab_files *files = NULL;
+        struct slab_folder slabs;
+        struct kv_options options = {.folder = folder != NULL ? &slabs : NULL};
+        struct slab_files *files;
+        struct slab_disk disk;
 
-        if (folder != NULL)
-            check(slab_files_open(&files, folder, (struct slab_files_limits){64u << 20, 0}, NULL) ==
-                      0,
-                  "no memory");
-        port.context = files;
+        check(slab_files_open(&files, &place, &disk) == 0, "no memory");
+        slab_folder_init(&slabs, &disk, &limits, 0);
         write_image(kv, bytes, &writing);
         free_in_steps(load_image(bytes, &options, &loading), &freeing);
+        slab_folder_release(&slabs);
         slab_files_close(files);
     }
     watch_print(&writing, "image write", bytes->size);

@@ -5,7 +5,7 @@ benchmarks = [
   executable('load', 'load.c', dependencies: [uv_dep, nghttp2_dep], build_by_default: false),
   executable('synod_bench', 'synod_bench.c', dependencies: node_dep, build_by_default: false),
   executable('log_bench', 'log_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
-  executable('image_load', 'image_load.c', dependencies: [kv_dep, node_dep], build_by_default: false),
+  executable('image_load', 'image_load.c', dependencies: server_dep, build_by_default: false),
   executable('etcd_file', 'etcd_file.c', dependencies: server_dep, build_by_default: false),
   executable('floor', 'floor.c', 'floor_disk.c', build_by_default: false),
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),

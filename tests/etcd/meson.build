@@ -8,5 +8,6 @@ endforeach
 lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [etcd_dep, cmocka_dep])
 test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
 
-etcd_writer = executable('test_etcd_writer', 'test_etcd_writer.c', 'bolt_checker.c', dependencies: [etcd_dep, cmocka_dep])
+etcd_writer = executable('test_etcd_writer', 'test_etcd_writer.c', 'bolt_checker.c', include_directories: '../machines/kv',
+  dependencies: [sim_etcd_dep, cmocka_dep])
 test('etcd-writer', etcd_writer, suite: 'etcd', timeout: 60)

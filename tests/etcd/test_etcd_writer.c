@@ -16,6 +16,7 @@
 #include "kv_auth.h"
 #include "kv_build.h"
 #include "prng.h"
+#include "slab_bed.h"
 #include "snapshot.h"
 
 #define VALUE_BYTES_MAX 700000u
@@ -182,25 +183,6 @@ static void change_at_random(struct kv *kv, struct prng *prng)
                       .u.put = {.key = text(key), .value = value, .lease = kind < 65 ? lease : 0}});
 }
 
-/* A file's memory is freed when it is unmapped, so the sanitizer finds a writer that keeps bytes between slices. */
-static void slab_write(void *context, const uint8_t *bytes, size_t size)
-{
-    *(uint8_t **)context = memcpy(malloc(size), bytes, size);
-}
-
-static bool slab_finish(void *context, bool wait, const uint8_t **ret_mapped)
-{
-    (void)wait;
-    *ret_mapped = *(uint8_t **)context;
-    return true;
-}
-
-static void slab_unmap(void *context, const uint8_t *mapped, size_t size)
-{
-    (void)context, (void)size;
-    free((void *)(uintptr_t)mapped);
-}
-
 /* With a prng, the store changes between the slices. */
 static struct byte_buffer written(struct kv *kv, const struct annex_source *annex,
                                   struct prng *prng)
@@ -283,14 +265,10 @@ static void test_random_stores_come_back_as_they_were_at_one_moment(void **state
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
-        uint8_t *slab;
-        struct kv_slab_file_port files = {.context = &slab,
-                                          .slabs_in_memory = 1,
-                                          .write = slab_write,
-                                          .finish = slab_finish,
-                                          .unmap = slab_unmap};
-        struct kv *kv = kv_new(&(struct kv_options){.slab_files = &files, .keys_per_step = 4}),
-                  *copy;
+        struct slab_bed bed = {0};
+        struct slab_folder *folder = slab_bed_start(
+            &bed, (struct slab_limits){.most = 1, .file = 1, .block = 64});
+        struct kv *kv = kv_new(&(struct kv_options){.folder = folder, .keys_per_step = 4}), *copy;
         struct byte_buffer file;
         struct prng prng;
 
@@ -312,6 +290,7 @@ static void test_random_stores_come_back_as_they_were_at_one_moment(void **state
         byte_buffer_release(&file);
         kv_free(kv);
         kv_free(copy);
+        slab_bed_release(&bed);
     }
 }
 

@@ -58,3 +58,10 @@ test('mutants-streams', import('python').find_installation(), suite: 'mutants', 
 test('mutants-delta', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('delta.txt'), 'tests/machines/kv/delta_test'],
   depends: delta_test)
+test('mutants-slabs', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('slabs.txt'), '1..200'],
+  depends: [simulate, simulate_main])
+test('mutants-slab-files', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('slab_files.txt'),
+    'tests/machines/kv/kv_slab_files_test'],
+  depends: slab_files_test)

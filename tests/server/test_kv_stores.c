@@ -15,6 +15,8 @@
 
 #include "host_store.h"
 #include "image.h"
+#include "kv_digest.h"
+#include "kv_mend.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
 
@@ -57,7 +59,8 @@ static void open_member(struct member *member, const char *directory)
 
     memset(member, 0, sizeof(*member));
     assert_int_equal(member_memory_init(&member->memory, &limit, 0, directory, NULL), 0);
-    assert_int_equal(host_store_init(&member->store, directory, &member->memory), 0);
+    assert_int_equal(host_store_init(&member->store, directory, &member->memory, HOST_STORE_SERVES),
+                     0);
     member->machine = kv_backend_machine(&member->store.backend);
 }
 
@@ -167,8 +170,8 @@ static int teardown(void **state)
 {
     struct fixture *fixture = *state;
 
-    kv_backend_release(&fixture->ahead.store.backend);
-    kv_backend_release(&fixture->behind.store.backend);
+    host_store_release(&fixture->ahead.store);
+    host_store_release(&fixture->behind.store);
     member_memory_release(&fixture->ahead.memory);
     member_memory_release(&fixture->behind.memory);
     rmdir(fixture->directory);
@@ -176,49 +179,46 @@ static int teardown(void **state)
     return 0;
 }
 
-/* ---- bursts ---- */
+/* ---- real files ---- */
 
-static void put_mib(struct member *member, unsigned mib, uint64_t now_ns)
+static void put_mib(struct member *member, unsigned mib)
 {
     static uint8_t value[64u << 10], data[sizeof(value) + 64];
     struct command command = {.op = COMMAND_PUT};
 
+    memset(value, 1, sizeof(value));
     command.u.put = (struct command_put){.key = {(const uint8_t *)"large", 5},
                                          .value = {value, sizeof(value)}};
     command_encode(&command, data, command_size(&command));
     for (unsigned i = 0; i < 16 * mib; i++) {
         (void)member->machine.apply(member->machine.context, ++member->slot, data,
                                     (uint32_t)command_size(&command));
-        (void)host_store_upkeep(&member->store, now_ns);
     }
 }
 
-/* Works as a member does that has no requests. Returns the number of MiB in memory then. */
-static uint64_t tidy_until_idle(struct member *member, uint64_t now_ns)
-{
-    struct kv_stores *stores = &member->store.backend.stores;
-    struct kv_stats stats;
-
-    do
-        (void)kv_backend_tidy(&member->store.backend);
-    while (host_store_upkeep(&member->store, now_ns) <= 1);
-    kv_stats(stores->kv, &stats);
-    return stats.memory_bytes >> 20;
-}
-
-static void a_burst_stays_in_memory_up_to_a_limit_until_it_ends(void **state)
+/* Both the worker and the store's own thread get SIGBUS. */
+static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
 {
     struct member *member = &((struct fixture *)*state)->ahead;
-    struct kv_stores *stores = &member->store.backend.stores;
+    struct slab_folder *folder = &member->store.folder;
+    struct kv *kv = member->store.backend.stores.kv;
+    struct kv_damage damage;
+    struct slab_file *file;
+    char path[4096];
+    uint64_t hash;
 
-    member->memory.budget.held = 27 << 20;
-    put_mib(member, 22, 0);
-    assert_true(slab_files_is_empty(stores->files));
-    assert_int_equal(host_store_upkeep(&member->store, 0) * 1000000, BURST_CHECK_NS);
-    put_mib(member, 15, 0);
-    assert_in_range(tidy_until_idle(member, 0), 25, 26);
-    assert_in_range(tidy_until_idle(member, BURST_CHECK_NS), 16, 18);
-    assert_int_equal(host_store_upkeep(&member->store, BURST_CHECK_NS), TASKS_NEVER);
+    folder->limits.held = folder->limits.most = 1;
+    put_mib(member, 3);
+    file = list_owner(folder->files.previous, struct slab_file, link);
+    slab_files_path(member->store.files, file->number, path);
+    assert_int_equal(truncate(path, (off_t)(file->values_at + (file->size - file->values_at) / 2)),
+                     0);
+    while (kv_scrub(kv, 1 << 20).left != 0) {}
+    assert_true(kv_damage_next(kv, 0, &damage) && damage.file == file->number);
+    assert_int_equal(kv_spoiled_reads(kv), 0);
+    assert_int_equal(truncate(path, (off_t)file->values_at), 0);
+    assert_int_equal(kv_hash(kv, 0, &hash), KV_OK);
+    assert_true(kv_spoiled_reads(kv) > 0);
 }
 
 /* ---- readers of the store before ---- */
@@ -538,7 +538,7 @@ static void a_watch_whose_history_is_gone_is_cancelled(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_burst_stays_in_memory_up_to_a_limit_until_it_ends, setup,
+        cmocka_unit_test_setup_teardown(a_file_that_is_cut_short_under_its_reader_is_damage, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_hash_and_a_snapshot_go_on_with_the_old_store, setup,
                                         teardown),

@@ -93,3 +93,6 @@ test('sim-streams-1..30', simulate, suite: unsanitized, timeout: 180, args: ['--
   '--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
 test('sim-etcd-streams-1..60', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..60', '--exchange', '100%',
   '--checkpoint-bytes', '4k', '--partition', '500ms', '--compact', '200ms'])
+# The same with slab files, which the checkpoints only list.
+test('sim-etcd-slabs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--exchange', '90%',
+  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--compact', '200ms', '--value-bytes', '4k'])

@@ -33,8 +33,8 @@ struct kv_scrub {
     uint32_t slab, end; /* of the pass; equal between two */
     uint32_t checked;   /* a job has read the values of the slabs in files before this one */
     struct slab_walk walk;
-    size_t indexed,
-        live; /* in the slab: records found in the index; those that were no waste at first */
+    size_t indexed;           /* records of the slab that were found in the index */
+    uint64_t wastes;          /* of the store, when the slab began */
     int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
 };
 

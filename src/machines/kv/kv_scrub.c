@@ -3,7 +3,7 @@
  *
  * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
  * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
- * there. The count is void if the slab gets more waste meanwhile.
+ * there. The count is void if the store gets more waste meanwhile.
  *
  * A job reads the slabs in files first, so that the scrub does not wait for the disk. It also checks their values.
  */
@@ -85,7 +85,8 @@ static void scrub_end_slab(struct kv *kv)
     struct kv_scrub *scrub = &kv->scrub;
     const struct slab *slab = &kv->store.slabs[scrub->slab];
 
-    if (scrub->live == slab->record_count - slab->wasted_count && scrub->indexed != scrub->live)
+    if (scrub->wastes == kv->store.wastes &&
+        scrub->indexed + slab->wasted_count != slab->record_count)
         kv->store.rot = ROT_IN_INDEX;
     scrub->slab++;
     scrub->walk = (struct slab_walk){.offset = 0};
@@ -116,7 +117,7 @@ static uint64_t scrub_record(struct kv *kv)
 
     if (scrub->walk.offset == 0) {
         scrub->indexed = 0;
-        scrub->live = slab->record_count - slab->wasted_count;
+        scrub->wastes = kv->store.wastes;
     }
     if (slab->filed != NULL)
         return scrub_filed_record(kv, slab);

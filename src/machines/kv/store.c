@@ -313,6 +313,7 @@ void store_waste(struct store *store, uint64_t position)
         item.size = waste_in_memory(store, slab, (uint32_t)position);
     else
         store_kill(store, slab, store_filed_item(store, slab, (uint32_t)position, &item), &item);
+    store->wastes++;
     store->record_count--;
     store->record_bytes -= item.size;
 }

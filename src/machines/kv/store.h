@@ -56,6 +56,7 @@ struct store {
     struct slab *slabs;
     uint32_t slab_count, slab_capacity;
     uint64_t record_count, record_bytes; /* without the waste */
+    uint64_t wastes;                     /* records that have become waste so far */
     uint64_t memory_bytes;               /* of slabs */
     const char *rot;                     /* that only a new start mends; NULL: none was found */
     /* For files: */

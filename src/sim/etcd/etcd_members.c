@@ -150,7 +150,8 @@ static int read_in_view(struct backend *backend, decree_done *done, void *argume
 static struct kv_options port_store_options(void *context)
 {
     struct etcd_member *member = context;
-    struct kv_options options = {.seed = prng_next(&member->prng)};
+    struct kv_options options = {.folder = member->backend.stores.port.folder,
+                                 .seed = prng_next(&member->prng)};
 
     if (prng_below(&member->prng, 4) != 0)
         options.keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
@@ -251,11 +252,10 @@ static void states_free(struct both_states *states)
     free(states);
 }
 
-static void *member_save_begin(void *context)
+static void *member_begin_with(struct etcd_member *member, void *store)
 {
-    struct etcd_member *member = context;
     struct decree_machine own = sim_state_machine(member->node);
-    struct both_states *states = states_new(store_of(member).save_begin(&member->backend));
+    struct both_states *states = states_new(store);
     void *save = own.save_begin(own.context);
     uint64_t size = 0;
     size_t part;
@@ -268,6 +268,20 @@ static void *member_save_begin(void *context)
     size = states->own.size;
     memcpy(states->own.data, &size, SIZE_BYTES);
     return states;
+}
+
+static void *member_save_begin(void *context)
+{
+    struct etcd_member *member = context;
+
+    return member_begin_with(member, store_of(member).save_begin(&member->backend));
+}
+
+static void *member_local_begin(void *context)
+{
+    struct etcd_member *member = context;
+
+    return member_begin_with(member, kv_backend_local_begin(&member->backend));
 }
 
 /* The image comes in small portions, so that commands are applied while it is written. */
@@ -338,6 +352,7 @@ static int member_load_end(void *context, void *load, bool accept)
     struct both_states *states = load;
     int error = store_of(member).load_end(&member->backend, states->store, accept);
 
+    etcd_slabs_check(member);
     if (error == 0 && accept) {
         load = own.load_begin(own.context);
         if (states->own.size > SIZE_BYTES)
@@ -414,7 +429,7 @@ static struct machine_exchange guest_exchange(void *context, struct sim_node *no
 
     member->joint = (struct joint_exchange){.store = kv_exchange_port(&member->backend),
                                             .other = sim_state_machine(node),
-                                            .local_begin = member_save_begin,
+                                            .local_begin = member_local_begin,
                                             .owner = member};
     member->joint.store.give_next = store_give_next;
     member->joint.store.take_switch = store_take_switch;
@@ -465,7 +480,7 @@ static void guest_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
-    const struct kv_store_port stores = {.context = member, .options = port_store_options};
+    struct kv_store_port stores = {.context = member, .options = port_store_options};
     struct etcd_options options;
     int error;
 
@@ -481,6 +496,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
     member->memory.budget.whole_answer = small_or(member, 64, 4096, UINT32_MAX);
     member->memory.budget.whole_event = small_or(member, 4, 4096, UINT32_MAX);
+    stores.folder = etcd_slabs_open(member);
     error = kv_backend_init(&member->backend, &stores, &member->memory);
     assert(error == 0);
     member->own_ops = member->backend.base.ops;
@@ -539,7 +555,7 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
-    uint64_t now_ms = port_now_ms(member), next_ms;
+    uint64_t now_ms = port_now_ms(member), next_ms, job_ms;
 
     engine_status(node->engine, &member->status);
     if (member->backend.node.context == NULL)
@@ -559,12 +575,14 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     etcd_turn(member->etcd);
     if (etcd_has_stopped(member->etcd))
         world_at(node->cluster->world, member_now(member), member_exit, member, node->life, NULL);
+    job_ms = etcd_slabs_turn(member, now_ms);
     next_ms = etcd_next_ms(member->etcd);
     member->is_busy = next_ms <= now_ms;
     if (!member->is_busy)
         members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
+    next_ms = job_ms < next_ms ? job_ms : next_ms;
     if (next_ms <= now_ms && !members->are_healed)
         return port_now_ns(member) + random_magnitude(&member->prng, 1, member->turn_ns);
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
@@ -575,6 +593,7 @@ static void guest_halt(void *context, struct sim_node *node)
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
     member->is_halted = true;
+    etcd_slabs_halt(member);
     etcd_stop(member->etcd, ETCD_STOP_AT_ONCE);
     kv_backend_detach(&member->backend);
 }
@@ -589,6 +608,8 @@ static void guest_stop(void *context, struct sim_node *node)
     etcd_free(member->etcd);
     member->etcd = NULL;
     kv_backend_release(&member->backend);
+    if (member->members->options->slab_bytes != 0)
+        slab_folder_release(&member->folder);
 }
 
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,

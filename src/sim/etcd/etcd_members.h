@@ -17,6 +17,8 @@
 #include "memory_budget.h"
 #include "sim_cluster.h"
 #include "sim_node_inside.h"
+#include "sim_slabs.h"
+#include "slab_folder.h"
 
 struct etcd_member {
     struct etcd_members *members;
@@ -27,7 +29,10 @@ struct etcd_member {
     struct etcd *etcd; /* NULL: the node is down */
     struct kv_backend backend;
     struct joint_exchange joint;
-    struct backend_ops ops; /* the backend's, but commands get the simulator's envelope */
+    struct sim_slabs slabs; /* these three with the knob slab_bytes */
+    struct slab_folder folder;
+    uint64_t slab_job_ms[2]; /* when the first job of each worker runs; 0: it has none */
+    struct backend_ops ops;  /* the backend's, but commands get the simulator's envelope */
     const struct backend_ops *own_ops;
     struct member_memory memory;
     struct decree_status status;
@@ -86,6 +91,20 @@ static inline uint64_t member_now(const struct etcd_member *member)
 {
     return member->members->cluster->world->now_ns;
 }
+
+/* ---- etcd_slabs.c ---- */
+
+/* Draws small limits. Returns NULL if the run has no slab files. */
+struct slab_folder *etcd_slabs_open(struct etcd_member *member);
+
+/* Scrubs a little, and runs the jobs that are due. Returns the time of the next one. */
+uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms);
+
+/* No fault damages slab files, so the run fails if the store has found damage. */
+void etcd_slabs_check(struct etcd_member *member);
+
+/* The process ends, perhaps in the midst of a job. */
+void etcd_slabs_halt(struct etcd_member *member);
 
 /* ---- etcd_faults.c ---- */
 

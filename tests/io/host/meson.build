@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-with_threads = ['failpoints', 'host', 'request_queue', 'slab_files', 'synod_host']
-foreach name : ['cpu_quota', 'failpoints', 'host', 'logger_stderr', 'request_queue', 'slab_files', 'synod_spec']
+with_threads = ['failpoints', 'host', 'request_queue', 'synod_host']
+foreach name : ['cpu_quota', 'failpoints', 'host', 'logger_stderr', 'request_queue', 'synod_spec']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '../..', dependencies: [node_dep, cmocka_dep]),
     suite: name in with_threads ? ['host', 'threads'] : 'host', timeout: 60)
 endforeach

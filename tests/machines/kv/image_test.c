@@ -19,6 +19,7 @@
 #include "kv_help.h"
 #include "kv_inside.h"
 #include "prng.h"
+#include "slab_bed.h"
 
 #define PORTION 100000u
 
@@ -428,56 +429,13 @@ static void the_copy_lives_on_like_the_original(void **state)
 
 /* ---- files ---- */
 
-struct slow_files { /* finish() without `wait` never succeeds: the disk is slower than the loader */
-    const uint8_t *slab;
-    size_t size;
-    unsigned waits;
-    uint64_t bytes;
-};
-
-static void files_write(void *context, const uint8_t *bytes, size_t size)
-{
-    struct slow_files *files = context;
-
-    assert_null(files->slab);
-    files->slab = bytes;
-    files->size = size;
-}
-
-static bool files_finish(void *context, bool wait, const uint8_t **ret_mapped)
-{
-    struct slow_files *files = context;
-    uint8_t *copy;
-
-    if (!wait)
-        return false;
-    copy = not_null(malloc(files->size));
-    memcpy(copy, files->slab, files->size);
-    files->slab = NULL;
-    files->bytes += files->size;
-    files->waits++;
-    *ret_mapped = copy;
-    return true;
-}
-
-static void files_unmap(void *context, const uint8_t *copy, size_t size)
-{
-    struct slow_files *files = context;
-
-    files->bytes -= size;
-    free((uint8_t *)(uintptr_t)copy);
-}
-
+/* No job runs unless the loader waits for it. */
 static void memory_is_bounded_if_the_disk_is_slow(void **state)
 {
-    struct slow_files files = {0};
-    struct kv_slab_file_port port = {.context = &files,
-                                     .slabs_in_memory = 2,
-                                     .write = files_write,
-                                     .finish = files_finish,
-                                     .unmap = files_unmap,
-                                     .bytes_max = UINT64_C(13) << 20};
-    struct kv_options options = {.slab_files = &port};
+    const struct slab_limits limits = {
+        .held = 2 << 20, .most = 13 << 20, .file = 2 << 20, .block = 4096};
+    struct slab_bed bed = {0};
+    struct kv_options options = {.folder = slab_bed_start(&bed, limits)};
     struct kv *kv = not_null(kv_new(NULL)), *copy;
     struct bytes bytes, expected;
     struct kv_stats stats;
@@ -491,13 +449,12 @@ static void memory_is_bounded_if_the_disk_is_slow(void **state)
     copy = load_with(&bytes, &options);
     free(bytes.data);
     kv_stats(copy, &stats);
-    assert_in_range(files.waits, 25, 30);
-    assert_int_equal(stats.file_bytes, files.bytes);
+    assert_in_range(stats.file_bytes >> 20, 25, 30);
     assert_true(stats.memory_bytes < (UINT64_C(15) << 20));
     assert_same(copy, &expected);
     free(expected.data);
     kv_free(copy);
-    assert_int_equal(files.bytes, 0);
+    slab_bed_release(&bed);
 }
 
 /* ---- damage ---- */

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_slab_files_test.c -- a store whose full slabs move to files answers like a store in memory,
- * however long writing takes, also when it fails, and under compaction. The fake files are memory:
- * finish() copies the slab, then the store frees its own bytes, so AddressSanitizer reports any
- * reader that still uses them.
+/* kv_slab_files_test.c -- a store whose slabs move to files, on a simulated disk. It answers like a store in memory, whenever its
+ * jobs run or fail and whenever the power is cut; it writes little; and it finds and mends damage.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,393 +12,572 @@
 
 #include <cmocka.h>
 
+#include "disk_file.h"
+#include "disk_names.h"
+#include "fs_util.h"
 #include "image.h"
+#include "image_format.h"
+#include "kv_digest.h"
 #include "kv_help.h"
 #include "kv_inside.h"
+#include "kv_mend.h"
 #include "prng.h"
+#include "slab_bed.h"
 
 #define KEYS 40u
-#define VALUE_BYTES_MAX 3000u
-#define BLOCK_BYTES 15000u
+#define LOG_MAX 4096u
 
-struct fake_files {
+static const struct slab_limits LIMITS = {
+    .held = 1 << 20, .file = 1 << 16, .slack = 4096, .block = 64};
+
+struct
+    member { /* a store with files, its journal and its checkpoint; and one without as the model */
+    struct kv *kv, *plain;
+    struct slab_bed bed;
+    struct slab_limits limits;
     struct prng prng;
-    const uint8_t *slab;
-    size_t size;
-    unsigned delay;   /* calls of finish() before it is done */
-    unsigned refused; /* in a hundred */
-    uint64_t bytes;   /* in files now */
-    unsigned written, unmapped;
-    uint64_t held, freed_bytes, bytes_max;
-};
-
-static void files_write(void *context, const uint8_t *bytes, size_t size)
-{
-    struct fake_files *files = context;
-
-    assert_null(files->slab);
-    assert_true(size > 0);
-    files->slab = bytes;
-    files->size = size;
-    files->delay = (unsigned)prng_below(&files->prng, 20);
-}
-
-static bool files_finish(void *context, bool wait, const uint8_t **ret_mapped)
-{
-    struct fake_files *files = context;
-    uint8_t *copy = NULL;
-
-    assert_non_null(files->slab);
-    if (!wait && files->delay-- > 0)
-        return false;
-    if (prng_below(&files->prng, 100) >= files->refused) {
-        copy = malloc(files->size);
-        assert_non_null(copy);
-        memcpy(copy, files->slab, files->size);
-        files->bytes += files->size;
-        files->written++;
-    }
-    files->slab = NULL;
-    *ret_mapped = copy;
-    return true;
-}
-
-static void files_unmap(void *context, const uint8_t *copy, size_t size)
-{
-    struct fake_files *files = context;
-
-    assert_true(files->bytes >= size);
-    files->bytes -= size;
-    files->unmapped++;
-    free((uint8_t *)(uintptr_t)copy);
-}
-
-static uint64_t files_held(void *context)
-{
-    const struct fake_files *files = context;
-
-    return files->held;
-}
-
-/* The store may rely on no byte of a new slab, or of a discarded one. */
-static void files_spoil(void *context, uint8_t *bytes, size_t size)
-{
-    const struct fake_files *files = context;
-
-    assert_ptr_not_equal(bytes, files->slab);
-    memset(bytes, 0xee, size);
-}
-
-static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_file)
-{
-    struct fake_files *files = context;
-
-    files_spoil(files, bytes, size);
-    files->freed_bytes += has_file ? 0 : size;
-}
-
-static struct kv *new_with(struct fake_files *files, uint32_t slabs_in_memory)
-{
-    struct kv_slab_file_port port = {.context = files,
-                                     .slabs_in_memory = slabs_in_memory,
-                                     .write = files_write,
-                                     .finish = files_finish,
-                                     .unmap = files_unmap,
-                                     .bytes_held = files_held,
-                                     .bytes_max = files->bytes_max,
-                                     .prepare = files_spoil,
-                                     .discard = files_discard};
-    struct kv_options options = {.slab_files = &port};
-    struct kv *kv = kv_new(&options);
-
-    assert_non_null(kv);
-    return kv;
-}
-
-/* ---- two stores with the same history ---- */
-
-struct pair {
-    struct kv *plain, *with_files;
-    struct fake_files files;
-    struct prng prng;
-};
-
-static void apply_both(struct pair *pair, const struct command *command)
-{
-    struct kv_result a = apply(pair->plain, command), b = apply(pair->with_files, command);
-
-    assert_int_equal(a.error, b.error);
-    assert_int_equal(a.revision, b.revision);
-    assert_int_equal(a.deleted, b.deleted);
-    assert_int_equal(a.pair_count, b.pair_count);
-    for (size_t i = 0; i < a.pair_count; i++) {
-        assert_int_equal(a.pairs[i].mod_revision, b.pairs[i].mod_revision);
-        assert_int_equal(a.pairs[i].value.size, b.pairs[i].value.size);
-        assert_memory_equal(a.pairs[i].value.data, b.pairs[i].value.data, a.pairs[i].value.size);
-    }
-}
-
-static void change_something(struct pair *pair)
-{
-    static uint8_t value[VALUE_BYTES_MAX];
-    char key[16], end[16];
-    struct command command = {.op = COMMAND_PUT};
-    uint64_t what = prng_below(&pair->prng, 100);
-
-    snprintf(key, sizeof(key), "key%02u", (unsigned)prng_below(&pair->prng, KEYS));
-    memset(value, (int)prng_below(&pair->prng, 256), sizeof(value));
-    if (what < 90) {
-        command.u.put = (struct command_put){
-            .key = text(key),
-            .value = {value, (size_t)prng_below(&pair->prng, VALUE_BYTES_MAX)},
-            .prev_kv = what < 45};
-        if (what >= 80 && kv_revision(pair->plain) > 100) {
-            command.u.put.ignore_value = true;
-            command.u.put.value.size = 0;
-        }
-    } else {
-        snprintf(end, sizeof(end), "key%02u", (unsigned)prng_below(&pair->prng, KEYS));
-        command.op = COMMAND_DELETE_RANGE;
-        command.u.delete_range = (struct command_delete_range){
-            .key = text(key), .range_end = text(end), .prev_kv = true};
-    }
-    apply_both(pair, &command);
-}
-
-static void assert_same(struct pair *pair)
-{
-    int64_t revision = kv_revision(pair->plain);
-    uint64_t a = 0, b = 0;
-
-    if (revision > 2)
-        revision -= (int64_t)prng_below(&pair->prng, (uint64_t)revision - 1);
-    assert_int_equal(kv_hash(pair->plain, revision, &a), kv_hash(pair->with_files, revision, &b));
-    assert_true(a == b);
-}
-
-static void compact_both(struct pair *pair)
-{
-    struct command command = {.op = COMMAND_COMPACT};
-    uint64_t rounds = prng_below(&pair->prng, 40);
-
-    command.u.compact = 1 + prng_below(&pair->prng, (uint64_t)kv_revision(pair->plain));
-    apply_both(pair, &command);
-    for (uint64_t i = 0; i < rounds; i++) {
-        (void)kv_tidy(pair->plain);
-        (void)kv_tidy(pair->with_files);
-    }
-}
-
-static void run_history(uint64_t seed, unsigned *written, unsigned *unmapped)
-{
-    struct pair pair = {.plain = kv_new(NULL)};
-
-    prng_init(&pair.prng, seed);
-    prng_init(&pair.files.prng, seed + 1);
-    pair.files.refused = seed % 3 == 0 ? 30 : 0;
-    pair.with_files = new_with(&pair.files, (uint32_t)(seed % 2));
-    for (unsigned i = 0; i < 1500; i++) {
-        pair.files.held = i / 200 % 2 * UINT64_C(500000);
-        change_something(&pair);
-        if (prng_below(&pair.prng, 100) == 0)
-            compact_both(&pair);
-        if (prng_below(&pair.prng, 50) == 0)
-            assert_same(&pair);
-    }
-    while (kv_tidy(pair.plain) || kv_tidy(pair.with_files))
-        ;
-    assert_same(&pair);
-    *unmapped += pair.files.unmapped; /* by compaction */
-    kv_free(pair.plain);
-    kv_free(pair.with_files);
-    *written += pair.files.written;
-    assert_int_equal(pair.files.bytes, 0);
-    assert_null(pair.files.slab);
-}
-
-static void nothing_that_can_be_asked_depends_on_the_shelf(void **state)
-{
-    unsigned written = 0, unmapped = 0;
-
-    (void)state;
-    for (uint64_t seed = 1; seed <= 40; seed++)
-        run_history(seed, &written, &unmapped);
-    assert_true(written > 200);
-    assert_true(unmapped > 50);
-    assert_true(unmapped < written);
-}
-
-static void put_block(struct kv *kv, unsigned number)
-{
-    static uint8_t value[BLOCK_BYTES];
-    char key[16];
-    struct command command = {.op = COMMAND_PUT};
-
-    snprintf(key, sizeof(key), "block%u", number);
-    command.u.put = (struct command_put){.key = text(key), .value = {value, sizeof(value)}};
-    assert_int_equal(apply(kv, &command).error, KV_OK);
-}
-
-static void all_but_the_newest_slabs_move_to_files(void **state)
-{
-    struct fake_files files = {0};
-    struct kv *kv = new_with(&files, 2);
-    struct kv_stats stats;
-
-    (void)state;
-    prng_init(&files.prng, 1);
-    for (unsigned i = 0; i < 800; i++)
-        put_block(kv, i);
-    for (unsigned i = 0; i < 1000; i++)
-        (void)kv_tidy(kv);
-    kv_stats(kv, &stats);
-    assert_int_equal(stats.file_bytes, files.bytes);
-    assert_true(stats.record_bytes > UINT64_C(800) * BLOCK_BYTES);
-    assert_true(stats.memory_bytes < UINT64_C(4) << 20);
-    assert_true(stats.memory_bytes + stats.file_bytes >= stats.record_bytes);
-    kv_free(kv);
-    assert_int_equal(files.bytes, 0);
-}
-
-static void a_compaction_discards_the_slabs_that_are_held(void **state)
-{
-    struct fake_files files = {.held = UINT64_C(100) << 20};
-    struct kv *kv = new_with(&files, 0);
-    struct command compact = {.op = COMMAND_COMPACT};
-
-    (void)state;
-    for (unsigned i = 0; i < 800; i++)
-        put_block(kv, 0);
-    compact.u.compact = (uint64_t)kv_revision(kv);
-    assert_int_equal(apply(kv, &compact).error, KV_OK);
-    while (kv_tidy(kv))
-        continue;
-    assert_int_equal(files.written, 0);
-    assert_true(files.freed_bytes > UINT64_C(700) * BLOCK_BYTES);
-    kv_free(kv);
-}
-
-/* As in the replay of a journal: nothing but commands, and the slabs of a burst are held. */
-static void slabs_stay_within_their_bound(void **state)
-{
-    struct fake_files files = {.held = UINT64_MAX, .bytes_max = 2u << 20, .refused = 100};
-    struct kv *kv = new_with(&files, 16);
-    struct kv_stats stats;
-
-    (void)state;
-    prng_init(&files.prng, 1);
-    for (unsigned i = 0; i < 400; i++)
-        put_block(kv, i);
-    kv_stats(kv, &stats);
-    assert_true(stats.slab_bytes > 400 * BLOCK_BYTES);
-    files.refused = 0;
-    kv_retry_files(kv);
-    for (unsigned i = 400; i < 1000; i++) {
-        put_block(kv, i);
-        kv_stats(kv, &stats);
-        assert_true(stats.slab_bytes <= files.bytes_max + (1u << 20));
-    }
-    kv_free(kv);
-    assert_int_equal(files.bytes, 0);
-}
-
-static void slabs_of_a_pinned_store_move(void **state)
-{
-    struct fake_files files = {0};
-    struct kv *kv = new_with(&files, 0);
-
-    (void)state;
-    prng_init(&files.prng, 1);
-    for (unsigned i = 0; i < 40; i++)
-        put_block(kv, i);
-    kv_pin(kv);
-    files.written = 0;
-    for (unsigned i = 40; i < 400; i++)
-        put_block(kv, i);
-    for (unsigned i = 0; i < 100; i++)
-        (void)kv_tidy(kv);
-    assert_true(files.written > 5);
-    kv_unpin(kv);
-    kv_free(kv);
-    assert_int_equal(files.bytes, 0);
-}
-
-/* Writing an image takes long, and what is written meanwhile must not fill the memory. */
-static void slabs_move_while_an_image_is_written(void **state)
-{
-    struct fake_files files = {0};
-    struct kv *kv = new_with(&files, 0), *copy = NULL;
-    struct image_loader *loader = image_loader_new(NULL);
+    struct byte_buffer log[LOG_MAX], durable, saved;
+    size_t count, durable_count, saved_count;
     struct image_writer *writer;
-    static uint8_t data[20000];
-    uint64_t before;
+    bool is_saved; /* and may have its name */
+};
 
-    (void)state;
-    prng_init(&files.prng, 1);
-    for (unsigned i = 0; i < 800; i++)
-        put_block(kv, i);
-    before = hash_of(kv);
-    writer = image_writer_new(kv);
-    assert_non_null(writer);
-    assert_non_null(loader);
-    files.written = 0;
-    for (unsigned i = 0; !image_writer_is_done(writer); i++) {
-        size_t got;
-
-        assert_true(image_writer_read(writer, data, sizeof(data), &got));
-        assert_int_equal(image_loader_add(loader, data, got), SNAPSHOT_OK);
-        put_block(kv, i);
-        (void)kv_tidy(kv);
-    }
-    assert_true(files.written > 3);
-    image_writer_free(writer);
-    assert_int_equal(image_loader_finish(loader, &copy), SNAPSHOT_OK);
-    image_loader_free(loader);
-    assert_true(hash_of(copy) == before);
-    kv_free(copy);
-    kv_free(kv);
-    assert_int_equal(files.bytes, 0);
+static struct kv_options options_of(struct member *member)
+{
+    return (struct kv_options){.folder = &member->bed.folder, .keys_per_step = 4};
 }
 
-/* Of each MiB of changes one small record is left: that is no reason to keep a file. */
-static void a_slab_with_little_left_has_no_file(void **state)
+static struct member *member_new(uint64_t seed, struct slab_limits limits)
 {
-    struct fake_files files = {0};
-    struct kv *kv = new_with(&files, 2);
-    struct kv_stats stats;
-    struct command compact = {.op = COMMAND_COMPACT};
-    char key[16];
+    struct member *member = calloc(1, sizeof(*member));
+    struct kv_options options = options_of(member);
+
+    member->bed.lives = seed << 8;
+    member->limits = limits;
+    prng_init(&member->prng, seed);
+    slab_bed_start(&member->bed, limits);
+    member->kv = kv_new(&options);
+    member->plain = kv_new(NULL);
+    return member;
+}
+
+static void member_free(struct member *member)
+{
+    image_writer_free(member->writer);
+    kv_free(member->kv);
+    kv_free(member->plain);
+    slab_bed_release(&member->bed);
+    for (size_t i = 0; i < member->count; i++)
+        byte_buffer_release(&member->log[i]);
+    byte_buffer_release(&member->durable);
+    byte_buffer_release(&member->saved);
+    free(member);
+}
+
+static void apply_both(struct member *member, const struct command *command)
+{
+    struct byte_buffer *bytes = &member->log[member->count++];
+    size_t size = command_size(command);
+    struct kv_result a, b;
+
+    assert_true(member->count < LOG_MAX);
+    command_encode(command, byte_buffer_reserve(bytes, size), size);
+    byte_buffer_grew(bytes, size);
+    kv_apply(member->plain, bytes->data, size, &a);
+    kv_apply(member->kv, bytes->data, size, &b);
+    assert_true(a.error == b.error && a.revision == b.revision && a.deleted == b.deleted);
+    for (size_t i = 0; a.unread == 0 && b.unread == 0 && i < a.pair_count; i++)
+        assert_int_equal(key_compare(a.pairs[i].value, b.pairs[i].value), 0);
+}
+
+static void put_number(struct member *member, uint64_t number, size_t size, int64_t lease)
+{
+    static uint8_t value[4096];
+    char key[24];
+
+    snprintf(key, sizeof(key), "key%04u", (unsigned)number);
+    memset(value, (int)member->count % 255 + 1, size);
+    apply_both(
+        member,
+        &(struct command){
+            .op = COMMAND_PUT,
+            .u.put = {.key = text(key), .value = {value, size}, .lease = lease, .prev_kv = true}});
+}
+
+static void compact(struct member *member, int64_t revision)
+{
+    apply_both(member, &(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)revision});
+}
+
+/* Until the store and its workers have nothing to do. */
+static void rest(struct member *member)
+{
+    do
+        while (sim_slabs_run(&member->bed.slabs, true) ||
+               sim_slabs_run(&member->bed.slabs, false)) {}
+    while (kv_tidy(member->kv) || slab_folder_is_busy(&member->bed.folder));
+}
+
+static void save_some(struct member *member)
+{
+    size_t size = 0;
+    bool goes_on;
+
+    if (member->writer == NULL) {
+        member->writer = image_writer_new_list(member->kv);
+        member->saved.size = 0;
+        member->saved_count = member->count;
+    }
+    goes_on = image_writer_read(member->writer, byte_buffer_reserve(&member->saved, 300), 300,
+                                &size);
+    byte_buffer_grew(&member->saved, size);
+    member->is_saved = goes_on && image_writer_is_done(member->writer);
+    if (goes_on && !member->is_saved)
+        return;
+    image_writer_free(member->writer);
+    member->writer = NULL;
+}
+
+static void give_name(struct member *member)
+{
+    member->durable.size = 0;
+    byte_buffer_append(&member->durable, member->saved.data, member->saved.size);
+    member->durable_count = member->saved_count;
+    member->is_saved = false;
+}
+
+static void checkpoint(struct member *member)
+{
+    while (!member->is_saved) {
+        save_some(member);
+        rest(member);
+    }
+    give_name(member);
+    slab_folder_on_durable(&member->bed.folder);
+    rest(member);
+}
+
+static void cut_power(struct member *member)
+{
+    member->bed.slabs.changes_left = prng_below(&member->prng, 6);
+    (void)sim_slabs_run(&member->bed.slabs, prng_below(&member->prng, 2) == 0);
+    member->bed.slabs.changes_left = 0;
+    image_writer_free(member->writer);
+    member->writer = NULL;
+    kv_free(member->kv);
+    slab_folder_release(&member->bed.folder);
+    disk_crash(member->bed.disk);
+    if (member->is_saved && prng_below(&member->prng, 2) == 0)
+        give_name(member);
+    member->is_saved = false;
+}
+
+static enum snapshot_error load(struct member *member, struct kv **ret_kv)
+{
+    struct kv_options options = options_of(member);
+    struct image_loader *loader = image_loader_new(&options);
+    enum snapshot_error error;
+
+    (void)image_loader_add(loader, member->durable.data, member->durable.size);
+    error = image_loader_finish(loader, ret_kv);
+    image_loader_free(loader);
+    return error;
+}
+
+static void start(struct member *member)
+{
+    struct kv_options options = options_of(member);
+    struct kv *twin;
+    struct kv_result result;
+
+    slab_bed_start(&member->bed, member->limits);
+    if (member->durable.size == 0) {
+        member->kv = kv_new(&options);
+    } else {
+        assert_int_equal(load(member, &member->kv), SNAPSHOT_OK);
+        assert_int_equal(load(member, &twin), SNAPSHOT_OK); /* as after a damaged journal */
+        kv_free(twin);
+    }
+    for (size_t i = member->durable_count; i < member->count; i++)
+        kv_apply(member->kv, member->log[i].data, member->log[i].size, &result);
+    slab_folder_start(&member->bed.folder);
+}
+
+static void assert_same(struct member *member)
+{
+    assert_true(kv_is_complete(member->kv));
+    assert_true(hash_of(member->kv) == hash_of(member->plain));
+    for (int64_t id = 1; id <= 2; id++)
+        assert_int_equal(keys_of_lease(member->kv, id), keys_of_lease(member->plain, id));
+    assert_int_equal(member->bed.slabs.events[SLAB_VALUE_DAMAGED], 0);
+}
+
+static void assert_same_at_rest(struct member *member)
+{
+    struct kv_stats a, b;
+    struct scrub_slice slice;
+
+    rest(member);
+    while (kv_digest_prepare(member->kv) || kv_tidy(member->plain) ||
+           kv_digest_prepare(member->plain)) {}
+    assert_same(member);
+    assert_true(kv_digest(member->kv) == kv_digest(member->plain) && kv_digest(member->kv) != 0);
+    kv_stats(member->kv, &a);
+    kv_stats(member->plain, &b);
+    assert_true(a.keys == b.keys && a.changes == b.changes && a.record_bytes == b.record_bytes);
+    do {
+        slice = kv_scrub(member->kv, 1 << 20);
+        assert_null(slice.rot);
+        rest(member);
+    } while (slice.left != 0);
+}
+
+static uint64_t folder_bytes(struct member *member)
+{
+    const struct disk_names *names = disk_flush(member->bed.disk);
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < names->count; i++)
+        bytes += names->names[i].file->size;
+    return bytes;
+}
+
+/* ---- random histories ---- */
+
+static void change_something(struct member *member)
+{
+    uint64_t what = prng_below(&member->prng, 100), key = prng_below(&member->prng, KEYS);
+    int64_t lease = (int64_t)prng_below(&member->prng, 2) + 1;
+    char first[16], end[16];
+
+    snprintf(first, sizeof(first), "key%04u", (unsigned)key);
+    snprintf(end, sizeof(end), "key%04u", (unsigned)(key + prng_below(&member->prng, 12)));
+    if (what < 86)
+        put_number(member, key, prng_below(&member->prng, 700), what < 20 ? lease : 0);
+    else if (what < 90)
+        apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
+                                             .u.delete_range = {text(first), text(end)}});
+    else if (what < 93)
+        apply_both(member,
+                   &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {lease, 60}});
+    else if (what < 94)
+        apply_both(member, &(struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease});
+    else
+        compact(member, kv_revision(member->plain) -
+                            (int64_t)prng_below(&member->prng,
+                                                (uint64_t)kv_revision(member->plain) / 8 + 1));
+}
+
+/* An image for a peer is written while slabs move, and while files are rewritten. */
+static void copy_by_image(struct member *member)
+{
+    struct image_writer *writer = image_writer_new(member->kv);
+    struct image_loader *loader = image_loader_new(NULL);
+    uint64_t hash = hash_of(member->plain);
+    uint8_t data[1000];
+    struct kv *copy;
+    size_t size;
+
+    while (!image_writer_is_done(writer)) {
+        assert_true(image_writer_read(writer, data, sizeof(data), &size));
+        assert_int_equal(image_loader_add(loader, data, size), SNAPSHOT_OK);
+        (void)sim_slabs_run(&member->bed.slabs, prng_below(&member->prng, 2) == 0);
+        (void)kv_tidy(member->kv);
+    }
+    assert_int_equal(image_loader_finish(loader, &copy), SNAPSHOT_OK);
+    assert_true(hash_of(copy) == hash);
+    image_writer_free(writer);
+    image_loader_free(loader);
+    kv_free(copy);
+}
+
+static void step(struct member *member)
+{
+    uint64_t what = prng_below(&member->prng, 1000);
+
+    if (what < 300) {
+        change_something(member);
+    } else if (what < 640) {
+        (void)kv_tidy(member->kv);
+    } else if (what < 760) {
+        (void)sim_slabs_run(&member->bed.slabs, what % 2 == 0);
+    } else if (what < 780) {
+        assert_null(kv_scrub(member->kv, 3000).rot);
+    } else if (what < 790) {
+        disk_faults(member->bed.disk)->full = what == 780;
+        kv_retry_files(member->kv);
+    } else if (what < 792) {
+        copy_by_image(member);
+    } else if (what < 798) {
+        cut_power(member);
+        start(member);
+        assert_same(member);
+    } else if (member->is_saved && what < 820) {
+        give_name(member);
+        if (what % 4 != 0) /* else the writer has seen an error */
+            slab_folder_on_durable(&member->bed.folder);
+    } else if (!member->is_saved && (member->writer != NULL || what < 830)) {
+        save_some(member);
+    }
+}
+
+static void no_answer_depends_on_files_or_power_cuts(void **state)
+{
+    uint64_t punched = 0;
 
     (void)state;
-    prng_init(&files.prng, 1);
-    for (unsigned i = 0; i < 20; i++) {
-        snprintf(key, sizeof(key), "kept%u", i);
-        (void)put(kv, key, "v");
-        for (unsigned j = 0; j < 80; j++)
-            put_block(kv, 0);
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct slab_limits limits = LIMITS;
+        struct member *member;
+
+        limits.held = seed % 2 == 0 ? 1 : limits.held;
+        limits.file = 512u << seed % 8;
+        member = member_new(seed, limits);
+        for (unsigned i = 0; i < 4000; i++)
+            step(member);
+        disk_faults(member->bed.disk)->full = false;
+        kv_retry_files(member->kv);
+        checkpoint(member);
+        checkpoint(member);
+        assert_same_at_rest(member);
+        checkpoint(member);
+        assert_int_equal(folder_bytes(member),
+                         member->kv->store.mapped_bytes); /* no other file is left */
+        punched += member->bed.slabs.punched_bytes;
+        member_free(member);
     }
-    assert_true(files.written > 10);
-    compact.u.compact = (uint64_t)kv_revision(kv);
-    assert_int_equal(apply(kv, &compact).error, KV_OK);
-    for (unsigned i = 0; i < 2000; i++)
-        (void)kv_tidy(kv);
-    kv_stats(kv, &stats);
-    assert_int_equal(stats.changes, 21);
-    assert_in_range(files.written - files.unmapped, 0, 1);
-    kv_free(kv);
-    assert_int_equal(files.bytes, 0);
+    assert_true(punched > 10000);
+}
+
+/* ---- costs ---- */
+
+/* Without holes, so that all space comes from rewrites. */
+static void random_updates_are_written_little_more_than_once(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+    int64_t before = 2;
+    uint64_t written = 0;
+
+    (void)state;
+    member->bed.slabs.lacks_holes = true;
+    for (unsigned i = 0; i < 3600; i++) {
+        put_number(member, i < 300 ? i : prng_below(&member->prng, 300), 4000, 0);
+        written = i == 1200 ? member->bed.slabs.written_bytes : written;
+        if (i % 30 != 29)
+            continue;
+        compact(member, before);
+        before = kv_revision(member->plain);
+        rest(member);
+        checkpoint(member);
+        assert_true(folder_bytes(member) < member->kv->store.record_bytes * 9 / 4);
+    }
+    assert_in_range(member->bed.slabs.written_bytes - written, 2400 * 4000, 2400 * 4000 * 13 / 10);
+    cut_power(member);
+    start(member);
+    rest(member);
+    assert_int_equal(member->bed.slabs.written_bytes, 0);
+    member_free(member);
+}
+
+static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **state)
+{
+    struct member *member = member_new(1,
+                                       (struct slab_limits){1 << 20, 2 << 20, 1 << 20, 0, 0, 64});
+
+    (void)state;
+    disk_faults(member->bed.disk)->full = true;
+    for (unsigned i = 0; i < 1000; i++)
+        put_number(member, i, 4000, 0);
+    assert_true(member->kv->store.memory_bytes > 4000000);
+    assert_int_equal(member->bed.slabs.events[SLAB_WRITE_FAILED], 1);
+    assert_int_equal(folder_bytes(member), 0);
+    disk_faults(member->bed.disk)->full = false;
+    kv_retry_files(member->kv);
+    kv_pin(member->kv);
+    for (unsigned i = 0; i < 1000; i++) {
+        put_number(member, i, 4000, 0);
+        assert_true(member->kv->store.memory_bytes <= 3 << 20);
+    }
+    kv_unpin(member->kv);
+    assert_same(member);
+    member_free(member);
+}
+
+/* ---- damage ---- */
+
+/* One file, with small and large values, tombstones and dead records. */
+static struct member *member_with_a_file(void)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    for (unsigned i = 0; i < 8; i++)
+        put_number(member, i % 6, i % 2 == 0 ? 130 : 5, 0);
+    apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
+                                         .u.delete_range.key = text("key0003")});
+    checkpoint(member);
+    compact(member, 8);
+    rest(member);
+    checkpoint(member);
+    return member;
+}
+
+static struct disk_file *only_file(struct member *member)
+{
+    const struct disk_names *names = disk_flush(member->bed.disk);
+
+    assert_int_equal(names->count, 2);
+    return names->names[names->names[0].file->is_directory].file;
+}
+
+static enum kv_mend_result mend(struct kv *kv, const struct kv *giver)
+{
+    struct byte_buffer bytes = {0};
+    struct kv_damage damage;
+    struct kv_mender *mender;
+    enum kv_mend_result result;
+
+    assert_true(kv_damage_next(kv, 0, &damage));
+    mender = kv_mender_new(&damage);
+    assert_true(
+        kv_mender_add(mender, (const uint8_t *)"\0\7ke", 4)); /* of a giver that has ended early */
+    kv_mender_next_giver(mender);
+    for (size_t most = 1; kv_mend_give(giver, &damage.range, most, &bytes);)
+        most = bytes.size + 1;
+    assert_true(kv_mender_add(mender, bytes.data, bytes.size));
+    result = kv_mender_finish(mender, kv);
+    kv_mender_free(mender);
+    byte_buffer_release(&bytes);
+    return result;
+}
+
+static void each_flipped_bit_is_harmless_or_found_and_mended(void **state)
+{
+    struct member *member = member_with_a_file();
+    uint64_t size = only_file(member)->size, values = 0, tables = 0;
+
+    (void)state;
+    member_free(member);
+    for (uint64_t at = 0; at < size; at++) {
+        struct kv_damage damage;
+
+        member = member_with_a_file();
+        cut_power(member);
+        only_file(member)->cache[at] ^= (uint8_t)(1u << at % 8);
+        start(member);
+        tables += !kv_is_complete(member->kv);
+        if (kv_is_complete(member->kv) && hash_of(member->kv) != hash_of(member->plain))
+            assert_int_equal(kv_spoiled_reads(member->kv), 1);
+        values += kv_spoiled_reads(member->kv);
+        if (kv_damage_next(member->kv, 0, &damage))
+            assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+        member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;
+        assert_same_at_rest(member);
+        checkpoint(member);
+        cut_power(member);
+        start(member);
+        assert_same(member);
+        member_free(member);
+    }
+    assert_int_equal(values, 3 * 130);
+    assert_true(tables > 200);
+}
+
+static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
+{
+    struct member *member = member_with_a_file();
+    struct command keep = {.op = COMMAND_PUT,
+                           .u.put = {.key = text("key0000"), .ignore_value = true}};
+    struct image_writer *writer;
+    struct disk_file *file;
+    struct kv *empty = kv_new(NULL);
+    uint8_t data[4096];
+    size_t size;
+
+    (void)state;
+    cut_power(member);
+    file = only_file(member);
+    file->cache[file->size - 1] ^= 1;
+    start(member);
+    while (kv_scrub(member->kv, 1 << 20).left != 0)
+        rest(member);
+    assert_int_equal(member->bed.slabs.events[SLAB_VALUE_DAMAGED], 1);
+    assert_int_equal(apply(member->kv, &keep).error, KV_DAMAGED);
+    assert_int_equal(kv_revision(member->kv), kv_revision(member->plain));
+    writer = image_writer_new(member->kv);
+    while (image_writer_read(writer, data, sizeof(data), &size))
+        assert_false(image_writer_is_done(writer));
+    assert_int_equal(mend(member->kv, member->plain), KV_MEND_WAITS);
+    image_writer_free(writer);
+    assert_int_equal(mend(member->kv, empty), KV_MEND_LACKS);
+    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    apply_both(member, &keep);
+    assert_true(slab_folder_wants_list(&member->bed.folder));
+    kv_free(empty);
+    member_free(member);
+}
+
+static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **state)
+{
+    struct member *member = member_with_a_file(), *peer = member_with_a_file();
+    struct fs *fs = disk_fs(member->bed.disk);
+    char path[FS_PATH_MAX];
+
+    (void)state;
+    sim_slabs_path(&member->bed.slabs, slab_folder_next(&member->bed.folder, NULL)->number, path);
+    cut_power(member);
+    assert_int_equal(fs->ops->unlink(fs, path), 0);
+    start(member);
+    assert_int_equal(member->bed.slabs.events[SLAB_FILE_FLAWED], 2); /* the start loads twice */
+    assert_int_equal(put(member->kv, "a", "b").error, KV_DAMAGED);
+    assert_null(image_writer_new_list(member->kv));
+    assert_int_equal(mend(member->kv, peer->kv), KV_MENDED);
+    assert_same_at_rest(member);
+    member_free(member);
+    member_free(peer);
+}
+
+/* The checksums of the chunks are made right again, so the entries themselves are judged. */
+static void a_list_of_any_bytes_is_refused_or_loaded(void **state)
+{
+    struct member *member = member_with_a_file();
+    uint8_t *data = member->durable.data;
+    size_t list = IMAGE_HEADER_BYTES + IMAGE_CHUNK_HEAD_BYTES + SNAPSHOT_UNIT;
+    size_t size = image_get_u32(data + list), end = list + IMAGE_CHUNK_HEAD_BYTES + size;
+    unsigned refused = 0;
+    struct kv *kv;
+
+    (void)state;
+    for (size_t bit = 0; bit < 8 * size; bit++) {
+        uint64_t sum = image_get_u64(data + IMAGE_HEADER_BYTES + IMAGE_CHUNK_SUMMED);
+
+        data[end - size + bit / 8] ^= (uint8_t)(1u << bit % 8);
+        sum = image_chunk_checksum(data + list, data + end - size, size, sum);
+        image_put_u64(data + list + IMAGE_CHUNK_SUMMED, sum);
+        image_put_u64(data + end + IMAGE_CHUNK_SUMMED,
+                      image_chunk_checksum(data + end, data + end + IMAGE_CHUNK_HEAD_BYTES,
+                                           IMAGE_END_BYTES, sum));
+        kv = NULL;
+        refused += load(member, &kv) != SNAPSHOT_OK;
+        kv_free(kv);
+        data[end - size + bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    assert_in_range(refused, 50, 8 * size - 50);
+    checkpoint(member);
+    slab_folder_start(&member->bed.folder);
+    assert_int_equal(load(member, &kv), SNAPSHOT_FOREIGN);
+    member_free(member);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_that_can_be_asked_depends_on_the_shelf),
-        cmocka_unit_test(all_but_the_newest_slabs_move_to_files),
-        cmocka_unit_test(a_compaction_discards_the_slabs_that_are_held),
-        cmocka_unit_test(slabs_stay_within_their_bound),
-        cmocka_unit_test(slabs_of_a_pinned_store_move),
-        cmocka_unit_test(slabs_move_while_an_image_is_written),
-        cmocka_unit_test(a_slab_with_little_left_has_no_file),
+        cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
+        cmocka_unit_test(random_updates_are_written_little_more_than_once),
+        cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
+        cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
+        cmocka_unit_test(a_command_waits_for_a_damaged_value_and_a_copy_fails),
+        cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
+        cmocka_unit_test(a_list_of_any_bytes_is_refused_or_loaded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

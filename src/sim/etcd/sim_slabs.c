@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_slabs.c -- see sim_slabs.h. */
+#include "sim_slabs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fs_util.h"
+
+void sim_slabs_path(const struct sim_slabs *slabs, uint64_t number, char *path)
+{
+    (void)snprintf(path, FS_PATH_MAX, "%s/%016" PRIx64 FS_SLABS_ENDING, slabs->folder, number);
+}
+
+/* Returns false if the process has ended. */
+static bool slabs_change(struct sim_slabs *slabs)
+{
+    if (slabs->changes_left == 0)
+        return false;
+    slabs->changes_left--;
+    return true;
+}
+
+static int slabs_open_as(struct sim_slabs *slabs, uint64_t number, enum fs_open_mode mode,
+                         int *ret_file)
+{
+    char path[FS_PATH_MAX];
+
+    sim_slabs_path(slabs, number, path);
+    return -slabs->fs->ops->open(slabs->fs, path, mode, ret_file);
+}
+
+static int slabs_create(void *context, uint64_t number, uint64_t size, bool frees_space,
+                        int *ret_file)
+{
+    (void)size, (void)frees_space;
+    return slabs_change(context) ? slabs_open_as(context, number, FS_OPEN_CREATE, ret_file) : EIO;
+}
+
+static int slabs_open(void *context, uint64_t number, bool writes, int *ret_file)
+{
+    return slabs_open_as(context, number, writes ? FS_OPEN_WRITE : FS_OPEN_READ, ret_file);
+}
+
+static void slabs_close(void *context, int file)
+{
+    struct sim_slabs *slabs = context;
+
+    slabs->fs->ops->close(slabs->fs, file);
+}
+
+static int slabs_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
+                       bool hurries)
+{
+    struct sim_slabs *slabs = context;
+
+    (void)hurries;
+    slabs->written_bytes += size;
+    return slabs_change(slabs) ? -fs_write_all(slabs->fs, file, data, size, offset) : EIO;
+}
+
+static int slabs_sync(void *context, int file)
+{
+    struct sim_slabs *slabs = context;
+
+    return slabs_change(slabs) ? -slabs->fs->ops->sync(slabs->fs, file) : EIO;
+}
+
+static int slabs_sync_folder(void *context)
+{
+    struct sim_slabs *slabs = context;
+
+    return slabs_change(slabs) ? -slabs->fs->ops->sync_directory(slabs->fs, slabs->folder) : EIO;
+}
+
+static int slabs_measure(void *context, int file, uint64_t *ret_size, uint64_t *ret_disk_bytes)
+{
+    struct sim_slabs *slabs = context;
+    int error = -slabs->fs->ops->size(slabs->fs, file, ret_size);
+
+    if (error == 0)
+        *ret_disk_bytes = *ret_size;
+    return error;
+}
+
+static int slabs_punch(void *context, int file, uint64_t offset, uint64_t size)
+{
+    struct sim_slabs *slabs = context;
+
+    if (slabs->lacks_holes)
+        return EOPNOTSUPP;
+    slabs->punched_bytes += size;
+    return slabs_change(slabs) ? -fs_write_zeros(slabs->fs, file, size, offset) : EIO;
+}
+
+static void slabs_remove(void *context, uint64_t number)
+{
+    struct sim_slabs *slabs = context;
+    char path[FS_PATH_MAX];
+
+    sim_slabs_path(slabs, number, path);
+    if (slabs_change(slabs))
+        (void)slabs->fs->ops->unlink(slabs->fs, path);
+}
+
+struct slabs_listing {
+    void (*visit)(void *argument, uint64_t number);
+    void *argument;
+};
+
+static int slabs_list_name(void *context, const char *name)
+{
+    const struct slabs_listing *listing = context;
+
+    if (fs_slabs_number(name) != 0)
+        listing->visit(listing->argument, fs_slabs_number(name));
+    return 0;
+}
+
+static int slabs_list(void *context, void (*visit)(void *argument, uint64_t number), void *argument)
+{
+    struct sim_slabs *slabs = context;
+    struct slabs_listing listing = {visit, argument};
+
+    return -slabs->fs->ops->list(slabs->fs, slabs->folder, slabs_list_name, &listing);
+}
+
+static const uint8_t *slabs_map(void *context, int file, uint64_t size)
+{
+    struct sim_slabs *slabs = context;
+    uint8_t *mapped = calloc(1, (size_t)size);
+
+    if (mapped == NULL || file < 0 || fs_read_all(slabs->fs, file, mapped, (size_t)size, 0) >= 0)
+        return mapped;
+    free(mapped);
+    return NULL;
+}
+
+static void slabs_unmap(void *context, const uint8_t *mapped, uint64_t size)
+{
+    (void)context, (void)size;
+    free((void *)(uintptr_t)mapped);
+}
+
+static void slabs_report(void *context, const struct slab_event *event)
+{
+    ((struct sim_slabs *)context)->events[event->kind]++;
+    assert(event->kind != SLAB_TABLE_NEEDED);
+}
+
+/* ---- jobs ---- */
+
+bool sim_slabs_run(struct sim_slabs *slabs, bool is_urgent)
+{
+    struct slab_job *job = slabs->queues[is_urgent];
+
+    if (job == NULL)
+        return false;
+    slabs->queues[is_urgent] = job->next;
+    slab_job_run(job, &slabs->disk);
+    job->is_done = true;
+    return true;
+}
+
+static void slabs_start(void *context, struct slab_job *job)
+{
+    struct slab_job **end = &((struct sim_slabs *)context)->queues[job->is_urgent];
+
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = job;
+}
+
+static bool slabs_is_done(void *context, struct slab_job *job, bool wait)
+{
+    while (wait && !job->is_done)
+        (void)sim_slabs_run(context, job->is_urgent);
+    return job->is_done;
+}
+
+void sim_slabs_init(struct sim_slabs *slabs, struct fs *fs, const char *folder)
+{
+    *slabs = (struct sim_slabs){.disk = {.context = slabs,
+                                         .start = slabs_start,
+                                         .is_done = slabs_is_done,
+                                         .report = slabs_report,
+                                         .create = slabs_create,
+                                         .open = slabs_open,
+                                         .close = slabs_close,
+                                         .write = slabs_write,
+                                         .sync = slabs_sync,
+                                         .sync_folder = slabs_sync_folder,
+                                         .measure = slabs_measure,
+                                         .punch = slabs_punch,
+                                         .remove = slabs_remove,
+                                         .list = slabs_list,
+                                         .map = slabs_map,
+                                         .unmap = slabs_unmap},
+                                .fs = fs,
+                                .folder = folder,
+                                .changes_left = UINT64_MAX};
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* sim_slabs.h -- slab_disk.h on a simulated disk, for one life of a process. Its owner decides when a job runs.
+ *
+ * A mapping is a copy of the file. It is freed when it is unmapped, so a sanitizer finds a reader that keeps its bytes.
+ */
+#ifndef DECREE_SIM_SLABS_H
+#define DECREE_SIM_SLABS_H
+
+#include "fs.h"
+#include "slab_job.h"
+
+struct sim_slabs {
+    struct slab_disk disk;
+    struct fs *fs;
+    const char *folder;
+    struct slab_job *queues[2]; /* by is_urgent */
+    /* The process ends in the midst of a job, after so many more changes of the disk. Then nothing works any more. */
+    uint64_t changes_left;
+    bool lacks_holes;
+    uint64_t written_bytes, punched_bytes;
+    unsigned events[SLAB_MENDED + 1]; /* so far, by kind */
+};
+
+/* fs and folder are borrowed. slabs must not move. */
+void sim_slabs_init(struct sim_slabs *slabs, struct fs *fs, const char *folder);
+
+/* Runs the first job of a worker. Returns false if it has none. */
+bool sim_slabs_run(struct sim_slabs *slabs, bool is_urgent);
+
+/* Writes the path of a file into path[FS_PATH_MAX]. */
+void sim_slabs_path(const struct sim_slabs *slabs, uint64_t number, char *path);
+
+#endif
