@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: MIT
+"""test_streams.py -- members fetch only what they lack: missed revisions, and the records of damaged slabs.
+
+The tests share one cluster, and each leaves it whole."""
+import pathlib
+import re
+
+import pytest
+import rpc
+from etcd_operator import join
+from load import brought_up_to_date
+from nodes import Cluster
+from wait import wait_until
+
+MIB = 1 << 20
+VALUE_BYTES = 64 << 10
+KEYS = 200
+
+
+def key_of(number):
+    return b"key-%04d" % number
+
+
+def value_of(number):
+    return (b"<value %04d>" % number).ljust(VALUE_BYTES, b".")
+
+
+def compact(node, revision):
+    node.client.call("/etcdserverpb.KV/Compact", rpc.messages.CompactionRequest(revision=revision, physical=True),
+                     rpc.messages.CompactionResponse, 60)
+
+
+def received_bytes(node):
+    return [int(size) for size in re.findall(r"checkpoint_received .* bytes=(\d+)", node.text_of_log())]
+
+
+def deleted_bytes(node):
+    return sum(int(size) for size in re.findall(r"journal_cut lsn=\d+ deleted_bytes=(\d+)", node.text_of_log()))
+
+
+def slab_files(node):
+    return sorted(pathlib.Path(node.data).rglob("*.slabs"))
+
+
+def flip(node, text):
+    """Flips a bit of this text, in each file that has it."""
+    places = [(path, path.read_bytes().find(text)) for path in slab_files(node)]
+    assert any(place >= 0 for _, place in places), f"no slab file of {node.name} has {text}"
+    for path, place in places:
+        if place >= 0:
+            with open(path, "r+b") as file:
+                file.seek(place + 1)
+                file.write(bytes([text[1] ^ 4]))
+
+
+def read_whole(node, numbers):
+    """A member may refuse a read until it is mended, but never gives a wrong value."""
+    def read(number):
+        try:
+            found = node.client.range(key_of(number)).kvs
+        except rpc.Failure:
+            return False
+        assert [pair.value for pair in found] == [value_of(number)]
+        return True
+
+    for number in numbers:
+        wait_until(lambda number=number: read(number), 60, f"{node.name} has value {number}")
+
+
+def assert_equal(nodes):
+    revision = max(brought_up_to_date(node) for node in nodes)
+    assert len({node.client.hash_kv(revision, timeout=60).hash for node in nodes}) == 1
+
+
+def stop(nodes):
+    for node in nodes:
+        node.kill()
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("streams"), 3, ["--journal-bytes", str(4 * MIB)])
+    try:
+        first = cluster.started().nodes[0]
+        for number in range(KEYS):
+            first.client.put(key_of(number), value_of(number))
+        assert_equal(cluster.nodes)
+        wait_until(lambda: all(slab_files(node) for node in cluster.nodes), 60, "all members have slab files")
+        yield cluster
+    finally:
+        cluster.print_logs()
+        cluster.close()
+
+
+def test_a_member_gets_about_what_it_has_missed(cluster):
+    *others, away = cluster.nodes
+    away.kill()
+    cluster.wait_for_leader()
+    assert others[0].client.delete(key_of(100), key_of(KEYS)).deleted == KEYS - 100
+    count = 0
+    while not all(deleted_bytes(node) > 24 * MIB for node in others):
+        revision = others[0].client.put(b"hot-%d" % (count % 10), value_of(9999)).header.revision
+        count += 1
+    compact(others[0], revision)
+    assert_equal(others)
+    cluster.start(away)
+    assert_equal(cluster.nodes)
+    assert 10 * VALUE_BYTES < sum(received_bytes(away)) < 11 * VALUE_BYTES
+    assert away.client.range(b"key-", b"key.", count_only=True).count == 100
+    away.kill()
+    cluster.start(away)
+    assert_equal(cluster.nodes)
+    assert len(received_bytes(away)) == 1
+
+
+def test_all_members_mend_values_and_keys_in_different_places(cluster):
+    stop(cluster.nodes)
+    for index, node in enumerate(cluster.nodes):
+        flip(node, b"<value %04d>" % (2 + index))
+        flip(node, b"<value %04d>" % (2 + (index + 1) % 3))  # so each of these is whole at one member only
+        flip(node, key_of(50 + 2 * index))
+    cluster.start()
+    for node in cluster.nodes:
+        read_whole(node, range(100))
+        assert "slab_mended" in node.text_of_log()
+    assert_equal(cluster.nodes)
+    assert sum(len(received_bytes(node)) for node in cluster.nodes) <= 1, "nobody has needed a whole state"
+
+
+def test_a_command_waits_for_the_value_that_it_copies(cluster):
+    node = cluster.nodes[1]
+    node.kill()
+    flip(node, b"<value 0080>")
+    cluster.start(node)
+    brought_up_to_date(node)
+    cluster.wait_for_leader()
+    cluster.nodes[0].client.put(key_of(80), b"", ignore_value=True)
+    cluster.nodes[0].client.put(b"later", b"1")
+    assert_equal(cluster.nodes)
+    read_whole(node, [80])
+
+
+def test_a_lost_file_whose_records_are_compacted_elsewhere_is_replaced_by_a_state(cluster):
+    node, other = cluster.nodes[1], cluster.nodes[0]
+    node.kill()
+    cluster.wait_for_leader()
+    for path in slab_files(node):
+        path.unlink()
+    compact(other, other.client.delete(key_of(0), key_of(10)).header.revision)
+    assert_equal([other, cluster.nodes[2]])
+    cluster.start(node)
+    read_whole(node, range(10, 100))
+    assert_equal(cluster.nodes)
+    assert "slab_not_mended" in node.text_of_log()
+
+
+def test_a_new_member_gets_everything(cluster):
+    new = join(cluster, cluster.nodes[0], cluster.spare())
+    assert sum(received_bytes(new)) > 90 * VALUE_BYTES
+    new.kill()
+    new.serve(*cluster.arguments)
+    read_whole(new, range(10, 100))
+    assert_equal(cluster.nodes)
