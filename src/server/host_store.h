@@ -9,6 +9,7 @@
 #include "kv_backend.h"
 #include "member_memory.h"
 #include "slab_files.h"
+#include "slab_folder.h"
 
 #define HOST_STORE_REASON_BYTES 512u
 
@@ -18,18 +19,28 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
-    uint64_t retried_ns; /* when slabs without a file last got another try */
+    struct slab_files *files; /* NULL: the folder is not open */
+    struct slab_folder folder;
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */
     char catching_up[HOST_STORE_REASON_BYTES];       /* likewise */
 };
 
-/* Makes an empty store, which keeps its older slabs in files of data_dir. Both are borrowed until
- * kv_backend_release(). Errors: NOMEM. */
-int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory);
+enum host_store_use {
+    HOST_STORE_SERVES = 1, /* data_dir is the member's own */
+    HOST_STORE_IS_SCRATCH  /* it only lends its disk to unnamed files */
+};
 
-/* The options for another store that uses the files of the present one. ret_files is a part of them. */
-void host_store_options(struct host_store *store, struct kv_slab_file_port *ret_files,
-                        struct kv_options *ret_options);
+/* Makes an empty store, which keeps its older slabs in files of data_dir. Both are borrowed until
+ * host_store_release(), which is needed after an error too. Errors: NOMEM. */
+int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
+                    enum host_store_use use);
+void host_store_release(struct host_store *store); /* all zero is fine */
+
+/* The options for another store in the same folder. */
+struct kv_options host_store_options(struct host_store *store);
+
+/* After the start. Errors, with an explanation in error_text: CORRUPT, if the store is incomplete (kv_mend.h). */
+int host_store_check(const struct host_store *store, char *error_text);
 
 /* Fills the store from the base that the data directory was restored with, see snapshot_file.h.
  * Errors, with an explanation in error_text, of SENTENCE_BYTES: NOMEM, IO, INVALID, VERSION,
@@ -40,8 +51,7 @@ int host_store_load_base(struct host_store *store, char *error_text);
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,
                        struct kv_backend_rules rules);
 
-/* As kv_backend.upkeep. Holds full slabs in memory during a burst of commands, and releases them at its end. While
- * the memory is full, slabs whose files could not be written get another try now and then. */
+/* As kv_backend.upkeep. Follows the memory, and bursts of commands. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
 
 #endif

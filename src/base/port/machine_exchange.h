@@ -60,6 +60,9 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* The state that was saved last, or loaded last from a peer's checkpoint, is durable under its name. No start needs
      * the files of earlier ones any more. May be NULL. */
     void (*on_checkpoint)(void *context);
+    /* Returns true if a local checkpoint is due although the journal is short, because it would free files. Called in most
+     * turns. May be NULL. */
+    bool (*wants_checkpoint)(void *context);
 
     /* ---- the sender; it may have a stream for each peer, and a checkpoint under way ---- */
 

@@ -13,10 +13,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "image.h"
 #include "kv_digest.h"
+#include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
+#include "slab_folder.h"
+
+#define JOBS_CHECK_MS 2u
+#define RETRY_FILES_MS 2000u
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {
@@ -225,6 +231,18 @@ static void renew_store(struct kv_backend *backend)
     backend->base.store_changes++;
 }
 
+/* A replica that skips a command is no replica. */
+static void stop_at_damage(const struct kv_backend *backend)
+{
+    struct kv_damage damage = {.slab = 0};
+    struct slab_folder *folder = backend->stores.port.folder;
+
+    (void)kv_damage_next(backend->stores.kv, 0, &damage);
+    folder->disk.report(folder->disk.context,
+                        &(struct slab_event){SLAB_TABLE_NEEDED, damage.file, 0,
+                                             damage.range.first.main, damage.range.last.main});
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
@@ -235,6 +253,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
+    if (backend->result.error == KV_DAMAGED)
+        stop_at_damage(backend);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
     if (size > 1 && data[1] == COMMAND_MIGRATION && kv_migration(backend->stores.kv)->needs_store)
@@ -248,6 +268,8 @@ int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stor
 {
     *backend = (struct kv_backend){.base = {.ops = &ops, .role = BACKEND_VOTER, .memory = memory}};
     kv_backend_set_quota(backend, 0);
+    if (stores->folder != NULL)
+        backend->base.spoiled_reads = &stores->folder->spoiled_reads;
     return kv_stores_init(&backend->stores, stores, memory->logger);
 }
 
@@ -265,19 +287,40 @@ bool kv_backend_tidy(struct kv_backend *backend)
     return kv_tidy(backend->stores.kv) || has_more;
 }
 
+/* Returns the milliseconds until the files need the next turn. */
+static uint64_t tend_folder(struct kv_backend *backend)
+{
+    const struct slab_folder *folder = backend->stores.port.folder;
+    uint64_t now_ms;
+
+    if (folder == NULL)
+        return TASKS_NEVER;
+    if (slab_folder_is_busy(folder))
+        return JOBS_CHECK_MS;
+    if (!folder->is_resting)
+        return TASKS_NEVER;
+    now_ms = tasks_now_ms(etcd_tasks(backend->etcd));
+    if (now_ms - backend->retried_ms < RETRY_FILES_MS)
+        return RETRY_FILES_MS;
+    backend->retried_ms = now_ms;
+    kv_retry_files(backend->stores.kv);
+    return 0;
+}
+
 /* Watches come first, while the store still has all that a compaction of this turn covers. The quota is judged when
  * all that can be freed is. */
 static void tidy_between_turns(struct task *task)
 {
     struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);
-    uint64_t wait_ms = TASKS_NEVER;
+    uint64_t wait_ms;
     bool has_more;
 
     etcd_follow(backend->etcd);
     has_more = kv_backend_tidy(backend);
+    wait_ms = tend_folder(backend);
     if (backend->upkeep != NULL)
-        wait_ms = backend->upkeep(backend);
-    if (!has_more && backend->node.context != NULL)
+        wait_ms = min_u64(wait_ms, backend->upkeep(backend));
+    if (!has_more && backend->node.context != NULL && !kv_waits(backend->stores.kv))
         kv_quota_check(&backend->quota);
     if (kv_digest_prepare(backend->stores.kv) || has_more || wait_ms == 0)
         tasks_add(etcd_tasks(backend->etcd), task);
@@ -295,6 +338,8 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
     backend->era = get_roster(&backend->base)->era;
     backend->base.cluster_id = get_roster(&backend->base)->public_id;
     backend->base.member_id = public_id(&backend->base, node->self);
+    if (backend->stores.port.folder != NULL)
+        slab_folder_start(backend->stores.port.folder);
     task_init(&backend->tidying, tidy_between_turns, NULL);
     backend->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     kv_backend_follow_roster(backend);
@@ -337,6 +382,34 @@ static void *save_begin(void *context)
     return image_writer_new(backend->stores.kv);
 }
 
+void *kv_backend_local_begin(void *context)
+{
+    struct kv_backend *backend = context;
+    struct slab_folder *folder = backend->stores.port.folder;
+    struct kv *kv = backend->stores.kv;
+
+    if (folder == NULL)
+        return image_writer_new(kv);
+    folder->has_lists = true;
+    return image_should_be_list(kv) ? image_writer_new_list(kv) : image_writer_new(kv);
+}
+
+void kv_backend_on_checkpoint(void *context)
+{
+    struct slab_folder *folder = ((struct kv_backend *)context)->stores.port.folder;
+
+    if (folder != NULL)
+        slab_folder_on_durable(folder);
+}
+
+bool kv_backend_wants_checkpoint(void *context)
+{
+    const struct kv_backend *backend = context;
+    const struct slab_folder *folder = backend->stores.port.folder;
+
+    return folder != NULL && slab_folder_wants_list(folder) && kv_is_tidy(backend->stores.kv);
+}
+
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     assert(context != NULL);
@@ -369,10 +442,13 @@ static int load_next(void *context, void *load, const uint8_t *data, size_t size
 static int load_end(void *context, void *load, bool accept)
 {
     struct kv_backend *backend = context;
+    struct slab_folder *folder = backend->stores.port.folder;
     int error = kv_stores_load_end(&backend->stores, load, accept);
 
     if (error == 0 && accept) {
         backend->result = (struct kv_result){0};
+        if (folder != NULL && !folder->has_lists)
+            folder->wants_list = image_should_be_list(backend->stores.kv);
         backend->base.store_changes++;
     }
     return error;
@@ -380,16 +456,20 @@ static int load_end(void *context, void *load, bool accept)
 
 #define INDEX_BYTES 16u /* of a change, about */
 #define LEASE_BYTES 64u
+#define BYTES_PER_LISTED 16384u /* of records, for each byte of a list; about */
 
 /* What compaction has given up counts until it is removed, so the size is known when all is. */
 static uint64_t save_size(void *context)
 {
     const struct kv_backend *backend = context;
+    const struct slab_folder *folder = backend->stores.port.folder;
     struct kv_stats stats;
 
     if (!kv_is_tidy(backend->stores.kv))
         return 0;
     kv_stats(backend->stores.kv, &stats);
+    if (image_should_be_list(backend->stores.kv) && folder->has_lists)
+        return 1 + stats.record_bytes / BYTES_PER_LISTED + stats.leases * LEASE_BYTES;
     return 1 + stats.record_bytes + stats.changes * INDEX_BYTES + stats.leases * LEASE_BYTES;
 }
 

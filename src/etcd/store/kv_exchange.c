@@ -195,7 +195,9 @@ static void take_end(void *context, void *take)
 struct machine_exchange kv_exchange_port(struct kv_backend *backend)
 {
     return (struct machine_exchange){.context = backend,
-                                     .local_begin = kv_backend_machine(backend).save_begin,
+                                     .local_begin = kv_backend_local_begin,
+                                     .on_checkpoint = kv_backend_on_checkpoint,
+                                     .wants_checkpoint = kv_backend_wants_checkpoint,
                                      .give_begin = give_begin,
                                      .give_next = give_next,
                                      .give_size = give_size,

@@ -7,7 +7,6 @@
  */
 #include "delta_inside.h"
 
-#include "quick_checksum.h"
 #include "scrub.h"
 
 bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revision)
@@ -24,11 +23,7 @@ bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revis
 
 uint64_t delta_sum_of_record(const struct kv *kv, uint64_t position)
 {
-    struct record record;
-    struct kv_bytes raw;
-
-    (void)store_next(&kv->store, &position, &record, &raw);
-    return quick_checksum(raw.data, raw.size);
+    return store_record_sum(&kv->store, position);
 }
 
 void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted)

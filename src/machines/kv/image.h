@@ -14,18 +14,21 @@
  * later. It has no record that a compaction has given up by then. Until the writer is freed,
  * compaction frees no memory.
  *
- * Numbers are little-endian; a checksum is XXH3, 64 bits.
+ * A list is an image without records and leaves. It names the slab files (slab_file.h) that have the records, so it is of
+ * use only in its own folder. The loader builds the index from the tables of these files.
+ *
+ * Numbers are little-endian; a checksum is XXH3, 64 bits; a varint has 7 bits a byte, lowest first.
  *
  * HEADER
  *      0  8  "decreeI\n"
- *      8  4  version of the format: 2 if it has a chunk of kind 6, else 1. Commit feb1b02f is the first with
- *            version 2 in this form
+ *      8  4  version of the format: 3 for a list; else 2 if it has a chunk of kind 6; else 1. Commit feb1b02f is
+ *            the first with version 2 in this form
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
  * CHUNK, one after the other until the end
  *      0  4  bytes of its contents, at least 1
- *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 migration
+ *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 migration, 7 list
  *      5  3  zero
  *      8  8  checksum of bytes 0 to 7 and of the contents; seeded with that of the chunk before, of
  *            the first with the header's
@@ -40,7 +43,20 @@
  *     records   the next part of the slab: records (kv_record.h) by revision, without gaps. A record
  *               may begin in one chunk and end in another
  *     leaves    entries, without gaps: a leaf of the index, or revisions of the last leaf's keys
- *     end       8 bytes number of records, 8 bytes number of keys
+ *     list      in a list, in place of the three before: entries of files and slabs, without gaps
+ *     end       8 bytes number of records, 8 bytes number of keys. A list has instead of the keys the revision from
+ *               which on the records may still replace some that compaction has given up
+ *
+ * FILE, before its first slab
+ *     byte 1; 8 bytes its number; varints: its size, and the offset of its first value
+ *
+ * SLAB, in the order of revisions
+ *     byte 2
+ *     varints   its file, counted from 0 in this list; the offset of its table, and its size; the offset of its values, and
+ *               their size; the number of its records; the end of their names; main and sub of the first revision; the
+ *               last main less the first; the last sub; the number of dead records
+ *     8 bytes   the sum of the live records (slab_sums.h)
+ *     if any is dead: a bit for each record, lowest first, in whole bytes; 1 is dead
  *
  * LEAF
  *      0  1  number of keys, 1 to 64
@@ -79,11 +95,22 @@ struct image_writer;
 /* Fixes the moment. kv is borrowed until image_writer_free(). Copies the leases, which takes some 30
  * ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
+
+/* The same for a list. The newest slab is full from now on. The writer returns nothing until all slabs before are in durable
+ * files, which kv_tidy() brings about, and fails if one cannot be written. */
+struct image_writer *image_writer_new_list(struct kv *kv);
+
+/* Returns false for a store without a folder, and for a small one without files: its image is quicker. */
+bool image_should_be_list(const struct kv *kv);
+
 void image_writer_free(struct image_writer *writer); /* NULL is fine */
 
 /* Writes the next bytes, up to size. A call works for half a millisecond at most, so fewer bytes, or
  * none, are no sign of the end. Returns false when out of memory, or if the store is rotten (kv_digest.h). */
 bool image_writer_read(struct image_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
+
+/* Returns true while a list waits for its files. */
+bool image_writer_waits(const struct image_writer *writer);
 
 /* Whether all bytes have been read. */
 bool image_writer_is_done(const struct image_writer *writer);
@@ -92,7 +119,7 @@ bool image_writer_is_done(const struct image_writer *writer);
 
 struct image_loader;
 
-/* The options are for the new store. If they have slab files, older slabs move to files while the
+/* The options are for the new store. If they have a folder, older slabs move to files while the
  * store is loaded, so it may be larger than the memory. Returns NULL when out of memory. */
 struct image_loader *image_loader_new(const struct kv_options *options);
 void image_loader_free(struct image_loader *loader); /* NULL is fine */
@@ -106,7 +133,8 @@ struct kv *image_loader_abandon(struct image_loader *loader);
  * is taken. */
 enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t *data, size_t size);
 
-/* To be called when all bytes have come. Writes *ret_kv only on success. */
+/* To be called when all bytes have come. Writes *ret_kv only on success. For a list it reads all tables, and the store is
+ * incomplete if one is damaged (kv_mend.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
 /* After an error: what is wrong, and the offset of the header or chunk where it was found. */

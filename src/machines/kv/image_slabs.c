@@ -15,6 +15,7 @@
 
 #include "array.h"
 #include "key_index.h"
+#include "store_files.h"
 
 #define WALK_NS 40u        /* to a record in a slab */
 #define WALK_RECORDS 2048u /* in one call */
@@ -111,7 +112,7 @@ static bool find_lacking(struct image_slabs *slabs)
     if (!ARRAY_RESERVE(slabs->lacking, slabs->lacking_words, words, 1))
         return false;
     memset(slabs->lacking, 0, words * sizeof(slabs->lacking[0]));
-    set_lacking(slabs, source->wasted, source->wasted_count);
+    set_lacking(slabs, source->wasted, source->filed == NULL ? source->wasted_count : 0);
     set_lacking(slabs, slab->obsolete, slab->obsolete_count);
     return true;
 }
@@ -130,25 +131,43 @@ static bool add_gap(struct image_slab *slab, uint32_t *capacity, uint32_t at, ui
     return true;
 }
 
+/* Returns the end of the record at `at`; or of the bytes that a file lacks there, and then they are not kept. The slab may
+ * move to a file between two calls. */
+static uint32_t find_end(const struct image_slabs *slabs, uint32_t at, uint32_t used,
+                         bool *ret_is_kept)
+{
+    const struct slab *source = &slabs->store->slabs[slabs->next];
+    struct slab_item item;
+
+    *ret_is_kept = false;
+    if (source->bytes != NULL)
+        item.size = (uint32_t)(kv_record_read(source->bytes + at, &item.record) - source->bytes) -
+                    at;
+    else if (source->filed == NULL || !store_filed_next(slabs->store, source, at, &item))
+        return used;
+    else if (item.name > at)
+        return item.name < used ? item.name : used;
+    *ret_is_kept = !is_lacking(slabs, at);
+    return at + item.size;
+}
+
 /* Looks at the next records of the slab. */
 static void find_gaps(struct image_slabs *slabs, struct image_out *out)
 {
-    const struct slab *source = &slabs->store->slabs[slabs->next];
     struct image_slab *slab = &slabs->all[slabs->next];
-    uint32_t used = used_bytes(slabs, slabs->next), count = 0;
-    struct record record;
+    uint32_t used = slab->used, count = 0;
 
     if (slabs->measured == 0)
         out->failed = !find_lacking(slabs);
     for (; slabs->measured < used && count < WALK_RECORDS && !out->failed; count++) {
-        uint32_t at = slabs->measured;
-        uint32_t next = (uint32_t)(kv_record_read(source->bytes + at, &record) - source->bytes);
+        bool is_kept;
+        uint32_t at = slabs->measured, next = find_end(slabs, at, used, &is_kept);
 
-        if (is_lacking(slabs, at)) {
-            out->failed = !add_gap(slab, &slabs->gap_capacity, at, next);
-        } else {
+        if (is_kept) {
             slab->kept += next - at;
             slab->kept_records++;
+        } else {
+            out->failed = !add_gap(slab, &slabs->gap_capacity, at, next);
         }
         slabs->measured = next;
     }
@@ -162,10 +181,12 @@ static void measure_slab(struct image_slabs *slabs, struct image_out *out)
     const struct slab *source = &slabs->store->slabs[slabs->next];
     struct image_slab *slab = &slabs->all[slabs->next];
 
-    if (source->waste > 0 || slab->obsolete_count > 0) {
+    if (slabs->measured == 0) /* a slab that is all waste may become empty at any time */
+        slab->used = source->used == 0 ? 0 : used_bytes(slabs, slabs->next);
+    if (source->waste > 0 || slab->obsolete_count > 0 || source->used == 0) {
         find_gaps(slabs, out);
     } else {
-        slab->kept = used_bytes(slabs, slabs->next);
+        slab->kept = slab->used;
         slab->kept_records = is_open(slabs, slabs->next) ? slabs->last_records
                                                          : source->record_count;
         slab->is_measured = true;
@@ -210,14 +231,16 @@ uint64_t image_slabs_mark(const struct image_slabs *slabs, uint64_t mark)
 /* Has slabs read from their files before it is their turn, so that no page fault waits for the disk. */
 static void prefetch_slabs(struct image_slabs *slabs)
 {
-    const struct kv_slab_file_port *files = &slabs->store->files;
+    const struct slab_folder *folder = slabs->store->folder;
 
     for (; slabs->prefetched < slabs->count && slabs->prefetched <= slabs->next + SLABS_AHEAD;
          slabs->prefetched++) {
-        const struct slab *slab = &slabs->store->slabs[slabs->prefetched];
+        const struct filed_slab *filed = slabs->store->slabs[slabs->prefetched].filed;
 
-        if (slab->in_file && slab->bytes != NULL && files->prefetch != NULL)
-            files->prefetch(files->context, slab->bytes, slab->used);
+        if (filed == NULL || folder->disk.prefetch == NULL)
+            continue;
+        folder->disk.prefetch(folder->disk.context, filed->table.bytes, filed->table.size);
+        folder->disk.prefetch(folder->disk.context, filed->table.values, filed->table.value_bytes);
     }
 }
 
@@ -269,7 +292,7 @@ static uint32_t find_run(struct image_slabs *slabs)
     while (slabs->first < slabs->next) {
         const struct image_slab *slab = &slabs->all[slabs->first];
         bool has_gap = slabs->gap < slab->gap_count;
-        uint32_t end = has_gap ? gap_begin(slab, slabs->gap) : used_bytes(slabs, slabs->first);
+        uint32_t end = has_gap ? gap_begin(slab, slabs->gap) : slab->used;
 
         if (slabs->from < end)
             return end - slabs->from;
@@ -297,11 +320,15 @@ static void write_records(struct image_slabs *slabs, struct image_out *out)
 
     while (room > 0 && (run = find_run(slabs)) > 0) {
         uint32_t part = run < room ? run : room;
+        const struct slab *source = &slabs->store->slabs[slabs->first];
         uint8_t *data = image_out_add(out, part);
 
         if (data == NULL)
             return;
-        memcpy(data, slabs->store->slabs[slabs->first].bytes + slabs->from, part);
+        if (source->filed == NULL)
+            memcpy(data, source->bytes + slabs->from, part);
+        else if (!store_filed_copy(slabs->store, source, slabs->from, data, part))
+            out->failed = true;
         slabs->from += part;
         room -= part;
     }

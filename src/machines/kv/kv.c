@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "kv_inside.h"
+#include "store_files.h"
 
 #define KEYS_PER_STEP 1024u
 #define DELETES_AT_ONCE 8192u /* a larger deletion writes its tombstones later, in slices */
@@ -47,7 +48,7 @@ struct kv *kv_new(const struct kv_options *options)
     kv->deletes_at_once = DELETES_AT_ONCE;
     if (options != NULL && options->keys_per_step > 0)
         kv->keys_per_step = kv->deletes_at_once = options->keys_per_step;
-    store_init(&kv->store, &kv->allocator, options != NULL ? options->slab_files : NULL);
+    store_init(&kv->store, &kv->allocator, options != NULL ? options->folder : NULL);
     index_init(&kv->index, &kv->allocator, &kv->store);
     leases_init(&kv->leases, &kv->allocator, options != NULL ? options->seed : 0);
     members_init(&kv->members, &kv->allocator);
@@ -75,6 +76,7 @@ void kv_free(struct kv *kv)
 {
     if (kv == NULL)
         return;
+    (void)store_end_jobs(&kv->store, true);
     free_pairs(kv);
     free_ops(kv);
     kv_forget_deletions(kv);
@@ -92,7 +94,8 @@ void kv_free(struct kv *kv)
 bool kv_free_some(struct kv *kv)
 {
     assert(kv->pins == 0);
-    if (index_release_some(&kv->index, LEAVES_FREED) ||
+    kv->is_being_freed = true;
+    if (!store_end_jobs(&kv->store, false) || index_release_some(&kv->index, LEAVES_FREED) ||
         leases_release_some(&kv->leases, &kv->leases_freed, LEASES_FREED) ||
         store_release_some(&kv->store, SLABS_FREED))
         return true;
@@ -100,9 +103,13 @@ bool kv_free_some(struct kv *kv)
     return false;
 }
 
-bool kv_free_waits(const struct kv *kv)
+bool kv_waits(const struct kv *kv)
 {
-    return kv->store.writing;
+    const struct store *store = &kv->store;
+
+    return store->warming != NULL ||
+           (kv->is_being_freed &&
+            (store->flush != NULL || store->rewrite != NULL || store->check != NULL));
 }
 
 /* ---- commands ---- */
@@ -199,7 +206,9 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
 
     *ret_result = (struct kv_result){.error = KV_MALFORMED};
     begin_command(kv);
-    if (command_decode(data, size, &command)) {
+    if (kv->is_incomplete) {
+        ret_result->error = KV_DAMAGED;
+    } else if (command_decode(data, size, &command)) {
         ret_result->error = kv_check_alarms(kv, &command);
         if (kv->migration.phase != MIGRATION_NONE && !migration_allows(kv, &command))
             ret_result->error = KV_MIGRATING;
@@ -217,8 +226,10 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
 
     *ret_result = (struct kv_result){.error = KV_MALFORMED};
     begin_command(kv);
-    if (command_decode(data, size, &command) && command.op == COMMAND_TXN &&
-        !kv_txn_writes(&command.u.txn_body))
+    if (kv->is_incomplete)
+        ret_result->error = KV_DAMAGED;
+    else if (command_decode(data, size, &command) && command.op == COMMAND_TXN &&
+             !kv_txn_writes(&command.u.txn_body))
         ret_result->error = kv_judge(kv, &command);
     if (ret_result->error == KV_OK)
         ret_result->error = kv_txn(kv, &command.u.txn_body, ret_result);
@@ -245,16 +256,17 @@ void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revisi
 {
     struct record record;
     struct kv_change change;
-    uint64_t position;
+    uint64_t position, place;
 
     if (last_revision > kv->revision)
         last_revision = kv->revision;
     while (!kv_settle(kv, last_revision)) {}
     position = store_seek(&kv->store, first_revision);
     do {
-        if (!store_next(&kv->store, &position, &record, NULL) ||
+        if (!store_next_head(&kv->store, &position, &record, &place) ||
             record.revision.main > last_revision)
             return;
+        (void)store_read_value(&kv->store, place, &record);
         change = change_of(&record);
     } while (visit(context, &change));
 }
@@ -265,13 +277,15 @@ bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_
     struct kv_change change;
     struct record record;
     bool more = true;
+    uint64_t at;
 
     assert(revision <= kv_settled(kv));
     if (*place == 0)
         *place = store_seek(&kv->store, revision);
     for (uint32_t i = 0; i < kv->keys_per_step && more; i++) {
-        if (!store_next(&kv->store, place, &record, NULL) || record.revision.main > revision)
+        if (!store_next_head(&kv->store, place, &record, &at) || record.revision.main > revision)
             return false;
+        (void)store_read_value(&kv->store, at, &record);
         change = change_of(&record);
         more = visit(context, &change);
     }
@@ -324,6 +338,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats)
         .memory_bytes = kv->allocator.bytes,
         .slab_bytes = kv->store.memory_bytes,
         .file_bytes = kv->store.file_bytes,
+        .mapped_bytes = kv->store.mapped_bytes,
         .leases = kv->leases.count,
     };
     if (kv->shown.end == 0)

@@ -110,7 +110,7 @@ static const char *add_next(struct kv *kv, struct index_cursor *cursor, const st
     if (record->revision.main <= kv->compacted)
         return "a record is one that compaction removes";
     if (alive)
-        store_read(&kv->store, key_index_last(*key_index), &before);
+        store_read_head(&kv->store, key_index_last(*key_index), &before);
     if (record->tombstone ? !alive
                           : record->version != before.version + 1 ||
                                 (alive && record->create_revision != before.create_revision))
@@ -167,7 +167,7 @@ uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds)
         if (!key_index_alive(*key_index))
             continue;
         index_prefetch(&kv->index, &cursor);
-        store_read(&kv->store, key_index_last(*key_index), &record);
+        store_read_head(&kv->store, key_index_last(*key_index), &record);
         if (record.lease == 0)
             continue;
         missing += kv_build_lease(kv, record.lease, stand_in_seconds);

@@ -30,11 +30,11 @@
 #define KV_STEP_BYTES ((size_t)1 << 20) /* of keys and values that a slice of reading visits */
 
 struct kv_scrub {
-    const char *rot;    /* NULL: none was found */
     uint32_t slab, end; /* of the pass; equal between two */
+    uint32_t checked;   /* a job has read the values of the slabs in files before this one */
     struct slab_walk walk;
     size_t indexed,
-        wasted_count; /* in the slab: records found in the index; its waste at the beginning */
+        live; /* in the slab: records found in the index; those that were no waste at first */
     int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
 };
 
@@ -62,6 +62,9 @@ struct kv {
     uint32_t swept;      /* after trimming: slabs that were checked for waste */
     uint32_t pins;       /* readers that need all records to stay in place */
     size_t leases_freed; /* by kv_free_some(): places */
+    bool is_being_freed;
+    bool is_incomplete; /* see kv_mend.h */
+    uint64_t index_at;  /* then: the index lacks the records from this position on */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -150,7 +153,7 @@ enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command
 
 /* ---- change.c ---- */
 
-/* Writes a put that kv_check_lease() and kv_check_key() allow. */
+/* Writes a put that kv_check_lease() and kv_check_key() allow. The second may return DAMAGED. */
 void kv_put(struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_lease(const struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put);
@@ -183,6 +186,12 @@ struct slabs_check { /* all zero: at the first slab */
  * rotten. */
 bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end, uint64_t work);
 
+/* ---- kv_reindex.c ---- */
+
+/* For an incomplete store: puts so many records into the index, or those up to the first damaged table. Returns true if it
+ * can go on. */
+bool kv_reindex_some(struct kv *kv, uint64_t count);
+
 /* ---- span.c ---- */
 
 struct span { /* the keys between two cursors */
@@ -210,6 +219,9 @@ uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease);
 /* Writes some tombstones. Returns true if more deletions wait for theirs. */
 bool kv_delete_some(struct kv *kv);
 void kv_forget_deletions(struct kv *kv); /* when the store is freed */
+
+/* The first slab that still lacks tombstones; UINT32_MAX: there is none. */
+uint32_t kv_first_gap(const struct kv *kv);
 
 /* Does a slice of the work until the history is complete up to a revision. Returns true if it is. */
 bool kv_settle(const struct kv *kv, int64_t revision);
@@ -252,7 +264,7 @@ uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int6
 /* Whether the key's record at this position can be read after a compaction to this revision. */
 bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, int64_t compacted);
 
-/* Between commands: may move a full slab to a file, which makes bytes borrowed from it invalid. */
+/* Between commands: may move full slabs to a file, which makes bytes borrowed from them invalid. */
 void kv_move_slab(struct kv *kv);
 
 #endif

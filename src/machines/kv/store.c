@@ -11,170 +11,67 @@
 
 #include "arithmetic.h"
 #include "slab_sums.h"
+#include "store_files.h"
 
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
-#define SLAB_RECORDS 8192u                  /* that fit into a slab, at their average size */
-#define WASTE_ALLOWED 4u                    /* a slab may have a quarter of waste */
-#define FILE_CANDIDATES_MAX 64u             /* slabs checked in one call */
-#define FILE_BYTES_MIN (UINT32_C(16) << 10) /* less is not worth a file */
+#define SLAB_RECORDS 8192u  /* that fit into a slab, at their average size */
+#define WASTE_ALLOWED 4u    /* a slab may have a quarter of waste */
+#define FILED_PER_SLAB 256u /* slabs in files that are freed in the time of one in memory */
 #define SLAB_COUNT_MAX (UINT32_C(1) << (STORE_POSITION_BITS - 32))
 
-void store_init(struct store *store, struct allocator *allocator,
-                const struct kv_slab_file_port *files)
+void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder)
 {
-    *store = (struct store){.allocator = allocator};
-    if (files != NULL)
-        store->files = *files;
+    *store = (struct store){.allocator = allocator, .folder = folder};
 }
 
-/* ---- full slabs move to files ---- */
+/* ---- freeing ---- */
 
-static void free_wasted(struct store *store, struct slab *slab)
+void store_free_slab(struct store *store, struct slab *slab, bool has_file)
 {
+    const struct slab_disk *disk = store->folder != NULL ? &store->folder->disk : NULL;
+
+    assert(!slab->is_moving);
     allocator_free(store->allocator, slab->wasted, slab->wasted_capacity * sizeof(uint32_t));
-    slab->wasted = NULL;
-    slab->wasted_count = slab->wasted_capacity = 0;
-}
-
-static void store_free_memory(struct store *store, struct slab *slab, bool has_file)
-{
-    if (slab->bytes != NULL && store->files.discard != NULL)
-        store->files.discard(store->files.context, slab->bytes, slab->size, has_file);
+    if (slab->filed != NULL)
+        store_detach(store, slab);
+    if (slab->bytes == NULL)
+        return;
+    if (disk != NULL && disk->discard != NULL)
+        disk->discard(disk->context, slab->bytes, slab->size, has_file);
     assert(store->memory_bytes >= slab->size);
     store->memory_bytes -= slab->size;
     allocator_free(store->allocator, slab->bytes, slab->size);
 }
 
-static void free_bytes(struct store *store, struct slab *slab)
+void store_empty_slab(struct store *store, struct slab *slab)
 {
-    if (slab->in_file) {
-        assert(store->file_bytes >= slab->size);
-        store->file_bytes -= slab->size;
-        store->files.unmap(store->files.context, slab->bytes, slab->size);
-    } else {
-        store_free_memory(store, slab, false);
-    }
-}
-
-/* Has the slab that was written last read from its file. Returns false while it is being written;
- * with wait set, always true. */
-static bool finish_writing(struct store *store, bool wait)
-{
-    struct slab *slab = &store->slabs[store->slab_writing];
-    const uint8_t *mapped;
-
-    assert(store->writing);
-    assert(!slab->in_file);
-    if (!store->files.finish(store->files.context, wait, &mapped))
-        return false;
-    store->writing = false;
-    if (mapped == NULL) /* no room: the slab stays in memory */
-        return true;
-    store_free_memory(store, slab, true);
-    slab->bytes = (uint8_t *)(uintptr_t)mapped;
-    slab->size = slab->used;
-    slab->in_file = true;
-    store->file_bytes += slab->size;
-    return true;
-}
-
-static bool store_is_over_bound(const struct store *store)
-{
-    return store->files.bytes_max != 0 && store->memory_bytes > store->files.bytes_max;
-}
-
-static bool store_has_slab_due(const struct store *store)
-{
-    const struct kv_slab_file_port *files = &store->files;
-    uint64_t newer = (uint64_t)store->next_to_write + 1;
-
-    if (files->write == NULL || newer >= store->slab_count)
-        return false;
-    if (store_is_over_bound(store))
-        return true;
-    return newer + files->slabs_in_memory < store->slab_count &&
-           (files->bytes_held == NULL ||
-            store->allocator->bytes >= files->bytes_held(files->context));
-}
-
-static void store_begin_writing(struct store *store)
-{
-    const struct slab *slab;
-
-    assert(!store->writing);
-    for (uint32_t checked = 0; checked < FILE_CANDIDATES_MAX; checked++) {
-        if (!store_has_slab_due(store))
-            return;
-        slab = &store->slabs[store->next_to_write++];
-        if (slab->used < FILE_BYTES_MIN || slab->in_file)
-            continue;
-        store->slab_writing = store->next_to_write - 1;
-        store->writing = true;
-        store->files.write(store->files.context, slab->bytes, slab->used);
-        return;
-    }
-}
-
-void store_move_slab(struct store *store)
-{
-    do {
-        if (store->writing && !finish_writing(store, store_is_over_bound(store)))
-            return;
-        store_begin_writing(store);
-    } while (store_is_over_bound(store) && (store->writing || store_has_slab_due(store)));
-}
-
-void store_retry_files(struct store *store)
-{
-    store->next_to_write = store->writing ? store->next_to_write : 0;
-}
-
-static bool is_being_written(const struct store *store, uint32_t number)
-{
-    return store->writing && number == store->slab_writing;
+    store_free_slab(store, slab, false);
+    *slab = (struct slab){.first_revision = slab->first_revision};
 }
 
 bool store_release_some(struct store *store, uint32_t slabs_max)
 {
-    if (store->writing && !finish_writing(store, false))
-        return true;
-    for (; slabs_max > 0 && store->slab_count > 0; slabs_max--) {
+    for (uint32_t work = 0; work / FILED_PER_SLAB < slabs_max && store->slab_count > 0;) {
         struct slab *slab = &store->slabs[--store->slab_count];
 
-        free_wasted(store, slab);
-        free_bytes(store, slab);
+        work += slab->bytes != NULL ? FILED_PER_SLAB : 1;
+        store_free_slab(store, slab, false);
     }
     return store->slab_count > 0;
 }
 
 void store_release(struct store *store)
 {
-    if (store->writing)
-        (void)finish_writing(store, true);
-    (void)store_release_some(store, UINT32_MAX);
+    while (store_release_some(store, 1)) {}
     assert(store->file_bytes == 0 && store->memory_bytes == 0);
     allocator_free(store->allocator, store->slabs, store->slab_capacity * sizeof(struct slab));
+    allocator_free(store->allocator, store->raw, store->raw_capacity);
     *store = (struct store){.allocator = store->allocator};
 }
 
 void store_seal(struct store *store)
 {
     store->gap_end = store->slab_count;
-}
-
-void store_truncate(struct store *store, uint32_t first_slab)
-{
-    if (store->writing)
-        (void)finish_writing(store, true);
-    for (uint32_t i = first_slab; i < store->slab_count; i++) {
-        store->record_count -= store->slabs[i].record_count;
-        store->record_bytes -= store->slabs[i].used;
-    }
-    (void)store_release_some(store, store->slab_count - first_slab);
-    if (store->next_to_write > first_slab)
-        store->next_to_write = first_slab;
-    store->mark_count = 0;
-    store_seal(store);
 }
 
 /* ---- records ---- */
@@ -217,8 +114,8 @@ static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expect
 
     slab.bytes = allocator_new(store->allocator, slab.size);
     store->memory_bytes += slab.size;
-    if (store->files.prepare != NULL)
-        store->files.prepare(store->files.context, slab.bytes, (size_t)expected);
+    if (store->folder != NULL && store->folder->disk.prepare != NULL)
+        store->folder->disk.prepare(store->folder->disk.context, slab.bytes, (size_t)expected);
     return store_push_slab(store, &slab);
 }
 
@@ -265,7 +162,7 @@ uint64_t store_append(struct store *store, const struct record *record)
     size = (uint64_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes) - offset;
     assert(size <= needed);
     slab->used += (uint32_t)size;
-    slab_sum_record(slab, (uint32_t)offset);
+    slab_sum_record(slab, (uint32_t)offset, record);
     slab->record_count++;
     store->record_count++;
     store->record_bytes += size;
@@ -273,18 +170,71 @@ uint64_t store_append(struct store *store, const struct record *record)
     return (uint64_t)(store->slab_count - 1) << 32 | offset;
 }
 
-static inline const uint8_t *record_at(const struct store *store, uint64_t position)
+static inline const struct slab *slab_at(const struct store *store, uint64_t position)
 {
-    const struct slab *slab = &store->slabs[position >> 32];
-
     assert(position >> 32 < store->slab_count);
-    assert((uint32_t)position < slab->used);
-    return slab->bytes + (uint32_t)position;
+    assert((uint32_t)position < store->slabs[position >> 32].used);
+    return &store->slabs[position >> 32];
 }
 
-void store_read(const struct store *store, uint64_t position, struct record *ret_record)
+/* In a file, a large value does not follow. */
+static inline const uint8_t *record_at(const struct store *store, uint64_t position)
 {
-    (void)kv_record_read(record_at(store, position), ret_record);
+    const struct slab *slab = slab_at(store, position);
+
+    return slab->filed == NULL ? slab->bytes + (uint32_t)position
+                               : store_filed_head(store, slab, (uint32_t)position);
+}
+
+static struct record head_of(const struct slab_item *item)
+{
+    struct record record = item->record;
+
+    if (slab_item_is_apart(item))
+        record.value.data = NULL;
+    return record;
+}
+
+bool store_read(const struct store *store, uint64_t position, struct record *ret_record)
+{
+    const struct slab *slab = slab_at(store, position);
+    struct slab_item item;
+
+    if (slab->filed == NULL) {
+        (void)kv_record_read(slab->bytes + (uint32_t)position, ret_record);
+        return true;
+    }
+    (void)store_filed_item(store, slab, (uint32_t)position, &item);
+    *ret_record = item.record;
+    return store_check_value(store, slab, &item);
+}
+
+void store_read_head(const struct store *store, uint64_t position, struct record *ret_record)
+{
+    const struct slab *slab = slab_at(store, position);
+    struct slab_item item;
+
+    if (slab->filed == NULL) {
+        (void)kv_record_read(slab->bytes + (uint32_t)position, ret_record);
+        return;
+    }
+    (void)store_filed_item(store, slab, (uint32_t)position, &item);
+    *ret_record = head_of(&item);
+}
+
+uint64_t store_record_sum(const struct store *store, uint64_t position)
+{
+    const struct slab *slab = slab_at(store, position);
+    struct slab_item item;
+    const uint8_t *at, *end;
+
+    if (slab->filed != NULL) {
+        (void)store_filed_item(store, slab, (uint32_t)position, &item);
+        return item.sum;
+    }
+    at = slab->bytes + (uint32_t)position;
+    end = kv_record_read(at, &item.record);
+    return slab_record_sum(at, (size_t)(end - at), &item.record);
 }
 
 struct kv_bytes store_key(const struct store *store, uint64_t position)
@@ -294,7 +244,12 @@ struct kv_bytes store_key(const struct store *store, uint64_t position)
 
 void store_prefetch(const struct store *store, uint64_t position)
 {
-    __builtin_prefetch(record_at(store, position));
+    const struct slab *slab = slab_at(store, position);
+
+    if (slab->filed == NULL)
+        __builtin_prefetch(slab->bytes + (uint32_t)position);
+    else
+        slab_table_prefetch(&slab->filed->table, (uint32_t)position);
 }
 
 /* The number of slabs that begin at or before the revision. */
@@ -332,27 +287,46 @@ bool store_visible(const struct store *store, const struct horizon *horizon, uin
     return kv_record_read_main(record_at(store, position)) <= horizon->revision;
 }
 
-static uint32_t record_size(const struct store *store, uint64_t position)
+/* Returns the size of the record. */
+static uint32_t waste_in_memory(struct store *store, struct slab *slab, uint32_t offset)
 {
-    const uint8_t *at = record_at(store, position);
     struct record record;
+    uint32_t size = (uint32_t)(kv_record_read(slab->bytes + offset, &record) - slab->bytes) -
+                    offset;
 
-    return (uint32_t)(kv_record_read(at, &record) - at);
+    if (slab->wasted_count == slab->wasted_capacity)
+        slab->wasted = allocator_grow(store->allocator, slab->wasted, &slab->wasted_capacity,
+                                      sizeof(slab->wasted[0]));
+    slab->wasted[slab->wasted_count++] = offset;
+    slab->waste += size;
+    assert(slab->waste <= slab->used);
+    return size;
 }
 
 void store_waste(struct store *store, uint64_t position)
 {
     struct slab *slab = &store->slabs[position >> 32];
-    uint32_t size = record_size(store, position);
+    struct slab_item item;
 
-    if (slab->wasted_count == slab->wasted_capacity)
-        slab->wasted = allocator_grow(store->allocator, slab->wasted, &slab->wasted_capacity,
-                                      sizeof(slab->wasted[0]));
-    slab->wasted[slab->wasted_count++] = (uint32_t)position;
-    slab->waste += size;
-    assert(slab->waste <= slab->used);
+    assert(slab == slab_at(store, position));
+    if (slab->filed == NULL)
+        item.size = waste_in_memory(store, slab, (uint32_t)position);
+    else
+        store_kill(store, slab, store_filed_item(store, slab, (uint32_t)position, &item), &item);
     store->record_count--;
-    store->record_bytes -= size;
+    store->record_bytes -= item.size;
+}
+
+bool store_may_be_waste(const struct store *store, uint64_t position)
+{
+    const struct slab *slab = &store->slabs[position >> 32];
+    uint32_t at;
+
+    if (slab->filed == NULL)
+        return slab->waste > 0 || slab->used == 0;
+    at = slab_table_search(&slab->filed->table, (uint32_t)position);
+    return at == slab->filed->table.count || slab_bit(slab->filed->dead, at) ||
+           slab_table_name(&slab->filed->table, at) != (uint32_t)position;
 }
 
 bool store_is_wasteful(const struct store *store, uint32_t number)
@@ -360,8 +334,8 @@ bool store_is_wasteful(const struct store *store, uint32_t number)
     const struct slab *slab = &store->slabs[number];
 
     assert(number < store->slab_count);
-    return number + 1 < store->slab_count && slab->waste > slab->used / WASTE_ALLOWED &&
-           !is_being_written(store, number);
+    return (number + 1 < store->slab_count || (store->folder != NULL && number < store->gap_end)) &&
+           slab->bytes != NULL && slab->waste > slab->used / WASTE_ALLOWED && !slab->is_moving;
 }
 
 struct rewrite store_rewrite_begin(struct store *store, uint32_t number)
@@ -379,13 +353,15 @@ struct rewrite store_rewrite_begin(struct store *store, uint32_t number)
 
 uint64_t store_rewrite_copy(const struct store *store, struct rewrite *rewrite, uint64_t position)
 {
-    uint32_t size = record_size(store, position), offset = rewrite->slab.used;
+    const uint8_t *at = record_at(store, position);
+    struct record record;
+    uint32_t size = (uint32_t)(kv_record_read(at, &record) - at), offset = rewrite->slab.used;
 
     assert(position >> 32 == rewrite->number);
     assert(size <= rewrite->slab.size - offset);
-    memcpy(rewrite->slab.bytes + offset, record_at(store, position), size);
+    memcpy(rewrite->slab.bytes + offset, at, size);
     rewrite->slab.used += size;
-    slab_sum_record(&rewrite->slab, offset);
+    slab_sum_record(&rewrite->slab, offset, &record);
     rewrite->slab.record_count++;
     return (uint64_t)rewrite->number << 32 | offset;
 }
@@ -395,10 +371,10 @@ void store_rewrite_end(struct store *store, struct rewrite *rewrite)
     struct slab *slab = &store->slabs[rewrite->number];
 
     assert(rewrite->slab.used == rewrite->slab.size); /* all records but the waste */
-    assert(!is_being_written(store, rewrite->number));
-    free_wasted(store, slab);
-    free_bytes(store, slab);
+    store_free_slab(store, slab, false);
     *slab = rewrite->slab;
+    if (rewrite->number + 1 == store->slab_count)
+        store->mark_count = 0;
     if (store->next_to_write > rewrite->number)
         store->next_to_write = rewrite->number;
 }
@@ -416,39 +392,84 @@ int64_t store_next_large(const struct store *store, int64_t first, int64_t last)
     return 0;
 }
 
+uint32_t store_slab_before(const struct store *store, int64_t revision)
+{
+    uint32_t begun = revision > INT64_MIN ? slabs_begun(store, revision - 1) : 0;
+
+    return begun > 0 ? begun - 1 : 0;
+}
+
 uint64_t store_seek(const struct store *store, int64_t revision)
 {
-    /* The first record may be in the last slab that begins before the revision. */
-    uint32_t begun = revision > INT64_MIN ? slabs_begun(store, revision - 1) : 0;
-    uint64_t position = begun > 0 ? (uint64_t)(begun - 1) << 32 : 0;
-    uint64_t next = position;
+    uint32_t number = store_slab_before(store, revision);
+    uint64_t position = (uint64_t)number << 32, next, place;
     struct record record;
 
-    if (begun > 0 && begun == store->slab_count)
-        next = position |= mark_before(store, revision);
-    while (store_next(store, &next, &record, NULL) && record.revision.main < revision)
+    if (number + 1 == store->slab_count)
+        position |= mark_before(store, revision);
+    next = position;
+    while (store_next_head(store, &next, &record, &place) && record.revision.main < revision)
         position = next;
     return position;
+}
+
+bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
+                     uint64_t *ret_place)
+{
+    uint32_t offset = (uint32_t)*position;
+    struct slab_item item;
+
+    for (uint64_t number = *position >> 32; number < store->slab_count; number++, offset = 0) {
+        const struct slab *slab = &store->slabs[number];
+
+        if (offset >= slab->used)
+            continue;
+        if (slab->filed == NULL) {
+            *ret_place = number << 32 | offset;
+            *position = number << 32 |
+                        (uint64_t)(kv_record_read(slab->bytes + offset, ret_record) - slab->bytes);
+            return true;
+        }
+        if (store_filed_next(store, slab, offset, &item)) {
+            *ret_record = head_of(&item);
+            *ret_place = number << 32 | item.name;
+            *position = *ret_place + item.size;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A reader may change this buffer of a const store, because no answer depends on it. */
+static const uint8_t *join_record(const struct store *store, uint64_t place, size_t size,
+                                  struct kv_bytes value)
+{
+    struct store *owner = (struct store *)(uintptr_t)store;
+
+    if (size > store->raw_capacity) {
+        owner->raw = allocator_resize(store->allocator, store->raw, store->raw_capacity, size);
+        owner->raw_capacity = size;
+    }
+    memcpy(store->raw, record_at(store, place), size - value.size);
+    memcpy(store->raw + size - value.size, value.data, value.size);
+    return store->raw;
 }
 
 bool store_next(const struct store *store, uint64_t *position, struct record *ret_record,
                 struct kv_bytes *ret_raw)
 {
-    uint64_t number = *position >> 32;
-    uint32_t offset = (uint32_t)*position;
-    const uint8_t *end;
+    uint64_t place;
+    bool is_apart;
 
-    while (number < store->slab_count && offset == store->slabs[number].used) {
-        number++;
-        offset = 0;
-    }
-    if (number >= store->slab_count)
+    if (!store_next_head(store, position, ret_record, &place))
         return false;
-    end = kv_record_read(store->slabs[number].bytes + offset, ret_record);
-    if (ret_raw != NULL)
-        *ret_raw = (struct kv_bytes){store->slabs[number].bytes + offset,
-                                     (size_t)(end - store->slabs[number].bytes) - offset};
-    *position = number << 32 | (uint64_t)(end - store->slabs[number].bytes);
+    is_apart = ret_record->value.data == NULL && ret_record->value.size > 0;
+    (void)store_read_value(store, place, ret_record);
+    if (ret_raw == NULL)
+        return true;
+    ret_raw->size = (size_t)(*position - place);
+    ret_raw->data = is_apart ? join_record(store, place, ret_raw->size, ret_record->value)
+                             : record_at(store, place);
     return true;
 }
 
@@ -495,5 +516,4 @@ void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
     store->mark_count = 0;
     store->record_count += record_count;
     store->record_bytes += size;
-    store_move_slab(store);
 }

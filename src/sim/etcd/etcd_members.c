@@ -147,16 +147,14 @@ static int read_in_view(struct backend *backend, decree_done *done, void *argume
 
 /* ---- the ports of the backend ---- */
 
-static int port_open_store(void *context, struct kv_slab_file_port *ret_files,
-                           struct kv_options *ret_options)
+static struct kv_options port_store_options(void *context)
 {
     struct etcd_member *member = context;
+    struct kv_options options = {.seed = prng_next(&member->prng)};
 
-    *ret_files = (struct kv_slab_file_port){.context = NULL};
-    *ret_options = (struct kv_options){.seed = prng_next(&member->prng)};
     if (prng_below(&member->prng, 4) != 0)
-        ret_options->keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
-    return 0;
+        options.keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
+    return options;
 }
 
 /* Within a turn, the node itself asks for the next one. */
@@ -467,7 +465,7 @@ static void guest_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
-    const struct kv_store_port stores = {.context = member, .open = port_open_store};
+    const struct kv_store_port stores = {.context = member, .options = port_store_options};
     struct etcd_options options;
     int error;
 

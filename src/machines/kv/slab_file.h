@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_file.h -- the bytes of a slab file, and how a record is found and checked in them.
+ *
+ * A file has the records of some full slabs. Each slab is divided into a table, which has all that the index needs, and its
+ * large values. The tables come first, so a start reads only the beginning of each file. A list (image.h) says where the
+ * parts of each slab are, and which of its records are dead. A file is written once. Later only dead values become holes.
+ *
+ * Numbers are little-endian.
+ *
+ * FILE, with the name NUMBER.slabs; the number has 16 hexadecimal digits
+ *      0  8  "decreeS\n"
+ *      8  4  version of the format: 1
+ *     12  4  zero
+ *     16     the table of each slab
+ *            zeros, up to the next block of the file system
+ *            the values of each slab, without gaps
+ *
+ * TABLE
+ *            for each record, in the order of revisions:
+ *              4  its name: the offset that it had in the slab, which stays a part of its position (store.h)
+ *              4  the offset of its item in the table. An item ends where the next begins
+ *            the items
+ *
+ * ITEM
+ *      0  4  check: the upper half of (c ^ (name << 32 | n)) * 0x9e3779b97f4a7c15, where c is the quick checksum
+ *            (quick_checksum.h) of the rest of the item, and n counts the table's records from 0
+ *      4     the record (kv_record.h). In place of a value of more than 128 bytes:
+ *              4  the offset of the value among those of the slab
+ *              8  the sum of the record (slab_sums.h)
+ */
+#ifndef DECREE_KV_SLAB_FILE_H
+#define DECREE_KV_SLAB_FILE_H
+
+#include "kv_record.h"
+
+#define SLAB_FILE_HEADER "decreeS\n\1\0\0\0\0\0\0" /* with its last zero */
+#define SLAB_FILE_HEADER_BYTES 16u
+#define SLAB_NEAR_VALUE_BYTES_MAX 128u /* a larger value is apart from its table */
+#define SLAB_ENTRY_BYTES 8u
+
+struct slab_table { /* of one slab in a mapped file; its bytes may be anything */
+    const uint8_t *bytes, *values;
+    uint32_t size, value_bytes;
+    uint32_t count; /* of records; their entries fit into the size */
+    uint32_t end;   /* all names are below it */
+};
+
+struct slab_item {
+    struct record record;
+    struct kv_bytes head; /* the bytes of the record, without a value that is apart */
+    uint32_t name, size;  /* the size is that of the whole record */
+    uint64_t sum;
+};
+
+static inline bool slab_item_is_apart(const struct slab_item *item)
+{
+    return item->record.value.size > SLAB_NEAR_VALUE_BYTES_MAX;
+}
+
+/* The bytes that the item takes in its table, with its entry. */
+uint32_t slab_item_table_bytes(const struct slab_item *item);
+
+/* The same with a value that is apart. */
+uint32_t slab_item_file_bytes(const struct slab_item *item);
+
+/* Of the record with this number; not checked. */
+uint32_t slab_table_name(const struct slab_table *table, uint32_t at);
+
+/* Returns false if the names do not rise. Those of dead records lead the search too. */
+bool slab_table_is_sorted(const struct slab_table *table);
+
+/* Returns the number of records whose names are below this one. Checks nothing, so the caller reads the neighbours. */
+uint32_t slab_table_search(const struct slab_table *table, uint32_t name);
+
+/* Reads and checks the record with this number, but touches no value that is apart. Returns false if it is damaged. */
+bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_item *ret_item);
+
+/* Returns the head of the record with this name, which is quicker; NULL: it is damaged. */
+const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
+
+/* Asks the processor for the entry of a name. */
+void slab_table_prefetch(const struct slab_table *table, uint32_t name);
+
+/* Checks the value of an item that was read. */
+bool slab_item_is_whole(const struct slab_item *item);
+
+struct slab_table_writer { /* count is that of all records; the rest is 0 at first */
+    uint8_t *bytes;
+    uint32_t count;
+    uint32_t written, item_bytes, value_bytes;
+};
+
+/* Adds the next record. The caller has made room by slab_item_table_bytes(), and writes the values in the same order. */
+void slab_table_add(struct slab_table_writer *writer, const struct slab_item *item);
+
+#endif

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_job.h -- all work on slab files that may wait for the disk. A job has copies of what may change, and borrows only
+ * bytes that never do: full slabs and mapped files. So a worker runs it beside the store, without a lock.
+ */
+#ifndef DECREE_KV_SLAB_JOB_H
+#define DECREE_KV_SLAB_JOB_H
+
+#include "slab_disk.h"
+#include "slab_file.h"
+
+struct slab_file;
+
+enum slab_job_kind {
+    SLAB_JOB_WRITE = 1, /* makes a durable file of the sources' live records, and maps it */
+    SLAB_JOB_CHECK,     /* reads the sources' live records, and looks for their files */
+    SLAB_JOB_WARM,      /* reads the bytes of the sources' tables */
+    SLAB_JOB_PUNCH, /* frees the space between the sources' live values; they are all that the file has */
+    SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless the number is 0 */
+    SLAB_JOB_SWEEP   /* deletes the files of earlier runs, but not the kept ones */
+};
+
+enum slab_damage { SLAB_UNDAMAGED = 0, SLAB_BAD_VALUE, SLAB_BAD_TABLE };
+
+struct slab_layout { /* of a slab in a file */
+    uint64_t table_at, values_at;
+    uint32_t table_bytes, value_bytes, count, end;
+    struct revision first, last;
+};
+
+struct slab_source {
+    uint32_t number; /* in its store */
+    struct slab_file
+        *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
+    uint64_t file_number, file_size;
+    struct slab_table table;
+    /* A bit for each record; in memory, for each SLAB_UNIT_BYTES. NULL: none is dead. */
+    uint64_t *dead;
+    size_t dead_count;
+    uint64_t sum; /* in memory: of all records */
+    /* Results: */
+    enum slab_damage damage;
+    int file_error;
+    struct slab_layout layout;
+    uint64_t live_sum;
+    uint32_t live_bytes; /* of the records as in memory */
+};
+
+#define SLAB_UNIT_BYTES 4u /* no record is shorter */
+
+struct slab_job {
+    enum slab_job_kind kind;
+    bool is_urgent;   /* memory or a checkpoint waits for it */
+    bool hurries;     /* see slab_disk.write */
+    bool frees_space; /* see slab_disk.create */
+    uint32_t block_bytes;
+    struct slab_source *sources;
+    size_t source_count, source_capacity;
+    uint64_t *kept; /* sweep: numbers. Those from `number` on, SLAB_RUN_NUMBERS of them, stay too */
+    size_t kept_count;
+    /* The file; a job that writes sets all but the number: */
+    uint64_t number, size, disk_bytes, values_at;
+    const uint8_t *mapped;
+    int error;
+    /* For the port: */
+    struct slab_job *next;
+    _Atomic bool is_done;
+};
+
+#define SLAB_RUN_NUMBERS (UINT64_C(1) << 32)
+
+static inline bool slab_bit(const uint64_t *bits, size_t at)
+{
+    return bits != NULL && (bits[at / 64] >> at % 64 & 1) != 0;
+}
+
+static inline void slab_set_bit(uint64_t *bits, size_t at)
+{
+    bits[at / 64] |= UINT64_C(1) << at % 64;
+}
+
+static inline size_t slab_bits_size(size_t count)
+{
+    return (count / 64 + 1) * sizeof(uint64_t);
+}
+
+/* Does all of it. A job that fails leaves no file behind. A damaged source makes a write fail with EBADMSG. */
+void slab_job_run(struct slab_job *job, const struct slab_disk *disk);
+
+#endif
