@@ -267,7 +267,7 @@ int host_store_check(const struct host_store *store, char *error_text)
     char path[FS_PATH_MAX];
     struct kv_damage damage;
 
-    if (kv_is_complete(store->backend.stores.kv) ||
+    if (kv_is_complete(store->backend.stores.kv) || host_roster(store->host)->count > 1 ||
         !kv_damage_next(store->backend.stores.kv, 0, &damage))
         return 0;
     slab_files_path(store->files, damage.file, path);

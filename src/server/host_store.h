@@ -39,7 +39,8 @@ void host_store_release(struct host_store *store); /* all zero is fine */
 /* The options for another store in the same folder. */
 struct kv_options host_store_options(struct host_store *store);
 
-/* After the start. Errors, with an explanation in error_text: CORRUPT, if the store is incomplete (kv_mend.h). */
+/* After the start. Errors, with an explanation in error_text: CORRUPT, if the store is incomplete (kv_mend.h),
+ * and the member has no peer. */
 int host_store_check(const struct host_store *store, char *error_text);
 
 /* Fills the store from the base that the data directory was restored with, see snapshot_file.h.

@@ -6,6 +6,7 @@ DECREE_RELEASED names a folder with the programs, such as 0.2.0/decree. Without 
 build folder.
 """
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -171,6 +172,48 @@ def test_rolling_upgrade(released, tmp_path, transport):
         assert public_ids(cluster.nodes[0]) == ids
         join(cluster, cluster.nodes[0], cluster.spare())
         load.check()
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
+def fall_behind_and_catch_up(cluster, away, program):
+    """The others write until their journals lack what this member has missed."""
+    def deleted_bytes(node):
+        return sum(int(size) for size in re.findall(r"journal_cut lsn=\d+ deleted_bytes=(\d+)", node.text_of_log()))
+
+    others = [node for node in cluster.nodes if node is not away]
+    away.kill()
+    cluster.wait_for_leader()
+    before = [deleted_bytes(node) for node in others]
+    while any(deleted_bytes(node) < bytes_before + (30 << 20) for node, bytes_before in zip(others, before)):
+        revision = others[0].client.put(b"large", bytes(256 << 10)).header.revision
+    log_begin = len(away.text_of_log())
+    away.program = program
+    cluster.start(away)
+    assert brought_up_to_date(away) == revision
+    assert "checkpoint_received" in away.text_of_log()[log_begin:]
+
+
+def test_checkpoints_pass_between_releases(released, tmp_path):
+    if "--journal-bytes" not in subprocess.run([released, "serve", "--help"], capture_output=True, text=True).stdout:
+        pytest.skip("this release has no checkpoints")
+    cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(4 << 20)])
+    first, second, third = cluster.nodes
+    for node in cluster.nodes:
+        node.program = released
+    try:
+        cluster.started()
+        fall_behind_and_catch_up(cluster, first, DECREE)
+        fall_behind_and_catch_up(cluster, second, DECREE)
+        fall_behind_and_catch_up(cluster, third, released)
+        fall_behind_and_catch_up(cluster, third, DECREE)
+        fall_behind_and_catch_up(cluster, first, DECREE)
+        late = cluster.spare()
+        late.program = released
+        assert brought_up_to_date(join(cluster, second, late)) == brought_up_to_date(first)
     except BaseException:
         cluster.print_logs()
         raise

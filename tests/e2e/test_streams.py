@@ -38,6 +38,10 @@ def deleted_bytes(node):
     return sum(int(size) for size in re.findall(r"journal_cut lsn=\d+ deleted_bytes=(\d+)", node.text_of_log()))
 
 
+def checkpoint_slot(node):
+    return max(map(int, re.findall(r" checkpoint node=\S+ slot=(\d+)", node.text_of_log())), default=0)
+
+
 def slab_files(node):
     return sorted(pathlib.Path(node.data).rglob("*.slabs"))
 
@@ -84,8 +88,10 @@ def cluster(tmp_path_factory):
         first = cluster.started().nodes[0]
         for number in range(KEYS):
             first.client.put(key_of(number), value_of(number))
+        slot = first.client.status().raftAppliedIndex
+        while any(checkpoint_slot(node) < slot for node in cluster.nodes):  # then the keys are in slab files
+            first.client.put(b"hot-0", value_of(9999))
         assert_equal(cluster.nodes)
-        wait_until(lambda: all(slab_files(node) for node in cluster.nodes), 60, "all members have slab files")
         yield cluster
     finally:
         cluster.print_logs()
@@ -97,8 +103,8 @@ def test_a_member_gets_about_what_it_has_missed(cluster):
     away.kill()
     cluster.wait_for_leader()
     assert others[0].client.delete(key_of(100), key_of(KEYS)).deleted == KEYS - 100
-    count = 0
-    while not all(deleted_bytes(node) > 24 * MIB for node in others):
+    count, before = 0, [deleted_bytes(node) for node in others]
+    while any(deleted_bytes(node) < earlier + 32 * MIB for node, earlier in zip(others, before)):
         revision = others[0].client.put(b"hot-%d" % (count % 10), value_of(9999)).header.revision
         count += 1
     compact(others[0], revision)

@@ -81,7 +81,7 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* ---- the receiver; it has one stream, and gets no command from take_begin to take_end ---- */
 
     /* Describes the present state in the hint, which is empty at first. The hint must stay empty if wants_all is set:
-     * the last stream was refused, or the state is not trusted. Returns a pointer for the next calls; NULL: not now. */
+     * the last stream was refused. Returns a pointer for the next calls; NULL: not now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
     /* Takes some of the next bytes, and sets ret_taken. Returns a step, of which MORE and DONE mean the same: the engine
      * comes back with the rest. WAIT holds the sender back. The present state stays as it is. */
@@ -98,13 +98,13 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
 
     /* ---- a machine that has lost something; both are called once in a heartbeat, and may be NULL ---- */
 
-    /* Returns true while the machine needs a whole state although the log lacks no slot. The engine then asks the
+    /* Returns true while the machine needs a state although the log lacks no slot. The engine then asks the
      * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream, unless
      * commands are held. */
     bool (*lacks_state)(void *context);
     /* Returns NULL, or a pointer as take_begin does, and then the hint names a part. The
      * engine asks the peers in turn for its stream. It ends with take_finish and take_end, without take_switch, and
-     * commands are applied meanwhile. */
+     * commands are applied meanwhile. After DONE, this function is called again at once. */
     void *(*mend_begin)(void *context, struct exchange_hint *hint);
 };
 

@@ -253,7 +253,10 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
-    if (backend->result.error == KV_DAMAGED)
+    backend->mending.is_held = backend->result.error == KV_DAMAGED;
+    if (backend->mending.is_held && backend->can_hold)
+        return EXCHANGE_HELD;
+    if (backend->mending.is_held)
         stop_at_damage(backend);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
@@ -307,6 +310,16 @@ static uint64_t tend_folder(struct kv_backend *backend)
     return 0;
 }
 
+/* Beside earlier releases no peer can help. The checkpoints are whole then, so a restart makes the files anew. */
+static bool can_be_mended(struct kv_backend *backend)
+{
+    const struct roster *roster = get_roster(&backend->base);
+
+    if (roster == NULL || roster->count == 1)
+        return roster == NULL;
+    return backend->stores.port.folder->has_lists || !kv_is_complete(backend->stores.kv);
+}
+
 /* Watches come first, while the store still has all that a compaction of this turn covers. The quota is judged when
  * all that can be freed is. */
 static void tidy_between_turns(struct task *task)
@@ -315,6 +328,8 @@ static void tidy_between_turns(struct task *task)
     uint64_t wait_ms;
     bool has_more;
 
+    if (backend->mending.is_held && !can_be_mended(backend))
+        stop_at_damage(backend);
     etcd_follow(backend->etcd);
     has_more = kv_backend_tidy(backend);
     wait_ms = tend_folder(backend);
@@ -447,6 +462,7 @@ static int load_end(void *context, void *load, bool accept)
 
     if (error == 0 && accept) {
         backend->result = (struct kv_result){0};
+        kv_mending_release(&backend->mending);
         if (folder != NULL && !folder->has_lists)
             folder->wants_list = image_should_be_list(backend->stores.kv);
         backend->base.store_changes++;
@@ -506,5 +522,6 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)
 
 void kv_backend_release(struct kv_backend *backend)
 {
+    kv_mending_release(&backend->mending);
     kv_stores_release(&backend->stores);
 }

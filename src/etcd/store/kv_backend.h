@@ -9,6 +9,7 @@
 #define DECREE_ETCD_KV_BACKEND_H
 
 #include "etcd.h"
+#include "kv_mending.h"
 #include "kv_quota.h"
 #include "kv_stores.h"
 
@@ -46,6 +47,8 @@ struct kv_backend {
     uint64_t retried_ms; /* when files that could not be written last got another try */
     bool has_skipped;    /* a command that this release does not know */
     struct kv_stores stores;
+    struct kv_mending mending;
+    bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
     struct kv_result result; /* of the last command applied */
     struct kv_quota quota;
     struct kv_backend_rules rules;

@@ -9,12 +9,18 @@
 #include "delta.h"
 #include "image.h"
 
-enum hint_kind { HINT_BASE = 1 };
+#define RECORDS_BYTES (256u << 10) /* for a damaged slab, in one slice */
+
+enum hint_kind { HINT_BASE = 1, HINT_RANGE };
 enum stream_form { FORM_IMAGE = 1, FORM_DELTA };
 
-struct kv_giving { /* it has one of the writers */
+struct kv_giving { /* it has one of the writers, or else a range */
     struct image_writer *image;
     struct delta_writer *delta;
+    struct revision_range range; /* what is left of it */
+    struct byte_buffer records;
+    size_t given; /* of these bytes */
+    bool has_ended;
     uint64_t bytes;
     bool has_begun;
 };
@@ -23,6 +29,7 @@ struct kv_taking { /* it has neither before the first byte */
     struct kv_loading *image;
     struct delta_taker *delta;
     bool has_base;
+    bool mends; /* the backend's mender gets the bytes */
 };
 
 /* ---- the sender ---- */
@@ -34,6 +41,7 @@ static void give_end(void *context, void *give)
     (void)context;
     image_writer_free(giving->image);
     delta_writer_free(giving->delta);
+    byte_buffer_release(&giving->records);
     free(giving);
 }
 
@@ -50,17 +58,33 @@ static bool read_base(const struct exchange_hint *hint, struct delta_base *base)
     return reader_done(&reader);
 }
 
+static bool read_range(const struct exchange_hint *hint, struct revision_range *range)
+{
+    struct reader reader;
+
+    reader_init(&reader, hint->bytes, hint->size);
+    if (read_u8(&reader) != HINT_RANGE)
+        return false;
+    range->first.main = (int64_t)read_u64(&reader);
+    range->first.sub = (int64_t)read_u64(&reader);
+    range->last.main = (int64_t)read_u64(&reader);
+    range->last.sub = (int64_t)read_u64(&reader);
+    return reader_done(&reader) && range->first.main > 0;
+}
+
+/* An image would fail at the damage, perhaps after a long time. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
     struct kv_giving *giving = calloc(1, sizeof(*giving));
     struct delta_base base;
+    struct kv_damage damage;
 
-    if (giving == NULL)
-        return NULL;
+    if (giving == NULL || read_range(hint, &giving->range))
+        return giving;
     if (read_base(hint, &base) && delta_can_write(kv, &base))
         giving->delta = delta_writer_new(kv, &base);
-    else
+    else if (kv_is_complete(kv) && !kv_damage_next(kv, 0, &damage))
         giving->image = image_writer_new(kv);
     giving->bytes = delta_bytes(kv, giving->delta != NULL ? base.revision : 0);
     if (giving->delta != NULL || giving->image != NULL)
@@ -69,13 +93,33 @@ static void *give_begin(void *context, const struct exchange_hint *hint)
     return NULL;
 }
 
+static int give_records(const struct kv *kv, struct kv_giving *giving, uint8_t *data, size_t size,
+                        size_t *ret_size)
+{
+    struct byte_buffer *records = &giving->records;
+
+    if (giving->given == records->size) {
+        records->size = giving->given = 0;
+        giving->has_ended = !kv_mend_give(kv, &giving->range, RECORDS_BYTES, records);
+    }
+    if (records->failed)
+        return DECREE_NOMEM;
+    *ret_size = size < records->size - giving->given ? size : records->size - giving->given;
+    if (*ret_size > 0)
+        memcpy(data, records->data + giving->given, *ret_size);
+    giving->given += *ret_size;
+    return giving->has_ended && giving->given == records->size ? EXCHANGE_DONE : EXCHANGE_MORE;
+}
+
 static int give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct kv_giving *giving = give;
     size_t head = giving->has_begun ? 0 : 1;
     bool is_delta = giving->delta != NULL;
 
-    (void)context;
+    if (!is_delta && giving->image == NULL)
+        return give_records(((struct kv_backend *)context)->stores.kv, giving, data, size,
+                            ret_size);
     data[0] = is_delta ? FORM_DELTA : FORM_IMAGE;
     giving->has_begun = true;
     if (is_delta ? !delta_writer_read(giving->delta, data + head, size - head, ret_size)
@@ -97,12 +141,13 @@ static uint64_t give_size(void *context, void *give)
 
 static void *take_begin(void *context, bool wants_all, struct exchange_hint *hint)
 {
-    const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
+    struct kv_backend *backend = context;
     struct kv_taking *taking = calloc(1, sizeof(*taking));
     struct delta_base base;
     struct writer writer;
 
-    if (taking == NULL || wants_all || !delta_base_of(kv, &base))
+    backend->mending.wants_state = false;
+    if (taking == NULL || wants_all || !delta_base_of(backend->stores.kv, &base))
         return taking;
     taking->has_base = true;
     writer_init(&writer, hint->bytes, sizeof(hint->bytes));
@@ -112,6 +157,44 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     write_u64(&writer, base.migration);
     hint->size = (size_t)(writer.at - hint->bytes);
     return taking;
+}
+
+static void *mend_begin(void *context, struct exchange_hint *hint)
+{
+    struct kv_backend *backend = context;
+    const struct roster *roster = backend->base.ops->roster(&backend->base);
+    const struct revision_range *range = &backend->mending.damage.range;
+    struct kv_taking *taking;
+    struct writer writer;
+
+    if (roster == NULL ||
+        !kv_mending_begin(&backend->mending, backend->stores.kv, roster->count - 1,
+                          backend->stores.logger) ||
+        (taking = calloc(1, sizeof(*taking))) == NULL)
+        return NULL;
+    taking->mends = true;
+    writer_init(&writer, hint->bytes, sizeof(hint->bytes));
+    write_u8(&writer, HINT_RANGE);
+    write_u64(&writer, (uint64_t)range->first.main);
+    write_u64(&writer, (uint64_t)range->first.sub);
+    write_u64(&writer, (uint64_t)range->last.main);
+    write_u64(&writer, (uint64_t)range->last.sub);
+    hint->size = (size_t)(writer.at - hint->bytes);
+    return taking;
+}
+
+static bool lacks_state(void *context)
+{
+    return ((struct kv_backend *)context)->mending.wants_state;
+}
+
+/* A whole checkpoint may have replaced the store, and with it the mender. */
+static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
+                        size_t *ret_taken)
+{
+    *ret_taken = size;
+    return mending->mender != NULL && kv_mender_add(mending->mender, data, size) ? EXCHANGE_MORE
+                                                                                 : DECREE_FULL;
 }
 
 static int take_form(struct kv_stores *stores, struct kv_taking *taking, uint8_t form)
@@ -142,9 +225,11 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
     struct kv_stores *stores = &((struct kv_backend *)context)->stores;
     struct kv_taking *taking = take;
     size_t head = taking->image == NULL && taking->delta == NULL ? 1 : 0;
-    int error = head == 1 ? take_form(stores, taking, data[0]) : 0;
+    int error;
 
-    if (error != 0)
+    if (taking->mends)
+        return take_records(&((struct kv_backend *)context)->mending, data, size, ret_taken);
+    if (head == 1 && (error = take_form(stores, taking, data[0])) != 0)
         return error;
     if (taking->image != NULL) {
         *ret_taken = size;
@@ -156,12 +241,17 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
 
 static int take_finish(void *context, void *take)
 {
+    struct kv_backend *backend = context;
     const struct kv_taking *taking = take;
 
+    if (taking->mends)
+        return backend->mending.mender != NULL &&
+                       kv_mending_finish(&backend->mending, backend->stores.kv)
+                   ? EXCHANGE_DONE
+                   : DECREE_NOT_FOUND;
     if (taking->delta == NULL)
         return taking->image != NULL ? EXCHANGE_DONE : DECREE_CORRUPT;
-    return delta_step(&((struct kv_backend *)context)->stores, taking,
-                      delta_taker_check(taking->delta));
+    return delta_step(&backend->stores, taking, delta_taker_check(taking->delta));
 }
 
 /* The services treat a store that has taken a delta as another one: they have not seen its commands. */
@@ -178,6 +268,7 @@ static int take_switch(void *context, void *take, decree_slot slot)
     if (delta_taker_switch(taking->delta))
         return EXCHANGE_MORE;
     backend->result = (struct kv_result){0};
+    kv_mending_release(&backend->mending);
     backend->base.store_changes++;
     return EXCHANGE_DONE;
 }
@@ -194,6 +285,7 @@ static void take_end(void *context, void *take)
 
 struct machine_exchange kv_exchange_port(struct kv_backend *backend)
 {
+    backend->can_hold = true;
     return (struct machine_exchange){.context = backend,
                                      .local_begin = kv_backend_local_begin,
                                      .on_checkpoint = kv_backend_on_checkpoint,
@@ -206,5 +298,7 @@ struct machine_exchange kv_exchange_port(struct kv_backend *backend)
                                      .take_next = take_next,
                                      .take_finish = take_finish,
                                      .take_switch = take_switch,
-                                     .take_end = take_end};
+                                     .take_end = take_end,
+                                     .lacks_state = lacks_state,
+                                     .mend_begin = mend_begin};
 }

@@ -3,15 +3,17 @@
  *
  *     hint     empty: the receiver needs the whole store
  *              1, and 8 bytes each for the fields of struct delta_base. Numbers are little-endian
+ *              2, and 8 bytes each for main and sub of the first and of the last revision of a damaged slab
  *     stream   1, and an image (image.h), which the receiver loads beside its store
  *              2, and a delta (delta.h), which it takes in place
+ *              for a damaged slab: the bytes of kv_mend_give()
  */
 #ifndef DECREE_ETCD_KV_EXCHANGE_H
 #define DECREE_ETCD_KV_EXCHANGE_H
 
 #include "kv_backend.h"
 
-/* The backend is its context. */
+/* The backend is its context, and holds commands at a damage from now on. */
 struct machine_exchange kv_exchange_port(struct kv_backend *backend);
 
 #endif

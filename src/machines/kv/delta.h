@@ -11,13 +11,14 @@
  * THE TAKER works in three steps, and readers see the old state until the end of the last one.
  *
  *     add      appends the records behind the store's own, where no index leads to them. Each key whose last record is
- *              not in the list gets a tombstone before them. Its revision is compacted, so no reader ever sees it
+ *              not in the list gets a tombstone before them. All these have the next main revision and sub 0. That revision
+ *              is compacted, so no reader ever sees them
  *     check    compares the sum of the records that would remain (slab_sums.h) with the writer's. Until here, the
  *              taker can be freed, and the store is as before
  *     switch   puts the records into the index, while readers use their horizon as for the past. The last slice sets
  *              the revision, the leases and the users, in about 100 ns for each lease. kv_tidy() then frees what is dead
  *
- * Numbers are little-endian. The stream that carries a delta has the checksums. Commit FIRSTCOMMIT is the first that
+ * Numbers are little-endian. The stream that carries a delta has the checksums. Commit a397091e is the first that
  * writes one.
  *
  * CHUNK, one after the other
@@ -42,7 +43,7 @@ struct delta_base { /* what the receiver has */
     uint64_t migration; /* a checksum of its state, which a delta does not carry */
 };
 
-/* Returns false if the store needs a whole state: it is empty, or a migration is under way. */
+/* Returns false if the store needs a whole state: it is empty or incomplete, or a migration is under way. */
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 
 /* ---- writing ---- */

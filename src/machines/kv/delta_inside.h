@@ -31,8 +31,7 @@ static inline struct revision delta_run_last(const struct delta_run *run)
 
 struct delta_walk {       /* over the records of a pinned store */
     uint64_t next, place; /* of the next record, and of this one */
-    struct record record;
-    struct kv_bytes raw;
+    struct record record; /* as from store_read_head() */
 };
 
 /* Returns false, and stays, if the next record is later than the revision, or there is none. */
@@ -56,8 +55,6 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
 
 /* Returns true if there is more to do. */
 bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
-
-uint64_t delta_sum_of_record(const struct kv *kv, uint64_t position);
 
 /* ---- delta_switch.c ---- */
 

@@ -13,17 +13,11 @@ bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revis
 {
     uint64_t next = walk->next;
 
-    if (!store_next(&kv->store, &next, &walk->record, &walk->raw) ||
+    if (!store_next_head(&kv->store, &next, &walk->record, &walk->place) ||
         walk->record.revision.main > revision)
         return false;
-    walk->place = next - walk->raw.size;
     walk->next = next;
     return true;
-}
-
-uint64_t delta_sum_of_record(const struct kv *kv, uint64_t position)
-{
-    return store_record_sum(&kv->store, position);
 }
 
 void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted)
@@ -53,7 +47,7 @@ static bool delta_sum_slabs(struct delta_sum *sum, const struct kv *kv)
         sum->sum += slab->sum - slab->waste_sum;
     }
     while (delta_walk_next(&later, kv, INT64_MAX) && later.place >> 32 < sum->slab)
-        sum->sum -= delta_sum_of_record(kv, later.place);
+        sum->sum -= store_record_sum(&kv->store, later.place);
     return false;
 }
 
@@ -74,10 +68,10 @@ static void delta_sum_obsolete(struct delta_sum *sum, const struct kv *kv)
     if (mark == NULL)
         return;
     if (mark > marks && (mark[-1] & KEY_INDEX_DELETED) == 0)
-        sum->sum -= delta_sum_of_record(kv, mark[-1] >> KEY_INDEX_SHIFT);
+        sum->sum -= store_record_sum(&kv->store, mark[-1] >> KEY_INDEX_SHIFT);
     if (is_tombstone &&
         (uint32_t)(mark - marks) < kv_obsolete_count(kv, *key_index, sum->compacted))
-        sum->sum -= delta_sum_of_record(kv, sum->walk.place);
+        sum->sum -= store_record_sum(&kv->store, sum->walk.place);
 }
 
 bool delta_sum_some(struct delta_sum *sum, const struct kv *kv)

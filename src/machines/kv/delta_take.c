@@ -174,7 +174,7 @@ static void taker_drop_record(struct delta_taker *taker)
     if (!walk->record.tombstone && key_index_last(*index_at(&kv->index, &cursor)) == walk->place &&
         taker->next.rest->compacted > tombstone.revision.main)
         (void)store_append(&kv->store, &tombstone);
-    taker->sum.sum -= delta_sum_of_record(kv, walk->place);
+    taker->sum.sum -= store_record_sum(&kv->store, walk->place);
 }
 
 static bool run_has(const struct delta_run *run, struct revision revision)
@@ -253,6 +253,7 @@ static void taker_work_on_list(struct delta_taker *taker)
         if (!taker_walk_some(taker, false))
             taker->kind = 0;
     } else if (!taker_has_list(taker) || !taker_walk_some(taker, true)) {
+        store_seal(&taker->kv->store); /* the slabs of the tombstones die as a whole */
         taker->tombstones_sum = taker_added_sum(taker);
         taker->last = (struct revision){taker->kv->revision, INT64_MAX};
         taker->phase = TAKER_READS_RECORDS;

@@ -29,7 +29,8 @@ bool delta_base_of(const struct kv *kv, struct delta_base *ret_base)
     uint8_t *bytes;
     struct writer writer;
 
-    if (kv->store.record_count == 0 || kv->forgotten != kv->compacted || migration->holds != 0 ||
+    if (kv->store.record_count == 0 || kv->is_incomplete || kv->forgotten != kv->compacted ||
+        migration->holds != 0 ||
         (migration->phase != MIGRATION_NONE && migration->phase != MIGRATION_SERVING) ||
         (bytes = malloc(room)) == NULL)
         return false;
@@ -134,7 +135,7 @@ static bool writer_keeps(const struct delta_writer *writer)
 
     return walk->record.revision.main > compacted ||
            (writer->sum.untrimmed > compacted &&
-            writer->kv->store.slabs[walk->place >> 32].waste == 0) ||
+            !store_may_be_waste(&writer->kv->store, walk->place)) ||
            kv_is_needed(writer->kv, walk->record.key, walk->place, compacted);
 }
 
@@ -190,9 +191,21 @@ static bool write_kept(struct delta_writer *writer)
     return has_more;
 }
 
+/* A damaged value ends the delta. */
+static void write_record(struct delta_writer *writer)
+{
+    struct record *record = &writer->walk.record;
+    uint8_t *room = chunk_room(writer,
+                               RECORD_HEAD_BYTES_MAX + record->key.size + record->value.size);
+
+    if (room == NULL || !store_read_value(&writer->kv->store, writer->walk.place, record))
+        writer->chunk.failed = true;
+    else
+        byte_buffer_grew(&writer->chunk, (size_t)(kv_record_write(room, record) - room));
+}
+
 static bool write_records(struct delta_writer *writer)
 {
-    const struct delta_walk *walk = &writer->walk;
     bool has_more = true;
 
     for (uint32_t i = 0; i < writer->kv->keys_per_step && writer->chunk.size < DELTA_CHUNK_BYTES;
@@ -200,8 +213,8 @@ static bool write_records(struct delta_writer *writer)
         has_more = delta_walk_next(&writer->walk, writer->kv, writer->sum.revision);
         if (!has_more)
             break;
-        if (writer_keeps(writer) && chunk_room(writer, walk->raw.size) != NULL)
-            byte_buffer_append(&writer->chunk, walk->raw.data, walk->raw.size);
+        if (writer_keeps(writer))
+            write_record(writer);
     }
     chunk_complete(writer, DELTA_RECORDS);
     return has_more;

@@ -53,7 +53,7 @@ static struct slab_layout read_layout(const struct image_files *files, const str
     reader->failed |= layout.count == 0 || layout.count > STORE_SLAB_RECORDS_MAX ||
                       layout.table_bytes > file->values_at - layout.table_at ||
                       layout.value_bytes > file->size - layout.values_at ||
-                      revision_compare(files->last, layout.first) >= 0 ||
+                      revision_compare(files->last, layout.first) > 0 ||
                       revision_compare(layout.first, layout.last) > 0;
     return layout;
 }
@@ -107,7 +107,8 @@ const char *image_files_add(struct image_files *files, const uint8_t *data, size
 
 /* ---- tables ---- */
 
-/* The sum shows that these are the records of the list, and not those of some other file. */
+/* The sum shows that these are the records of the list, and not those of some other file. The tombstones that a
+ * delta makes up share one revision (delta.h). */
 static void check_table(struct store *store, struct slab *slab)
 {
     struct filed_slab *filed = slab->filed;
@@ -120,7 +121,7 @@ static void check_table(struct store *store, struct slab *slab)
         if (slab_bit(filed->dead, at))
             continue;
         if (!slab_table_read(&filed->table, at, &item) || item.name < end ||
-            revision_compare(last, item.record.revision) >= 0)
+            revision_compare(last, item.record.revision) >= (item.record.tombstone ? 1 : 0))
             break;
         last = item.record.revision;
         end = item.name + item.size;

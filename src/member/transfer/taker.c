@@ -152,13 +152,12 @@ bool taker_yields(struct taker *taker, decree_node_id from)
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
 {
     struct taking *taking = &taker->taking;
-    bool wants_all = taker->wants_all || need == TAKER_NEEDS_STATE;
 
     assert(taking->state == TAKER_NONE);
     taking->hint.size = 0;
     taking->take = need == TAKER_NEEDS_PART
                        ? taker->exchange->mend_begin(taker_context(taker), &taking->hint)
-                       : taker->exchange->take_begin(taker_context(taker), wants_all,
+                       : taker->exchange->take_begin(taker_context(taker), taker->wants_all,
                                                      &taking->hint);
     if (taking->take == NULL)
         return;
@@ -330,10 +329,16 @@ static void taker_finish(struct taker *taker)
     int step = taker->exchange->take_finish(taker_context(taker), taking->take);
 
     taking->next_ns = stream_next_ns(taker->view, step);
-    if (step < 0 || (step == EXCHANGE_DONE && taking->need == TAKER_NEEDS_PART))
+    if (step < 0) {
         taker_end(taker, step);
-    else if (step == EXCHANGE_DONE)
+    } else if (step == EXCHANGE_DONE && taking->need == TAKER_NEEDS_PART) {
+        decree_node_id from = taking->from;
+
+        taker_abandon(taker);
+        taker_begin(taker, from, TAKER_NEEDS_PART); /* this peer may have the next part too */
+    } else if (step == EXCHANGE_DONE) {
         taking->state = TAKER_READY;
+    }
 }
 
 void taker_accept(struct taker *taker)
