@@ -53,7 +53,7 @@ static void budget_for_clients(struct memory_budget *budget, uint64_t shared, ui
  * once. */
 static uint64_t budget_of_buffers(const struct memory_budget *budget)
 {
-    return budget->slabs + budget->recalled + budget->proposals + budget->votes + budget->log +
+    return budget->slabs + budget->jobs + budget->proposals + budget->votes + budget->log +
            budget->link + budget->requests +
            2 * (budget->answers + WHOLE_ANSWERS * budget->whole_answer) + budget->spools;
 }
@@ -63,8 +63,7 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
     uint64_t limit = budget_limit(supply), fixed = PROGRAM_BYTES + supply.stack_bytes;
     uint64_t shared = limit > fixed + SHARED_BYTES_MIN ? limit - fixed : SHARED_BYTES_MIN, taken;
     struct memory_budget budget = {.slabs = shared / 8,
-                                   .held = budget_between(shared / 32, 0, 512 * MIB),
-                                   .recalled = budget_between(shared / 32, 0, 256 * MIB),
+                                   .jobs = budget_between(shared / 32, 0, 256 * MIB),
                                    .cached = budget_between(shared / 8, 16 * MIB, 64 * MIB),
                                    .mapped = UINT64_MAX};
 
@@ -78,7 +77,6 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
         budget.mapped = supply.address_bytes > limit + LIBRARY_BYTES
                             ? supply.address_bytes - limit - LIBRARY_BYTES
                             : 0;
-    assert(budget.held < budget.slabs);
     return budget;
 }
 

@@ -27,13 +27,12 @@ struct memory_supply {
 
 struct memory_budget { /* bytes */
     /* The store: */
-    uint64_t state;    /* above it, writes are refused */
-    uint64_t mapped;   /* of files, likewise; UINT64_MAX: no bound */
-    uint64_t slabs;    /* in memory; above it, the store waits for their files */
-    uint64_t held;     /* of these, held back in a burst */
-    uint64_t recalled; /* slabs that leave a full disk */
-    uint64_t cached;   /* pages of files that stay mapped; the kernel can free them */
-    uint64_t heap;     /* of all stores; above it, they continue in files */
+    uint64_t state;  /* above it, writes are refused */
+    uint64_t mapped; /* of files, likewise; UINT64_MAX: no bound */
+    uint64_t slabs;  /* in memory; above it, the store waits for their files */
+    uint64_t jobs;   /* buffers and plans of the work on slab files */
+    uint64_t cached; /* pages of files that stay mapped; the kernel can free them */
+    uint64_t heap;   /* of all stores; above it, they continue in files */
     /* The node: */
     uint64_t proposals; /* undecided; four times as much may wait for the journal */
     uint64_t votes;     /* for slots that are not applied yet */

@@ -136,9 +136,9 @@
     X(register_versions, NUMBER, 0, .own = "register-versions", .word = "N", .least = 1, .most = UINT32_MAX, \
       .group = GROUP_CLUSTER, .sharing = SHARED_AS_USED, \
       .help = "Versions of each register to keep; see `decree register` (default: all)") \
-    X(quota_bytes, LONG, INT64_C(2) << 30, .etcd = "quota-backend-bytes", .word = "N", .least = INT64_MIN, .most = INT64_MAX, \
+    X(quota_bytes, LONG, INT64_C(32) << 30, .etcd = "quota-backend-bytes", .word = "N", .least = INT64_MIN, .most = INT64_MAX, \
       .zero_is_default = true, .group = GROUP_CLUSTER, .sharing = SHARED_AS_USED, \
-      .help = "Limit of the store's size in bytes (default 2147483648, which is 2 GiB). A larger store raises an alarm, and " \
+      .help = "Limit of the store's size in bytes (default 34359738368, which is 32 GiB). A larger store raises an alarm, and " \
               "writes fail until space is free and the alarm is disarmed; see `decree alarm`. 0 means the default, a " \
               "negative number no limit") \
     X(request_bytes_max, NUMBER, 1572864, .etcd = "max-request-bytes", .word = "N", .most = INT64_MAX, \

@@ -51,7 +51,7 @@ backup:
   keep: 24
   # An existing claim for the snapshots. By default the chart makes NAME-backups, and leaves it when it is uninstalled.
   claim: ""
-  # Enough for 25 snapshots of a store at the default quota, which is 2 GiB.
+  # Enough for 25 snapshots of a store of 2 GiB.
   size: 64Gi
   className: ""
 

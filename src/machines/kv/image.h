@@ -22,7 +22,7 @@
  * HEADER
  *      0  8  "decreeI\n"
  *      8  4  version of the format: 3 for a list; else 2 if it has a chunk of kind 6; else 1. Commit feb1b02f is
- *            the first with version 2 in this form
+ *            the first with version 2 in this form, and commit 04db365e the first that writes version 3
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
@@ -108,9 +108,6 @@ void image_writer_free(struct image_writer *writer); /* NULL is fine */
 /* Writes the next bytes, up to size. A call works for half a millisecond at most, so fewer bytes, or
  * none, are no sign of the end. Returns false when out of memory, or if the store is rotten (kv_digest.h). */
 bool image_writer_read(struct image_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
-
-/* Returns true while a list waits for its files. */
-bool image_writer_waits(const struct image_writer *writer);
 
 /* Whether all bytes have been read. */
 bool image_writer_is_done(const struct image_writer *writer);

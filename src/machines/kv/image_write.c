@@ -212,11 +212,6 @@ static bool work_on_phase(struct image_writer *writer)
     return true;
 }
 
-bool image_writer_waits(const struct image_writer *writer)
-{
-    return writer->list.store != NULL && writer->phase == PHASE_SURVEY && writer->out.ready == 0;
-}
-
 bool image_writer_is_done(const struct image_writer *writer)
 {
     return writer->phase == PHASE_DONE && writer->out.ready == 0;

@@ -9,7 +9,7 @@
  *
  * FILE, with the name NUMBER.slabs; the number has 16 hexadecimal digits
  *      0  8  "decreeS\n"
- *      8  4  version of the format: 1
+ *      8  4  version of the format: 1. Commit 6abcf6c3 is the first that writes it
  *     12  4  zero
  *     16     the table of each slab
  *            zeros, up to the next block of the file system
