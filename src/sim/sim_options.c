@@ -437,6 +437,8 @@ static bool quorums_fit(const struct sim_options *options)
 
 static const char *check_etcd(const struct sim_options *options)
 {
+    if (options->slab_rot != 0 && (!options->etcd || options->slab_bytes == 0))
+        return "slab-rot needs --etcd and slab-bytes";
     if (!options->etcd)
         return (options->watchers | options->sessions | options->lease_time | options->compact |
                 options->users | options->clock_jump | options->depose | options->reload |
@@ -521,6 +523,11 @@ void sim_options_override(struct sim_options *options, const struct sim_override
         if (copy.set[knob])
             *knob_value(options, knob) = *knob_value(&copy.values, knob);
     override_roster(options, overrides);
+    if (options->slab_rot != 0) { /* only the first node's store is sure to have all records */
+        options->exchange = 1000000;
+        options->change = options->wipe = options->damage = options->old_copy = 0;
+        options->diverge = options->founders = options->late_founder = options->reload = 0;
+    }
     /* Quorums drawn for another number of nodes would not fit. */
     if (overridden(&copy, "nodes") && !overridden(&copy, "prepare_quorum") &&
         !overridden(&copy, "vote_quorum"))

@@ -189,7 +189,9 @@ def fall_behind_and_catch_up(cluster, away, program):
     cluster.wait_for_leader()
     before = [deleted_bytes(node) for node in others]
     while any(deleted_bytes(node) < bytes_before + (30 << 20) for node, bytes_before in zip(others, before)):
-        revision = others[0].client.put(b"large", bytes(256 << 10)).header.revision
+        revision = others[0].client.put(b"large", bytes(1 << 20)).header.revision
+        others[0].client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision),
+                              messages.CompactionResponse, 60)
     log_begin = len(away.text_of_log())
     away.program = program
     cluster.start(away)
@@ -206,6 +208,8 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         node.program = released
     try:
         cluster.started()
+        for number in range(5):  # more than a checkpoint of today's program has in itself
+            first.client.put(b"%d" % number, bytes(1 << 20))
         fall_behind_and_catch_up(cluster, first, DECREE)
         fall_behind_and_catch_up(cluster, second, DECREE)
         fall_behind_and_catch_up(cluster, third, released)

@@ -96,3 +96,5 @@ test('sim-etcd-streams-1..60', simulate, suite: unsanitized, timeout: 180, args:
 # The same with slab files, which the checkpoints only list.
 test('sim-etcd-slabs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--exchange', '90%',
   '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--compact', '200ms', '--value-bytes', '4k'])
+test('sim-etcd-slab-rot-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--slab-rot', '70%',
+  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--crash', '300ms', '--compact', '500ms', '--value-bytes', '4k'])

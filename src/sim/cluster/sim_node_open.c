@@ -158,6 +158,17 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
+/* The guest's commands may wait for a repair, so the simulator's own machine applies each one when it is decided. */
+static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
+{
+    const struct sim_node *node = context;
+
+    if (node->cluster->options->slab_rot != 0)
+        sim_witness_command(context, slot, command);
+    else
+        sim_witness_decision(context, slot, command);
+}
+
 static void sim_settings_open_engine(struct sim_node *node, const struct start *start)
 {
     decree_node_id members[SIM_NODES_MAX] = {0};
@@ -182,7 +193,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
                                    .machine = node_machine(node),
                                    .exchange = node_exchange(node),
                                    .hooks = {.context = node,
-                                             .on_decision = sim_witness_decision,
+                                             .on_decision = node_on_decision,
                                              .on_trouble = sim_witness_trouble,
                                              .on_checkpoint = sim_witness_checkpoint,
                                              .on_transfer = sim_witness_transfer}};

@@ -155,9 +155,7 @@ static int load_end(void *context, void *load, bool accept)
             error = DECREE_CORRUPT;
             break;
         }
-        sim_witness_decision(node, ++slot, &command);
-        if (command.origin != 0 && (command.incarnation & DECREE_CONFIGURES) == 0)
-            (void)sim_witness_apply(node, slot, command.value->data, command.value->size);
+        sim_witness_command(node, ++slot, &command);
         decree_value_unref(command.value);
     }
     byte_buffer_release(bytes);

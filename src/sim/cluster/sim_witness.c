@@ -73,6 +73,14 @@ void *sim_witness_apply(void *context, decree_slot slot, const uint8_t *data, ui
     return sim_machine_apply(&node->machine, &command);
 }
 
+void sim_witness_command(struct sim_node *node, decree_slot slot,
+                         const struct decree_command *command)
+{
+    sim_witness_decision(node, slot, command);
+    if (command->origin != 0 && (command->incarnation & DECREE_CONFIGURES) == 0)
+        (void)sim_witness_apply(node, slot, command->value->data, command->value->size);
+}
+
 void sim_witness_load(struct sim_node *node)
 {
     struct sim_cluster *cluster = node->cluster;

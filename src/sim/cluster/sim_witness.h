@@ -25,4 +25,8 @@ void sim_witness_trouble(void *context, int system_errno, const char *what);
 void sim_witness_trace(void *context, const struct decree_trace *trace);
 void sim_witness_record(void *context, const struct decree_record *record);
 
+/* The node decides the slot, and applies its command. */
+void sim_witness_command(struct sim_node *node, decree_slot slot,
+                         const struct decree_command *command);
+
 #endif

@@ -10,6 +10,7 @@
 
 #include "kv_auth.h"
 #include "kv_digest.h"
+#include "kv_mend.h"
 
 struct store_sums { /* 0: no member has shown it */
     uint64_t hash, digest;
@@ -99,9 +100,15 @@ static bool agrees(uint64_t *known, uint64_t shown)
 
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv)
 {
-    const char *part = difference(&checks->model, step, kv);
-    uint64_t slot = checks->model.steps[step].slot, hash = 0;
+    uint64_t slot = checks->model.steps[step].slot, hash = 0, spoiled = kv_spoiled_reads(kv);
+    const char *part;
 
+    if (!kv_is_complete(kv))
+        return;
+    part = difference(&checks->model, step, kv);
+    (void)kv_hash(kv, 0, &hash);
+    if (kv_spoiled_reads(kv) != spoiled) /* no client gets such an answer */
+        return;
     if (part != NULL)
         etcd_checks_fail(checks, "hashes",
                          "node %u has other %s after slot %" PRIu64 "; expected those of the model",
@@ -110,7 +117,6 @@ void check_store(struct etcd_checks *checks, unsigned node, size_t step, const s
         checks->sums = model_grow(checks->sums, checks->sum_count, sizeof(*checks->sums));
         checks->sums[checks->sum_count++] = (struct store_sums){0, 0};
     }
-    (void)kv_hash(kv, 0, &hash);
     if (!agrees(&checks->sums[step].hash, hash) ||
         !agrees(&checks->sums[step].digest, kv_digest(kv)))
         etcd_checks_fail(checks, "hashes",

@@ -9,6 +9,7 @@
 #include "kv_exchange.h"
 #include "random_range.h"
 #include "services.h"
+#include "sim_witness.h"
 
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
@@ -215,7 +216,8 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
     struct etcd_checks *checks = member_runs(member);
     void *result;
 
-    (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
+    if (member->members->options->slab_rot == 0)
+        (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
     assert(size > SIM_MACHINE_COMMAND_BYTES);
     data += SIM_MACHINE_COMMAND_BYTES;
     size -= SIM_MACHINE_COMMAND_BYTES;
@@ -229,7 +231,7 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
                       slot, model_now(&checks->model)->request);
     }
     result = store_of(member).apply(&member->backend, slot, data, size);
-    if (checks->verdict->failed)
+    if (checks->verdict->failed || result == EXCHANGE_HELD)
         return result;
     check_applied(checks, member->node->id, ++member->step, result);
     if (member->step % STEPS_PER_CHECK == 0)
@@ -255,11 +257,15 @@ static void states_free(struct both_states *states)
 static void *member_begin_with(struct etcd_member *member, void *store)
 {
     struct decree_machine own = sim_state_machine(member->node);
-    struct both_states *states = states_new(store);
-    void *save = own.save_begin(own.context);
+    struct both_states *states;
     uint64_t size = 0;
     size_t part;
+    void *save;
 
+    if (store == NULL) /* it is incomplete */
+        return NULL;
+    states = states_new(store);
+    save = own.save_begin(own.context);
     byte_buffer_append(&states->own, &size, SIZE_BYTES);
     for (int more = 1; more == 1; byte_buffer_grew(&states->own, part))
         more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14),
@@ -386,17 +392,24 @@ static struct etcd_member *member_of(struct sim_node *node)
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
 
+/* A member whose commands wait may have decided more than the state has. */
 static int own_load_end(void *context, void *load, bool accept)
 {
     struct etcd_member *member = member_of(context);
     struct etcd_checks *checks = member->members->checks;
-    int error = sim_state_machine(context).load_end(context, load, accept);
+    struct sim_state *history = &member->node->history, before = *history;
+    int error;
 
-    if (error != 0 || !accept)
-        return error;
-    member->step = model_step_at(&checks->model, member->node->history.count);
+    if (!accept)
+        return sim_state_machine(context).load_end(context, load, false);
+    *history = (struct sim_state){.count = 0};
+    error = sim_state_machine(context).load_end(context, load, true);
+    member->step = model_step_at(&checks->model, history->count);
     check_store(checks, member->node->id, member->step, member->backend.stores.kv);
-    return 0;
+    while (history->count < before.count)
+        sim_witness_command(member->node, history->count + 1, &before.decisions[history->count]);
+    sim_state_release(&before);
+    return error;
 }
 
 /* Small portions let commands and faults come between them. */

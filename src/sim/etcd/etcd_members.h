@@ -100,7 +100,7 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member);
 /* Scrubs a little, and runs the jobs that are due. Returns the time of the next one. */
 uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms);
 
-/* No fault damages slab files, so the run fails if the store has found damage. */
+/* The run fails if the store has found damage that no fault can have made. */
 void etcd_slabs_check(struct etcd_member *member);
 
 /* The process ends, perhaps in the midst of a job. */

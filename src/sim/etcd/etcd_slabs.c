@@ -2,11 +2,27 @@
 /* etcd_slabs.c -- the slab files of a member, on its node's disk; see etcd_members.h. */
 #include "etcd_members.h"
 
+#include "folder_damage.h"
 #include "kv_digest.h"
 #include "random_range.h"
 
 #define JOB_MS_MAX 40u
 #define JOB_CHANGES 6u /* of the disk, about */
+
+/* The first node has all records, or a later state. So the others can always be mended, and any of them may rot. */
+static void slabs_rot(struct etcd_member *member)
+{
+    const struct etcd_members *members = member->members;
+    const struct sim_node *first = sim_cluster_node(members->cluster, 1);
+
+    if (members->options->slab_rot == 0 || members->are_healed || first->state != SIM_NODE_UP ||
+        member->node == first ||
+        engine_applied(first->engine) < model_now(&members->checks->model)->slot ||
+        !prng_chance(&member->prng, (uint32_t)members->options->slab_rot))
+        return;
+    sim_trace_put(members->cluster->trace, member_now(member), member->node->id, "SLABS ROT");
+    folder_damage_slabs(member->node->disk, &member->prng);
+}
 
 struct slab_folder *etcd_slabs_open(struct etcd_member *member)
 {
@@ -16,6 +32,7 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
 
     if (bytes == 0)
         return NULL;
+    slabs_rot(member);
     limits.most = prng_below(prng, 4) == 0 ? 2 * bytes : 0;
     limits.file = random_magnitude(prng, 256, 1u << 14);
     limits.small = prng_below(prng, 4) == 0 ? 1024 : 0;
@@ -32,7 +49,8 @@ void etcd_slabs_check(struct etcd_member *member)
 {
     const unsigned *events = member->slabs.events;
 
-    if (events[SLAB_FILE_FLAWED] + events[SLAB_VALUE_DAMAGED] + events[SLAB_TABLE_DAMAGED] > 0)
+    if ((member->members->options->slab_rot == 0 || member->node->id == 1) &&
+        events[SLAB_FILE_FLAWED] + events[SLAB_VALUE_DAMAGED] + events[SLAB_TABLE_DAMAGED] > 0)
         etcd_checks_fail(member->members->checks, "hashes",
                          "node %u finds a slab file damaged or missing; expected that a crash "
                          "leaves all that its checkpoint names",

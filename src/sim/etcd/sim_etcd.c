@@ -55,6 +55,21 @@ static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
     etcd_member_wake(leader);
 }
 
+/* A checker may be the first reader that meets a damaged value. */
+static bool run_is_damaged(const struct etcd_member *member)
+{
+    const struct kv *kv = member->backend.stores.kv;
+    struct kv_damage damage;
+    uint64_t hash;
+
+    if (member->members->options->slab_rot == 0)
+        return false;
+    if (kv_is_complete(kv))
+        (void)kv_hash(kv, 0, &hash);
+    return !kv_is_complete(kv) || kv_damage_next(kv, 0, &damage) ||
+           engine_machine_slot(member->node->engine) < engine_applied(member->node->engine);
+}
+
 /* A node that still waits for a checkpoint soon has no room for further votes. */
 static bool run_has_caught_up(struct etcd_run *etcd)
 {
@@ -62,7 +77,8 @@ static bool run_has_caught_up(struct etcd_run *etcd)
         const struct sim_node *node = sim_cluster_node(&etcd->run.cluster, id);
 
         if ((etcd->clients.nodes >> id & 1) != 0 &&
-            (node->state != SIM_NODE_UP || engine_applied(node->engine) < etcd->probed))
+            (node->state != SIM_NODE_UP || engine_applied(node->engine) < etcd->probed ||
+             run_is_damaged(&etcd->members.all[id])))
             return false;
     }
     return true;
@@ -150,7 +166,8 @@ static unsigned run_draw_survivors(struct etcd_run *etcd, struct prng *prng)
     const struct sim_options *options = &etcd->run.options;
     unsigned out = (unsigned)random_between(prng, 1, 2 * options->nodes);
 
-    if (options->nodes < 3 || options->prepare_quorum != 0 || options->vote_quorum != 0)
+    if (options->nodes < 3 || options->prepare_quorum != 0 || options->vote_quorum != 0 ||
+        options->slab_rot != 0)
         out = 0;
     return sim_cluster_everyone(&etcd->run.cluster) & ~(1u << out);
 }

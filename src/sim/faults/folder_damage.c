@@ -104,6 +104,17 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
     (void)disk_flush(disk);
 }
 
+void folder_damage_slabs(struct disk *disk, struct prng *prng)
+{
+    const struct disk_name *any = damage_pick(disk_flush(disk), ".slabs", 1, prng);
+
+    if (any != NULL && prng_below(prng, 8) == 0)
+        damage_delete(disk_fs(disk), any, any);
+    else if (any != NULL)
+        damage_rot(any->file, 0, prng);
+    (void)disk_flush(disk);
+}
+
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8])
 {
     const struct disk_names *names = disk_flush(disk);
