@@ -10,7 +10,7 @@
 #ifndef DECREE_ETCD_JOINT_EXCHANGE_H
 #define DECREE_ETCD_JOINT_EXCHANGE_H
 
-#include "machine_exchange.h"
+#include "engine.h"
 
 struct joint_exchange {
     struct machine_exchange store; /* with its context */
