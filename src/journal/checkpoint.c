@@ -47,7 +47,7 @@ static void checkpoint_header_write(const struct checkpoint_header *header, uint
 
     writer_init(&writer, data, CHECKPOINT_HEADER_BYTES);
     write_u64(&writer, MAGIC);
-    write_u32(&writer, CHECKPOINT_VERSION);
+    write_u32(&writer, header->is_local ? CHECKPOINT_VERSION_LOCAL : CHECKPOINT_VERSION);
     write_u32(&writer, 0);
     write_u64(&writer, header->incarnation);
     write_u64(&writer, header->number);
@@ -87,10 +87,11 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
         return checkpoint_damaged(reader, 0, "it does not begin like a checkpoint", error);
     if (read_u64(&fields) != checksum(data, SUMMED_BYTES, 0))
         return checkpoint_damaged(reader, 0, "the checksum of its header is wrong", error);
-    if (version != CHECKPOINT_VERSION)
+    header.is_local = version == CHECKPOINT_VERSION_LOCAL;
+    if (version != CHECKPOINT_VERSION && !header.is_local)
         return store_error_set(error, DECREE_VERSION, 0,
-                               "%s has version %" PRIu32 "; this program supports version %u",
-                               reader->path, version, CHECKPOINT_VERSION);
+                               "%s has version %" PRIu32 "; this program supports versions up to %u",
+                               reader->path, version, CHECKPOINT_VERSION_LOCAL);
     if (header.incarnation != place->incarnation)
         return store_error_set(error, DECREE_IDENTITY, 0, "%s belongs to another data directory",
                                reader->path);
@@ -291,10 +292,19 @@ static int writer_put_piece(struct checkpoint_writer *writer, const uint8_t *dat
     return writer->cached < CACHED_BYTES_MAX ? 0 : writer_write_back(writer, error);
 }
 
+static bool has_local_mark(const uint8_t *data, size_t size)
+{
+    size_t at = size >= 4 && memcmp(data, "DSUM", 4) == 0 ? 24 : 0;
+
+    return size >= at + 4 && memcmp(data + at, "DLOC", 4) == 0;
+}
+
 int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
                           struct store_error *ret_error)
 {
     assert(writer->stage == CHECKPOINT_COMPLETE);
+    if (writer->at == CHECKPOINT_PIECES_AT && writer->filled == 0)
+        writer->header.is_local = has_local_mark(data, size);
     while (size > 0) {
         size_t room = CHECKPOINT_PIECE_BYTES - writer->filled, part = size < room ? size : room;
         const uint8_t *piece = data;

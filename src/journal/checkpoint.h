@@ -9,7 +9,8 @@
  *
  *     byte 0      header
  *                   0  8  "decreeC\n"
- *                   8  4  version of this format: 1
+ *                   8  4  version of this format: 2 if the contents have the mark of a local checkpoint
+ *                         (member/checkpoint/loader.h), else 1. Earlier releases would take the mark for damage
  *                  12  4  zero
  *                  16  8  incarnation of the directory, as in its identity
  *                  24  8  number of the checkpoint, as in its name
@@ -22,8 +23,8 @@
  *     byte 72     pieces: 131072 bytes of the contents each, the last may be shorter; behind each the
  *                 checksum of these bytes, seeded with the 8 bytes before the piece
  *
- * So each piece can be checked alone, and equal contents have equal digests in all directories. What
- * the contents mean is not the business of journal/.
+ * So each piece can be checked alone, and equal contents have equal digests in all directories. Beside
+ * that mark, the meaning of the contents is not the business of journal/.
  *
  * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
  * one step that makes it count.
@@ -38,6 +39,7 @@
 
 #define CHECKPOINT_ENDING ".checkpoint"
 #define CHECKPOINT_VERSION 1u
+#define CHECKPOINT_VERSION_LOCAL 2u
 #define CHECKPOINT_HEADER_BYTES 64u
 #define CHECKPOINT_SUM_BYTES 8u
 #define CHECKPOINT_PIECES_AT (CHECKPOINT_HEADER_BYTES + CHECKPOINT_SUM_BYTES)
@@ -47,6 +49,7 @@ struct checkpoint_header {
     uint64_t incarnation, number;
     decree_lsn first_lsn;
     uint64_t bytes, digest;
+    bool is_local;
 };
 
 struct checkpoint_place { /* where checkpoints are; fs and directory are borrowed */

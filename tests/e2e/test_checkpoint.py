@@ -107,6 +107,30 @@ def test_compaction_gives_space_back_without_further_writes(make_cluster):
     wait_until(lambda: folder_bytes(node) < 60 * MIB, 60, "the folder has what is left")
 
 
+def test_a_start_writes_no_values_and_a_flipped_bit_is_named(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = cluster.nodes[0]
+    write(node, range(200), keys=200)
+    wait_until(lambda: "info checkpoint " in node.text_of_log(), 60, "the checkpoint is complete")
+    node.kill()
+    path = min(glob.glob(os.path.join(node.data, "*.slabs")))
+    with open(max(glob.glob(os.path.join(node.data, "*.checkpoint"))), "rb") as file:
+        assert file.read(12)[8] == 2, "earlier releases refuse this version"
+    with open(path, "r+b") as file:
+        file.seek(file.read().index(value_of(7)) + 100)
+        file.write(b"/")
+    written = os.stat(path).st_mtime_ns
+    cluster.start()
+    cluster.wait_for_leader()
+    with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
+        values(node)
+    assert re.search(r"slab_damaged path=\S*" + os.path.basename(path), node.text_of_log())
+    assert node.client.range(b"k008").kvs[0].value == value_of(8)
+    write(node, [207], keys=200)
+    assert values(node) == {**last_values(200, keys=200), b"k007": 207}
+    assert os.stat(path).st_mtime_ns == written
+
+
 @pytest.mark.parametrize("transport", ["tcp", "http", "grpc"])
 def test_a_member_that_was_away_gets_a_checkpoint(make_cluster, transport):
     cluster, others, away, revision = away_while_others_write(make_cluster, transport)

@@ -220,13 +220,13 @@ static void test_another_version_is_reported_as_one(void **state)
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
     header = fake_disk_file(bed.disk, FIRST)->seen;
-    header[VERSION_AT] = 2;
+    header[VERSION_AT] = 3;
     header[summed] ^= 1;
     assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_CORRUPT); /* rot in two places */
     writer_init(&sum, header + summed, CHECKPOINT_SUM_BYTES);
     write_u64(&sum, checksum(header, summed, 0));
     assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_VERSION);
-    assert_non_null(strstr(bed.error.text, "has version 2; this program supports version 1"));
+    assert_non_null(strstr(bed.error.text, "has version 3; this program supports versions up to 2"));
     bed_release(&bed);
 }
 
