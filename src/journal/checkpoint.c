@@ -90,7 +90,8 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
     header.is_local = version == CHECKPOINT_VERSION_LOCAL;
     if (version != CHECKPOINT_VERSION && !header.is_local)
         return store_error_set(error, DECREE_VERSION, 0,
-                               "%s has version %" PRIu32 "; this program supports versions up to %u",
+                               "%s has version %" PRIu32
+                               "; this program supports versions up to %u",
                                reader->path, version, CHECKPOINT_VERSION_LOCAL);
     if (header.incarnation != place->incarnation)
         return store_error_set(error, DECREE_IDENTITY, 0, "%s belongs to another data directory",

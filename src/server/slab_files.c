@@ -23,6 +23,7 @@
 #include "thread_util.h"
 #include "unnamed_file.h"
 
+#define WORKERS (2u + SLAB_PUNCHES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
 #define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
 #define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
@@ -38,13 +39,15 @@ struct worker {
     pthread_t thread;
     pthread_cond_t wake;
     bool is_running;
+    bool has_job;                  /* under the mutex */
     struct slab_job *first, **end; /* under the mutex */
 };
 
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    struct worker workers[2]; /* by is_urgent */
+    struct worker
+        workers[WORKERS]; /* two by is_urgent; the others punch, and start when they are needed */
     pthread_mutex_t mutex;
     pthread_cond_t done;
     bool is_closing; /* under the mutex */
@@ -358,6 +361,7 @@ static void worker_run_job(struct worker *worker)
     pthread_mutex_unlock(&files->mutex);
     slab_job_run(job, &files->disk);
     pthread_mutex_lock(&files->mutex);
+    worker->has_job = false;
     job->is_done = true;
     pthread_cond_broadcast(&files->done);
 }
@@ -389,12 +393,29 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
+/* The caller holds the mutex. Without a thread for it, a punch waits behind the other jobs. */
+static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
+{
+    for (size_t i = 2; job->kind == SLAB_JOB_PUNCH && i < WORKERS; i++) {
+        struct worker *worker = &files->workers[i];
+
+        if (!worker->is_running)
+            worker->is_running = thread_start(&worker->thread, "slab_holes", worker_run, worker) ==
+                                 0;
+        if (worker->is_running && !worker->has_job)
+            return worker;
+    }
+    return &files->workers[job->is_urgent];
+}
+
 static void files_start(void *context, struct slab_job *job)
 {
     struct slab_files *files = context;
-    struct worker *worker = &files->workers[job->is_urgent];
+    struct worker *worker;
 
     pthread_mutex_lock(&files->mutex);
+    worker = choose_worker(files, job);
+    worker->has_job = true;
     *worker->end = job;
     worker->end = &job->next;
     pthread_mutex_unlock(&files->mutex);
@@ -455,13 +476,14 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
                                      .prefetch = files_prefetch};
     pthread_mutex_init(&files->mutex, NULL);
     thread_condition_init(&files->done);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < WORKERS; i++) {
         struct worker *worker = &files->workers[i];
 
         worker->files = files;
         worker->end = &worker->first;
         thread_condition_init(&worker->wake);
-        worker->is_running = thread_start(&worker->thread, i == 0 ? "slab_upkeep" : "slab_files",
+        worker->is_running = i < 2 &&
+                             thread_start(&worker->thread, i == 0 ? "slab_upkeep" : "slab_files",
                                           worker_run, worker) == 0;
     }
     if (!files->workers[0].is_running || !files->workers[1].is_running) {
@@ -481,7 +503,7 @@ void slab_files_close(struct slab_files *files)
     pthread_mutex_lock(&files->mutex);
     files->is_closing = true;
     pthread_mutex_unlock(&files->mutex);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < WORKERS; i++) {
         pthread_cond_signal(&files->workers[i].wake);
         if (files->workers[i].is_running)
             pthread_join(files->workers[i].thread, NULL);

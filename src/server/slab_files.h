@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_files.h -- slab_disk.h on the files of a data directory, with two threads as its workers.
+/* slab_files.h -- slab_disk.h on the files of a data directory, with threads as its workers.
  *
- * One thread runs the urgent jobs, so that no rewrite delays a checkpoint. A file is open only during a job, and has one
+ * One thread runs the urgent jobs, so that no rewrite delays a checkpoint, and some only punch holes. A file is open only during a job, and has one
  * mapping. The kernel keeps what is read of it in the page cache, and frees that when it needs memory elsewhere. Once a second
- * the other thread checks how many bytes of files are in the process' memory: above a limit it releases the pages of one
+ * a thread checks how many bytes of files are in the process' memory: above a limit it releases the pages of one
  * mapping in eight, in turn. The next reader of such a page pays about a microsecond.
  *
  * The journal has the first claim to the disk. Writes go out in small steps, with rests unless they hurry, and a file leaves

@@ -17,6 +17,8 @@
 
 struct slab_job;
 
+#define SLAB_PUNCHES_MAX 4u /* jobs at a time: a file system may wait for the disk at each hole */
+
 enum slab_event_kind {
     SLAB_WRITE_FAILED = 1, /* the first failure of a series */
     SLAB_WRITES_AGAIN,
@@ -39,7 +41,7 @@ struct slab_disk {
 
     /* ---- for the store's thread ---- */
 
-    /* Jobs with the same is_urgent run one after the other, in order. */
+    /* Jobs with the same is_urgent run one after the other, in order. Those that punch may run beside all others. */
     void (*start)(void *context, struct slab_job *job);
     /* With wait set, it returns true. */
     bool (*is_done)(void *context, struct slab_job *job, bool wait);

@@ -94,8 +94,10 @@ void slab_folder_free_job(struct slab_folder *folder, struct slab_job *job)
     for (size_t i = 0; i < job->source_count; i++) {
         struct slab_file *file = job->sources[i].file;
 
-        if (file != NULL && --file->readers == 0 && file->store == NULL)
-            folder->has_work = true;
+        if (file != NULL) {
+            file->readers--;
+            folder->has_work |= file->store == NULL || file->is_plan_due;
+        }
         free(job->sources[i].dead);
     }
     free(job->sources);
@@ -208,34 +210,47 @@ static void folder_begin_removal(struct slab_folder *folder, struct slab_file *f
     job->size = file->size;
     list_remove(&file->link);
     free(file);
-    folder->chore = job;
+    folder->removal = job;
     slab_folder_start_job(folder, job);
 }
 
-static void folder_begin_holes(struct slab_folder *folder, struct slab_file *file)
+/* An earlier job may still take the records for alive, and read them. */
+static void folder_try_holes(struct slab_folder *folder, struct slab_file *file)
 {
-    folder->chore = file->plan;
-    folder->chore->disk_bytes = file->disk_bytes;
-    folder->holed = file;
+    size_t at = 0;
+
+    while (at < SLAB_PUNCHES_MAX && folder->punches[at] != NULL)
+        at++;
+    if (at == SLAB_PUNCHES_MAX || file->readers > file->plan->source_count)
+        return;
+    folder->punches[at] = file->plan;
+    file->plan->disk_bytes = file->disk_bytes;
     file->plan = NULL;
     file->is_plan_due = false;
-    slab_folder_start_job(folder, folder->chore);
+    slab_folder_start_job(folder, folder->punches[at]);
 }
 
-static bool folder_end_chore(struct slab_folder *folder, bool wait)
+static void folder_end_chore(struct slab_folder *folder, struct slab_job **chore, bool wait)
 {
-    struct slab_job *job = folder->chore;
+    struct slab_job *job = *chore;
 
-    if (!slab_folder_end_job(folder, job, wait))
-        return false;
-    if (folder->holed != NULL)
-        folder->holed->disk_bytes = job->disk_bytes;
-    folder->lacks_holes |= job->error == EOPNOTSUPP;
+    if (job == NULL || !slab_folder_end_job(folder, job, wait))
+        return;
+    if (job->kind == SLAB_JOB_PUNCH) {
+        job->sources[0].file->disk_bytes = job->disk_bytes;
+        folder->lacks_holes |= job->error == EOPNOTSUPP;
+    }
     slab_folder_free_job(folder, job);
-    folder->chore = NULL;
-    folder->holed = NULL;
+    *chore = NULL;
     folder->has_work = true;
-    return true;
+}
+
+static void folder_end_chores(struct slab_folder *folder, bool wait)
+{
+    folder_end_chore(folder, &folder->sweep, wait);
+    folder_end_chore(folder, &folder->removal, wait);
+    for (size_t i = 0; i < SLAB_PUNCHES_MAX; i++)
+        folder_end_chore(folder, &folder->punches[i], wait);
 }
 
 static bool file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
@@ -244,10 +259,9 @@ static bool file_wants_holes(const struct slab_folder *folder, const struct slab
            file->unpunched_bytes > file->live_bytes / FREEABLE_PART;
 }
 
-/* Deleting a file frees more than holes do, and is quicker. */
 static void folder_look_at_files(struct slab_folder *folder)
 {
-    struct slab_file *unneeded = NULL, *planned = NULL;
+    struct slab_file *unneeded = NULL;
 
     folder->freeable_bytes = folder->live_bytes = 0;
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
@@ -260,29 +274,18 @@ static void folder_look_at_files(struct slab_folder *folder)
             unneeded = file;
         else if (file->store != NULL && file_wants_holes(folder, file))
             folder->freeable_bytes += file->unpunched_bytes;
-        if (file->is_plan_due && planned == NULL)
-            planned = file;
+        if (file->is_plan_due)
+            folder_try_holes(folder, file);
     }
     folder->has_work = false;
-    if (folder->chore == NULL && unneeded != NULL)
+    if (folder->removal == NULL && unneeded != NULL)
         folder_begin_removal(folder, unneeded);
-    else if (folder->chore == NULL && planned != NULL)
-        folder_begin_holes(folder, planned);
-}
-
-static void folder_end_sweep(struct slab_folder *folder, bool wait)
-{
-    if (folder->sweep == NULL || !slab_folder_end_job(folder, folder->sweep, wait))
-        return;
-    slab_folder_free_job(folder, folder->sweep);
-    folder->sweep = NULL;
 }
 
 void slab_folder_turn(struct slab_folder *folder)
 {
-    folder_end_sweep(folder, false);
-    if (folder->chore != NULL)
-        (void)folder_end_chore(folder, false);
+    if (folder->jobs > 0)
+        folder_end_chores(folder, false);
     if (folder->has_work)
         folder_look_at_files(folder);
 }
@@ -323,9 +326,7 @@ void slab_folder_release(struct slab_folder *folder)
     const struct slab_disk *disk = &folder->disk;
     struct slab_file *file;
 
-    folder_end_sweep(folder, true);
-    if (folder->chore != NULL)
-        (void)folder_end_chore(folder, true);
+    folder_end_chores(folder, true);
     while ((file = slab_folder_next(folder, NULL)) != NULL) {
         file_drop_plan(folder, file);
         assert(file->store == NULL && file->readers == 0);

@@ -82,8 +82,7 @@ struct slab_folder {
     bool has_work;       /* for the next turn */
     uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
     uint64_t live_bytes;     /* likewise */
-    struct slab_job *chore;  /* the folder's own job; NULL: it has none */
-    struct slab_file *holed; /* by the chore */
+    struct slab_job *removal, *punches[SLAB_PUNCHES_MAX]; /* its own jobs; NULL: none */
     struct slab_job *sweep;
     uint32_t jobs;          /* under way, beside those of scrubs */
     uint64_t spoiled_reads; /* see kv_mend.h */
@@ -115,7 +114,7 @@ static inline bool slab_folder_is_busy(const struct slab_folder *folder)
 
 /* ---- for stores ---- */
 
-/* Takes the result of its job, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
+/* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);
 
 /* Deletes what earlier runs have left, once. Only after the list of the start is loaded, or if there is none. */

@@ -230,7 +230,7 @@ void store_move_slabs(struct store *store, uint32_t end)
 
 struct file_survey {
     uint64_t small_bytes; /* a file with less alive is small */
-    uint64_t used_bytes;  /* of the disk, once the planned holes are made */
+    uint64_t used_bytes;  /* of the disk; planned holes do not count, because making them may lag */
     uint32_t small_count;
     const struct slab_file *sparsest;
 };
@@ -253,17 +253,6 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
-static uint64_t file_used_bytes(const struct slab_folder *folder, const struct slab_file *file)
-{
-    uint64_t bytes = min_u64(file->disk_bytes, file->size);
-
-    if (folder->lacks_holes)
-        return bytes;
-    if (file->plan != NULL || folder->holed == file)
-        return file->live_bytes;
-    return bytes - min_u64(bytes, file->unpunched_bytes);
-}
-
 static struct file_survey store_survey(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
@@ -272,7 +261,7 @@ static struct file_survey store_survey(const struct store *store)
     uint64_t best = 0;
 
     for (const struct slab_file *file = NULL; (file = store_next_file(store, file)) != NULL;) {
-        uint64_t used = file_used_bytes(folder, file);
+        uint64_t used = min_u64(file->disk_bytes, file->size);
         uint64_t gain = file_waste(folder, file, used) * 256 / max_u64(file->live_bytes, 1);
 
         survey.used_bytes += used;
