@@ -7,10 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "arithmetic.h"
-#include "directory.h"
-#include "fs_util.h"
 #include "host_metrics.h"
 #include "kv_mend.h"
 #include "random_seed.h"
@@ -239,22 +238,18 @@ int host_store_load_base(struct host_store *store, char *error_text)
 {
     struct kv_stores *stores = &store->backend.stores;
     const struct kv_options options = host_store_options(store);
-    struct fs *fs = fs_system();
-    char path[FS_PATH_MAX];
-    int lock, error;
+    int lock, error = slab_files_lock(store->files, &lock);
 
-    (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, store->data_dir);
-    error = fs->ops->lock(fs, path, &lock);
-    if (error == -EWOULDBLOCK)
+    if (error == EWOULDBLOCK)
         return sentence_fail(error_text, DECREE_LOCKED, "%.500s is in use by another process",
                              store->data_dir);
     if (error != 0)
-        return sentence_fail(error_text, DECREE_IO, "cannot lock %.500s: %s", path,
-                             strerror(-error));
+        return sentence_fail(error_text, DECREE_IO, "cannot lock %.500s: %s", store->data_dir,
+                             strerror(error));
     kv_free(stores->kv);
     stores->kv = NULL;
     error = snapshot_base_load(store->data_dir, &options, stores->logger, &stores->kv, error_text);
-    fs->ops->close(fs, lock);
+    close(lock);
     if (error != 0)
         return error;
     kv_begin_cluster(stores->kv, 0);
@@ -264,7 +259,7 @@ int host_store_load_base(struct host_store *store, char *error_text)
 
 int host_store_check(const struct host_store *store, char *error_text)
 {
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
     struct kv_damage damage;
 
     if (kv_is_complete(store->backend.stores.kv) || host_roster(store->host)->count > 1 ||

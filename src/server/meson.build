@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: MIT
-server_rooms = include_directories('.', 'auth', 'lines', 'migration', 'web')
+server_rooms = include_directories('.', '../io/slabs', 'auth', 'lines', 'migration', 'web')
 zlib_dep = dependency('zlib')
 server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep,
   replicas_dep]
 server_lib = static_library('server',
   'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c', 'member_exchange.c', 'member_memory.c',
-  'safe_map.c', 'slab_files.c',
+  '../io/slabs/safe_map.c', '../io/slabs/slab_files.c',
   'notify.c', 'request_inflate.c', 'serve.c', 'serve_listen.c', 'serve_tls.c', 'serve_warnings.c', 'sha256.c',
   'snapshot_file.c', 'start_report.c', 'store_checks.c', 'system_ports.c',
   'serve_learners.c',

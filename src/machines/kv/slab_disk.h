@@ -6,7 +6,7 @@
  *     is_done(job) <------------------------
  *
  * No answer of the store depends on when a job ends, or whether it succeeds. Functions that return an int return 0 or an
- * errno. A crash keeps what sync() and sync_folder() have covered, and any part of the rest.
+ * error. A crash keeps what sync() and sync_folder() have covered, and any part of the rest.
  */
 #ifndef DECREE_KV_SLAB_DISK_H
 #define DECREE_KV_SLAB_DISK_H
@@ -18,6 +18,15 @@
 struct slab_job;
 
 #define SLAB_PUNCHES_MAX 4u /* jobs at a time: a file system may wait for the disk at each hole */
+
+enum slab_error {                      /* that the store tells apart; any other error is an errno */
+                  SLAB_NO_MEMORY = -1, /* or no descriptor */
+                  SLAB_MISSING = -2,
+                  SLAB_SHORT = -3,
+                  SLAB_NO_HOLES = -4, /* the file system cannot punch them */
+                  SLAB_CANCELLED = -5,
+                  SLAB_BAD_SOURCE = -6
+};
 
 enum slab_event_kind {
     SLAB_WRITE_FAILED = 1, /* the first failure of a series */
@@ -32,7 +41,7 @@ enum slab_event_kind {
 struct slab_event {
     enum slab_event_kind kind;
     uint64_t file;
-    int error;           /* ENODATA: the file is too short */
+    int error;
     int64_t first, last; /* revisions of the slab */
 };
 

@@ -2,7 +2,6 @@
 /* slab_folder.c -- see slab_folder.h. */
 #include "slab_folder.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -164,7 +163,7 @@ struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number,
     int opened = -1, error = disk->open(disk->context, number, false, &opened);
     struct slab_file *file;
 
-    if (error == EMFILE || error == ENFILE || error == ENOMEM)
+    if (error == SLAB_NO_MEMORY)
         return NULL;
     if (error == 0)
         error = disk->measure(disk->context, opened, &size, &found.disk_bytes);
@@ -175,7 +174,7 @@ struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number,
         return NULL;
     file->listed = folder->lists;
     if (error != 0 || size < found.size)
-        slab_folder_note_flaw(folder, file, error != 0 ? error : ENODATA);
+        slab_folder_note_flaw(folder, file, error != 0 ? error : SLAB_SHORT);
     else if (disk->prefetch != NULL)
         disk->prefetch(disk->context, file->mapped, (size_t)values_at);
     return file;
@@ -238,7 +237,7 @@ static void folder_end_chore(struct slab_folder *folder, struct slab_job **chore
         return;
     if (job->kind == SLAB_JOB_PUNCH) {
         job->sources[0].file->disk_bytes = job->disk_bytes;
-        folder->lacks_holes |= job->error == EOPNOTSUPP;
+        folder->lacks_holes |= job->error == SLAB_NO_HOLES;
     }
     slab_folder_free_job(folder, job);
     *chore = NULL;

@@ -3,7 +3,6 @@
 #include "slab_job.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -145,7 +144,7 @@ static size_t plan_file(struct slab_job *job)
             source_check(source);
         source_measure(source);
         if (source->damage != SLAB_UNDAMAGED)
-            job->error = EBADMSG;
+            job->error = SLAB_BAD_SOURCE;
         source->layout.table_at = at;
         at += source->layout.table_bytes;
         largest = (size_t)max_u64(largest, source->layout.table_bytes);
@@ -196,7 +195,7 @@ static void write_each(struct file_out *out,
     for (size_t i = 0; i < job->source_count && job->error == 0; i++) {
         write(out, &job->sources[i]);
         if (job->sources[i].damage != SLAB_UNDAMAGED)
-            job->error = EBADMSG;
+            job->error = SLAB_BAD_SOURCE;
     }
 }
 
@@ -219,7 +218,7 @@ static void fill_file(struct file_out *out)
     if (job->error == 0)
         job->error = disk->measure(disk->context, out->file, &size, &job->disk_bytes);
     if (job->error == 0 && (job->mapped = disk->map(disk->context, out->file, job->size)) == NULL)
-        job->error = ENOMEM;
+        job->error = SLAB_NO_MEMORY;
 }
 
 static void run_write(struct slab_job *job, const struct slab_disk *disk)
@@ -232,7 +231,7 @@ static void run_write(struct slab_job *job, const struct slab_disk *disk)
     out.buffer = malloc((size_t)min_u64(job->size, OUT_BYTES));
     out.table = malloc(table_bytes);
     job->error = out.buffer == NULL || out.table == NULL
-                     ? ENOMEM
+                     ? SLAB_NO_MEMORY
                      : disk->create(disk->context, job->number, job->size, job->frees_space,
                                     &out.file);
     if (job->error == 0) {
@@ -260,10 +259,10 @@ static int look_for_file(const struct slab_source *source, const struct slab_dis
     int file, error = disk->open(disk->context, source->file_number, false, &file);
 
     if (error != 0)
-        return error == ENOENT ? error : 0;
+        return error == SLAB_MISSING ? error : 0;
     error = disk->measure(disk->context, file, &size, &disk_bytes);
     disk->close(disk->context, file);
-    return error == 0 && size < source->file_size ? ENODATA : 0;
+    return error == 0 && size < source->file_size ? SLAB_SHORT : 0;
 }
 
 static void run_check(struct slab_job *job, const struct slab_disk *disk)
@@ -323,7 +322,7 @@ static void punch_file(struct slab_job *job, const struct slab_disk *disk, int f
             begin = (uint64_t)(item.record.value.data - job->mapped) + item.record.value.size;
         }
         if (job->sources[i].damage != SLAB_UNDAMAGED)
-            job->error = EBADMSG;
+            job->error = SLAB_BAD_SOURCE;
     }
     punch_between(job, disk, file, begin, job->size);
 }

@@ -83,7 +83,7 @@ static inline size_t slab_bits_size(size_t count)
     return (count / 64 + 1) * sizeof(uint64_t);
 }
 
-/* Does all of it. A job that fails leaves no file behind. A damaged source makes a write fail with EBADMSG. */
+/* Does all of it. A job that fails leaves no file behind. A damaged source makes a write fail with SLAB_BAD_SOURCE. */
 void slab_job_run(struct slab_job *job, const struct slab_disk *disk);
 
 #endif

@@ -313,6 +313,8 @@ void store_waste(struct store *store, uint64_t position)
         item.size = waste_in_memory(store, slab, (uint32_t)position);
     else
         store_kill(store, slab, store_filed_item(store, slab, (uint32_t)position, &item), &item);
+    if (slab->filed != NULL && slab->wasted_count == slab->record_count)
+        store_empty_slab(store, slab);
     store->wastes++;
     store->record_count--;
     store->record_bytes -= item.size;

@@ -86,8 +86,6 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
     if (slab_item_is_apart(item) && item->record.value.size >= store->folder->limits.block / 4)
         filed->file->unpunched_bytes += item->record.value.size;
     store->has_changed_files = true;
-    if (slab->wasted_count == slab->record_count)
-        store_empty_slab(store, slab);
 }
 
 /* ---- damage ---- */

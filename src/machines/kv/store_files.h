@@ -43,7 +43,8 @@ struct filed_slab *store_attach(struct store *store, uint32_t number, struct sla
 /* Frees what the slab has of its file. */
 void store_detach(struct store *store, struct slab *slab);
 
-/* Marks the record with this number as dead. The item is that of slab_table_read(). */
+/* Marks the record with this number as dead. The item is that of slab_table_read(). The caller empties a slab without
+ * live records. */
 void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item);
 
 /* A reader may note damage of a const store. SLAB_UNDAMAGED takes it back. */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* store_move.c -- see store_files.h. docs/internals/store.md derives the numbers. */
-#include <errno.h>
 #include <stdlib.h>
 
 #include "arithmetic.h"
@@ -71,6 +70,8 @@ static void store_install(struct store *store, const struct slab_source *source,
 
         store_kill(store, slab, store_filed_item(store, slab, name, &item), &item);
     }
+    if (slab->wasted_count == slab->record_count)
+        store_empty_slab(store, slab);
     allocator_free(store->allocator, late, late_count * sizeof(*late));
 }
 
@@ -94,7 +95,7 @@ static void store_note_outcome(struct store *store, const struct slab_job *job, 
                                      .error = error};
 
     folder->is_resting = error != 0;
-    if (error == EBADMSG || error == ECANCELED)
+    if (error == SLAB_BAD_SOURCE || error == SLAB_CANCELLED)
         return;
     if (folder->has_failed != (error != 0))
         folder->disk.report(folder->disk.context, &event);
@@ -116,7 +117,7 @@ static bool store_end_write(struct store *store, struct slab_job *job)
         else if (source_slab(store, source) != NULL)
             store_install(store, source, file);
     }
-    store_note_outcome(store, job, file == NULL && job->error == 0 ? ENOMEM : job->error);
+    store_note_outcome(store, job, file == NULL && job->error == 0 ? SLAB_NO_MEMORY : job->error);
     slab_folder_free_job(store->folder, job);
     store->has_changed_files = true;
     return file != NULL;

@@ -41,7 +41,9 @@ static int slabs_create(void *context, uint64_t number, uint64_t size, bool free
 
 static int slabs_open(void *context, uint64_t number, bool writes, int *ret_file)
 {
-    return slabs_open_as(context, number, writes ? FS_OPEN_WRITE : FS_OPEN_READ, ret_file);
+    int error = slabs_open_as(context, number, writes ? FS_OPEN_WRITE : FS_OPEN_READ, ret_file);
+
+    return error == ENOENT ? SLAB_MISSING : error;
 }
 
 static void slabs_close(void *context, int file)
@@ -90,7 +92,7 @@ static int slabs_punch(void *context, int file, uint64_t offset, uint64_t size)
     struct sim_slabs *slabs = context;
 
     if (slabs->lacks_holes)
-        return EOPNOTSUPP;
+        return SLAB_NO_HOLES;
     slabs->punched_bytes += size;
     return slabs_change(slabs) ? -fs_write_zeros(slabs->fs, file, size, offset) : EIO;
 }

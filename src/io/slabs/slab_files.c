@@ -17,6 +17,7 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "directory.h"
 #include "fs_util.h"
 #include "safe_map.h"
 #include "slab_job.h"
@@ -60,13 +61,13 @@ struct slab_files {
 
 void slab_files_path(const struct slab_files *files, uint64_t number, char *path)
 {
-    (void)snprintf(path, FS_PATH_MAX, "%s/%016" PRIx64 FS_SLABS_ENDING, files->options.directory,
-                   number);
+    (void)snprintf(path, SLAB_FILES_PATH_BYTES, "%s/%016" PRIx64 FS_SLABS_ENDING,
+                   files->options.directory, number);
 }
 
 static int open_numbered(const struct slab_files *files, uint64_t number, int flags)
 {
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
     int file;
 
     slab_files_path(files, number, path);
@@ -79,7 +80,7 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
 static void files_remove(void *context, uint64_t number)
 {
     const struct slab_files *files = context;
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
 
     slab_files_path(files, number, path);
     if (!files->options.are_unnamed)
@@ -115,7 +116,9 @@ static int files_open(void *context, uint64_t number, bool writes, int *ret_file
 
     if (file >= 0)
         *ret_file = file;
-    return file < 0 ? -file : 0;
+    if (file == -EMFILE || file == -ENFILE || file == -ENOMEM)
+        return SLAB_NO_MEMORY;
+    return file == -ENOENT ? SLAB_MISSING : file < 0 ? -file : 0;
 }
 
 static void files_close(void *context, int file)
@@ -131,7 +134,7 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
 {
     const struct slab_files *files = context;
     uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0, began_ns;
-    int error = files->is_cancelled ? ECANCELED
+    int error = files->is_cancelled ? SLAB_CANCELLED
                                     : -fs_write_all(fs_system(), file, data, size, offset);
 
     if (error != 0)
@@ -184,13 +187,13 @@ static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
     off_t data = lseek(file, (off_t)offset, SEEK_DATA);
 
     if (files->is_cancelled)
-        return ECANCELED;
+        return SLAB_CANCELLED;
     if (data < 0 ? errno == ENXIO : (uint64_t)data >= offset + size)
         return 0;
     if (fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) ==
         0)
         return 0;
-    return errno == ENOSYS || errno == EINVAL ? EOPNOTSUPP : errno;
+    return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL ? SLAB_NO_HOLES : errno;
 }
 
 struct listing {
@@ -305,11 +308,16 @@ static void report_damage(const struct slab_files *files, const struct slab_even
         effect);
 }
 
+static int errno_of(int error)
+{
+    return error == SLAB_NO_MEMORY ? ENOMEM : error == SLAB_MISSING ? ENOENT : error;
+}
+
 static void files_report(void *context, const struct slab_event *event)
 {
     const struct slab_files *files = context;
     const struct logger *logger = files->options.logger;
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
 
     slab_files_path(files, event->file, path);
     switch (event->kind) {
@@ -317,16 +325,16 @@ static void files_report(void *context, const struct slab_event *event)
         log_warn(
             logger, "no_shelf",
             "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
-            files->options.directory, event->error, strerror(event->error));
+            files->options.directory, errno_of(event->error), strerror(errno_of(event->error)));
         break;
     case SLAB_WRITES_AGAIN:
         log_info(logger, "slabs_written", "path=%s", files->options.directory);
         break;
     case SLAB_FILE_FLAWED:
         log_warn(logger, "slab_file_flawed", "path=%s reason=\"%s\"", path,
-                 event->error == 0         ? "its header is wrong"
-                 : event->error == ENODATA ? "it is too short"
-                                           : strerror(event->error));
+                 event->error == 0            ? "its header is wrong"
+                 : event->error == SLAB_SHORT ? "it is too short"
+                                              : strerror(errno_of(event->error)));
         break;
     case SLAB_VALUE_DAMAGED:
         report_damage(files, event, path, "calls that need these values fail");
@@ -440,6 +448,14 @@ static bool files_is_done(void *context, struct slab_job *job, bool wait)
 void slab_files_set_calm(struct slab_files *files, bool is_calm)
 {
     files->is_calm = is_calm;
+}
+
+int slab_files_lock(const struct slab_files *files, int *ret_file)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+
+    (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, files->options.directory);
+    return -fs_system()->ops->lock(fs_system(), path, ret_file);
 }
 
 void slab_files_cancel(struct slab_files *files)

@@ -9,12 +9,13 @@
  * The journal has the first claim to the disk. Writes go out in small steps, with rests unless they hurry, and a file leaves
  * the last 128 MiB free unless it frees other space.
  */
-#ifndef DECREE_SERVER_SLAB_FILES_H
-#define DECREE_SERVER_SLAB_FILES_H
+#ifndef DECREE_IO_SLAB_FILES_H
+#define DECREE_IO_SLAB_FILES_H
 
 #include "logger.h"
 #include "slab_disk.h"
 
+#define SLAB_FILES_PATH_BYTES 4096u
 #define SLAB_FILES_BLOCK_BYTES 4096u
 
 struct slab_files;
@@ -34,13 +35,16 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
  * of the heap. During one, and before the first call, a new slab takes it. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
-/* From now on, jobs that write fail at once, with ECANCELED. */
+/* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
+int slab_files_lock(const struct slab_files *files, int *ret_file);
+
+/* From now on, jobs that write fail at once. */
 void slab_files_cancel(struct slab_files *files);
 
 /* No job and no mapping may be left. NULL is fine. */
 void slab_files_close(struct slab_files *files);
 
-/* Writes the path of a file into path[FS_PATH_MAX]. */
+/* Writes the path of a file into path[SLAB_FILES_PATH_BYTES]. */
 void slab_files_path(const struct slab_files *files, uint64_t number, char *path);
 
 #endif

@@ -2,8 +2,8 @@
 /* safe_map.h -- read-only mappings of files that show zeros where a usual one would end the process with SIGBUS: behind the end of
  * the file, and where the disk cannot read it. Readers must check what they read. Any thread may call these functions.
  */
-#ifndef DECREE_SERVER_SAFE_MAP_H
-#define DECREE_SERVER_SAFE_MAP_H
+#ifndef DECREE_IO_SAFE_MAP_H
+#define DECREE_IO_SAFE_MAP_H
 
 #include <stddef.h>
 #include <stdint.h>
