@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* store_move.c -- see store_files.h. docs/internals/store.md derives the numbers. */
-#include <errno.h>
 #include <stdlib.h>
 
 #include "arithmetic.h"
@@ -71,6 +70,8 @@ static void store_install(struct store *store, const struct slab_source *source,
 
         store_kill(store, slab, store_filed_item(store, slab, name, &item), &item);
     }
+    if (slab->wasted_count == slab->record_count)
+        store_empty_slab(store, slab);
     allocator_free(store->allocator, late, late_count * sizeof(*late));
 }
 
@@ -94,7 +95,7 @@ static void store_note_outcome(struct store *store, const struct slab_job *job, 
                                      .error = error};
 
     folder->is_resting = error != 0;
-    if (error == EBADMSG || error == ECANCELED)
+    if (error == SLAB_BAD_SOURCE || error == SLAB_CANCELLED)
         return;
     if (folder->has_failed != (error != 0))
         folder->disk.report(folder->disk.context, &event);
@@ -116,7 +117,7 @@ static bool store_end_write(struct store *store, struct slab_job *job)
         else if (source_slab(store, source) != NULL)
             store_install(store, source, file);
     }
-    store_note_outcome(store, job, file == NULL && job->error == 0 ? ENOMEM : job->error);
+    store_note_outcome(store, job, file == NULL && job->error == 0 ? SLAB_NO_MEMORY : job->error);
     slab_folder_free_job(store->folder, job);
     store->has_changed_files = true;
     return file != NULL;
@@ -230,7 +231,7 @@ void store_move_slabs(struct store *store, uint32_t end)
 
 struct file_survey {
     uint64_t small_bytes; /* a file with less alive is small */
-    uint64_t used_bytes;  /* of the disk, once the planned holes are made */
+    uint64_t used_bytes;  /* of the disk; planned holes do not count, because making them may lag */
     uint32_t small_count;
     const struct slab_file *sparsest;
 };
@@ -253,17 +254,6 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
-static uint64_t file_used_bytes(const struct slab_folder *folder, const struct slab_file *file)
-{
-    uint64_t bytes = min_u64(file->disk_bytes, file->size);
-
-    if (folder->lacks_holes)
-        return bytes;
-    if (file->plan != NULL || folder->holed == file)
-        return file->live_bytes;
-    return bytes - min_u64(bytes, file->unpunched_bytes);
-}
-
 static struct file_survey store_survey(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
@@ -272,7 +262,7 @@ static struct file_survey store_survey(const struct store *store)
     uint64_t best = 0;
 
     for (const struct slab_file *file = NULL; (file = store_next_file(store, file)) != NULL;) {
-        uint64_t used = file_used_bytes(folder, file);
+        uint64_t used = min_u64(file->disk_bytes, file->size);
         uint64_t gain = file_waste(folder, file, used) * 256 / max_u64(file->live_bytes, 1);
 
         survey.used_bytes += used;

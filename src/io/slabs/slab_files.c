@@ -17,12 +17,14 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "directory.h"
 #include "fs_util.h"
 #include "safe_map.h"
 #include "slab_job.h"
 #include "thread_util.h"
 #include "unnamed_file.h"
 
+#define WORKERS (2u + SLAB_PUNCHES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
 #define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
 #define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
@@ -38,13 +40,15 @@ struct worker {
     pthread_t thread;
     pthread_cond_t wake;
     bool is_running;
+    bool has_job;                  /* under the mutex */
     struct slab_job *first, **end; /* under the mutex */
 };
 
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    struct worker workers[2]; /* by is_urgent */
+    struct worker
+        workers[WORKERS]; /* two by is_urgent; the others punch, and start when they are needed */
     pthread_mutex_t mutex;
     pthread_cond_t done;
     bool is_closing; /* under the mutex */
@@ -57,13 +61,13 @@ struct slab_files {
 
 void slab_files_path(const struct slab_files *files, uint64_t number, char *path)
 {
-    (void)snprintf(path, FS_PATH_MAX, "%s/%016" PRIx64 FS_SLABS_ENDING, files->options.directory,
-                   number);
+    (void)snprintf(path, SLAB_FILES_PATH_BYTES, "%s/%016" PRIx64 FS_SLABS_ENDING,
+                   files->options.directory, number);
 }
 
 static int open_numbered(const struct slab_files *files, uint64_t number, int flags)
 {
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
     int file;
 
     slab_files_path(files, number, path);
@@ -76,7 +80,7 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
 static void files_remove(void *context, uint64_t number)
 {
     const struct slab_files *files = context;
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
 
     slab_files_path(files, number, path);
     if (!files->options.are_unnamed)
@@ -112,7 +116,9 @@ static int files_open(void *context, uint64_t number, bool writes, int *ret_file
 
     if (file >= 0)
         *ret_file = file;
-    return file < 0 ? -file : 0;
+    if (file == -EMFILE || file == -ENFILE || file == -ENOMEM)
+        return SLAB_NO_MEMORY;
+    return file == -ENOENT ? SLAB_MISSING : file < 0 ? -file : 0;
 }
 
 static void files_close(void *context, int file)
@@ -128,7 +134,7 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
 {
     const struct slab_files *files = context;
     uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0, began_ns;
-    int error = files->is_cancelled ? ECANCELED
+    int error = files->is_cancelled ? SLAB_CANCELLED
                                     : -fs_write_all(fs_system(), file, data, size, offset);
 
     if (error != 0)
@@ -181,13 +187,13 @@ static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
     off_t data = lseek(file, (off_t)offset, SEEK_DATA);
 
     if (files->is_cancelled)
-        return ECANCELED;
+        return SLAB_CANCELLED;
     if (data < 0 ? errno == ENXIO : (uint64_t)data >= offset + size)
         return 0;
     if (fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) ==
         0)
         return 0;
-    return errno == ENOSYS || errno == EINVAL ? EOPNOTSUPP : errno;
+    return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL ? SLAB_NO_HOLES : errno;
 }
 
 struct listing {
@@ -302,11 +308,16 @@ static void report_damage(const struct slab_files *files, const struct slab_even
         effect);
 }
 
+static int errno_of(int error)
+{
+    return error == SLAB_NO_MEMORY ? ENOMEM : error == SLAB_MISSING ? ENOENT : error;
+}
+
 static void files_report(void *context, const struct slab_event *event)
 {
     const struct slab_files *files = context;
     const struct logger *logger = files->options.logger;
-    char path[FS_PATH_MAX];
+    char path[SLAB_FILES_PATH_BYTES];
 
     slab_files_path(files, event->file, path);
     switch (event->kind) {
@@ -314,16 +325,16 @@ static void files_report(void *context, const struct slab_event *event)
         log_warn(
             logger, "no_shelf",
             "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
-            files->options.directory, event->error, strerror(event->error));
+            files->options.directory, errno_of(event->error), strerror(errno_of(event->error)));
         break;
     case SLAB_WRITES_AGAIN:
         log_info(logger, "slabs_written", "path=%s", files->options.directory);
         break;
     case SLAB_FILE_FLAWED:
         log_warn(logger, "slab_file_flawed", "path=%s reason=\"%s\"", path,
-                 event->error == 0         ? "its header is wrong"
-                 : event->error == ENODATA ? "it is too short"
-                                           : strerror(event->error));
+                 event->error == 0            ? "its header is wrong"
+                 : event->error == SLAB_SHORT ? "it is too short"
+                                              : strerror(errno_of(event->error)));
         break;
     case SLAB_VALUE_DAMAGED:
         report_damage(files, event, path, "calls that need these values fail");
@@ -358,6 +369,7 @@ static void worker_run_job(struct worker *worker)
     pthread_mutex_unlock(&files->mutex);
     slab_job_run(job, &files->disk);
     pthread_mutex_lock(&files->mutex);
+    worker->has_job = false;
     job->is_done = true;
     pthread_cond_broadcast(&files->done);
 }
@@ -389,12 +401,29 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
+/* The caller holds the mutex. Without a thread for it, a punch waits behind the other jobs. */
+static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
+{
+    for (size_t i = 2; job->kind == SLAB_JOB_PUNCH && i < WORKERS; i++) {
+        struct worker *worker = &files->workers[i];
+
+        if (!worker->is_running)
+            worker->is_running = thread_start(&worker->thread, "slab_holes", worker_run, worker) ==
+                                 0;
+        if (worker->is_running && !worker->has_job)
+            return worker;
+    }
+    return &files->workers[job->is_urgent];
+}
+
 static void files_start(void *context, struct slab_job *job)
 {
     struct slab_files *files = context;
-    struct worker *worker = &files->workers[job->is_urgent];
+    struct worker *worker;
 
     pthread_mutex_lock(&files->mutex);
+    worker = choose_worker(files, job);
+    worker->has_job = true;
     *worker->end = job;
     worker->end = &job->next;
     pthread_mutex_unlock(&files->mutex);
@@ -419,6 +448,14 @@ static bool files_is_done(void *context, struct slab_job *job, bool wait)
 void slab_files_set_calm(struct slab_files *files, bool is_calm)
 {
     files->is_calm = is_calm;
+}
+
+int slab_files_lock(const struct slab_files *files, int *ret_file)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+
+    (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, files->options.directory);
+    return -fs_system()->ops->lock(fs_system(), path, ret_file);
 }
 
 void slab_files_cancel(struct slab_files *files)
@@ -455,13 +492,14 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
                                      .prefetch = files_prefetch};
     pthread_mutex_init(&files->mutex, NULL);
     thread_condition_init(&files->done);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < WORKERS; i++) {
         struct worker *worker = &files->workers[i];
 
         worker->files = files;
         worker->end = &worker->first;
         thread_condition_init(&worker->wake);
-        worker->is_running = thread_start(&worker->thread, i == 0 ? "slab_upkeep" : "slab_files",
+        worker->is_running = i < 2 &&
+                             thread_start(&worker->thread, i == 0 ? "slab_upkeep" : "slab_files",
                                           worker_run, worker) == 0;
     }
     if (!files->workers[0].is_running || !files->workers[1].is_running) {
@@ -481,7 +519,7 @@ void slab_files_close(struct slab_files *files)
     pthread_mutex_lock(&files->mutex);
     files->is_closing = true;
     pthread_mutex_unlock(&files->mutex);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < WORKERS; i++) {
         pthread_cond_signal(&files->workers[i].wake);
         if (files->workers[i].is_running)
             pthread_join(files->workers[i].thread, NULL);
