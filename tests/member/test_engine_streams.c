@@ -680,7 +680,7 @@ static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(voi
         propose(1);
     assert_false(n5->is_damaged);
     RUN_UNTIL(has_caught_up(n5) && n5->checkpoints == 1);
-    assert_in_range(n5->whole_takes, 1, 2);
+    assert_in_range(n5->takes, 1, 2);
 }
 
 int main(void)
