@@ -184,3 +184,17 @@ def test_a_deadline_does_not_end_before_the_clients(server):
         server.process.stdin.close()
         assert connection.wait_for_end(3)["grpc-status"] == "4"
         assert time.monotonic() - sent >= 0.4
+
+
+def test_a_large_answer_gives_way_to_a_later_small_one(server):
+    """The window of the connection is used up, so both answers wait. The first bytes that it gets back show the order."""
+    with Connection(server.port) as connection:
+        connection.send(opening(1, "/test.Test/Flood") + frame(h2.WINDOW_UPDATE, 0, 1, (1 << 30).to_bytes(4, "big")) +
+                        frame(DATA, 0, 1, h2.message(b"1000")))
+        received = 0
+        while received < 65535:
+            received += len(connection.wait_for(lambda kind, *_: kind == DATA)[-1][3])
+        connection.send(h2.request(3, SAY))
+        connection.wait_for(lambda kind, _, stream, __: kind == HEADERS and stream == 3)
+        connection.send(frame(h2.WINDOW_UPDATE, 0, 0, (1000).to_bytes(4, "big")))
+        assert [connection.wait_for(lambda kind, *_: kind == DATA)[-1][2] for _ in range(2)] == [3, 1]
