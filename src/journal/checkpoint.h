@@ -10,7 +10,8 @@
  *     byte 0      header
  *                   0  8  "decreeC\n"
  *                   8  4  version of this format: 2 if the contents have the mark of a local checkpoint
- *                         (member/checkpoint/loader.h), else 1. Earlier releases would take the mark for damage
+ *                         (member/checkpoint/loader.h), else 1. Earlier releases would take the mark for damage.
+ *                         Commit c55b588e is the first that writes version 2
  *                  12  4  zero
  *                  16  8  incarnation of the directory, as in its identity
  *                  24  8  number of the checkpoint, as in its name
