@@ -40,6 +40,10 @@ int fs_fail(struct store_error *error, int result, const char *what, const char 
 void fs_numbered_name(char *name, uint64_t number, const char *ending);
 uint64_t fs_name_number(const char *name, const char *ending);
 
+/* The store's files (machines/kv/slab_file.h) have 16 hexadecimal digits instead. Returns the number, or 0. */
+#define FS_SLABS_ENDING ".slabs"
+uint64_t fs_slabs_number(const char *name);
+
 /* Finds the highest number below this one; 0: there is none. Errors: IO. */
 int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
                      uint64_t *ret_number, struct store_error *ret_error);

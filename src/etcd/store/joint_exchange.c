@@ -36,6 +36,14 @@ static void joint_on_checkpoint(void *context)
         joint->store.on_checkpoint(joint->store.context);
 }
 
+static bool joint_wants_checkpoint(void *context)
+{
+    const struct joint_exchange *joint = context;
+
+    return joint->store.wants_checkpoint != NULL &&
+           joint->store.wants_checkpoint(joint->store.context);
+}
+
 /* ---- the sender ---- */
 
 static void joint_give_end(void *context, void *give)
@@ -236,6 +244,7 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
         .context = joint,
         .local_begin = joint_local_begin,
         .on_checkpoint = joint_on_checkpoint,
+        .wants_checkpoint = joint_wants_checkpoint,
         .give_begin = joint_give_begin,
         .give_next = joint_give_next,
         .give_size = joint_give_size,

@@ -6,8 +6,7 @@
  *                                          the store before --> old --> freed in slices
  *
  * A hash or a snapshot that began on an old store goes on with that, to its end. An old store is
- * freed when nobody reads it any more. Each store has its own files for its slabs, because only one
- * slab at a time can be written to a set of files.
+ * freed when nobody reads it any more. All have their files in one folder (slab_folder.h).
  */
 #ifndef DECREE_ETCD_KV_STORES_H
 #define DECREE_ETCD_KV_STORES_H
@@ -16,20 +15,15 @@
 #include "logger.h"
 
 struct kv_old_store;
-struct slab_files;
 
 struct kv_store_port { /* where stores get their memory and their files */
     void *context;
-    /* Gives the options of a new store. Its struct slab_files is ret_files->context; NULL: it has none. Errors:
-     * NOMEM. */
-    int (*open)(void *context, struct kv_slab_file_port *ret_files, struct kv_options *ret_options);
-    bool (*is_empty)(struct slab_files *files); /* then close() does not wait */
-    void (*close)(struct slab_files *files);
+    struct kv_options (*options)(void *context); /* of a new store */
+    struct slab_folder *folder;                  /* that these name; NULL: none */
 };
 
 struct kv_stores {
     struct kv *kv; /* the store */
-    struct slab_files *files;
     struct kv_old_store *old;
     struct kv_store_port port;
     const struct logger *logger;

@@ -55,7 +55,7 @@ bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horiz
 {
     struct record record;
 
-    store_read(&kv->store, position, &record);
+    store_read_head(&kv->store, position, &record);
     for (const struct deletion *at = kv->deletions; at != NULL; at = at->next) {
         if (horizon->end != 0 ? at->begin >= horizon->end : at->revision > horizon->revision)
             return false;
@@ -69,6 +69,11 @@ bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horiz
 int64_t kv_settled(const struct kv *kv)
 {
     return kv->deletions == NULL ? kv->revision : kv->deletions->revision - 1;
+}
+
+uint32_t kv_first_gap(const struct kv *kv)
+{
+    return kv->deletions == NULL ? UINT32_MAX : kv->deletions->slab;
 }
 
 /* ---- beginning ---- */
@@ -187,7 +192,7 @@ static void write_tombstone(struct kv *kv, struct deletion *deletion, struct key
 
     if (!key_index_get(*key_index, &kv->store, &horizon, &position))
         return;
-    store_read(&kv->store, position, &record);
+    store_read_head(&kv->store, position, &record);
     /* If the key was put again, it has left its old lease already. */
     if (deletion->lease == 0 && record.lease != 0 && key_index_last(*key_index) == position)
         kv_leave_lease(kv, record.key, record.lease);

@@ -67,7 +67,7 @@ static void switch_index_record(struct kv *kv, struct kv *rest, const struct del
 
         was_alive = key_index_alive(*key_index);
         if (was_alive)
-            store_read(&kv->store, key_index_last(*key_index), &before);
+            store_read_head(&kv->store, key_index_last(*key_index), &before);
         key_index_append(key_index, &kv->allocator, walk->place, record->tombstone);
     } else {
         index_insert(&kv->index, &cursor, record->key, key_index_make(walk->place));

@@ -12,7 +12,7 @@ static const char *attach_key(struct kv *kv, uint64_t position)
     struct record record;
     struct lease *lease;
 
-    store_read(&kv->store, position, &record);
+    store_read_head(&kv->store, position, &record);
     lease = leases_find(&kv->leases, record.lease);
     if (lease == NULL)
         return "a key belongs to a lease that is missing";

@@ -14,6 +14,7 @@ struct image_slab {     /* a slab of the store */
     uint32_t obsolete_count, obsolete_capacity;
     struct image_gap *gaps; /* the records that the image lacks */
     uint32_t gap_count;
+    uint32_t used;               /* the end of its records and gaps */
     uint32_t kept, kept_records; /* bytes and records that the image has; once it is measured */
     bool is_measured;
     uint32_t number, base; /* the image's slab that has them, and their offset there */

@@ -32,14 +32,14 @@ static struct kv_change change_of(const struct record *record)
 
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
 {
-    uint64_t next = walk->next;
+    const struct store *store = &walk->kv->store;
+    uint64_t next = walk->next, place;
     struct record record;
-    struct kv_bytes raw;
 
-    if (!store_next(&walk->kv->store, &next, &record, &raw) ||
-        record.revision.main > walk->revision)
+    if (!store_next_head(store, &next, &record, &place) || record.revision.main > walk->revision)
         return false;
-    walk->place = next - raw.size;
+    (void)store_read_value(store, place, &record);
+    walk->place = place;
     walk->next = next;
     *ret_change = change_of(&record);
     return true;
@@ -49,17 +49,13 @@ void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change)
 {
     struct record record;
 
-    store_read(&walk->kv->store, walk->place, &record);
+    (void)store_read(&walk->kv->store, walk->place, &record);
     *ret_change = change_of(&record);
 }
 
-/* Once a compaction has trimmed the index, all that it has given up counts as waste. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key)
 {
-    const struct kv *kv = walk->kv;
-
-    return (kv->trimmed > walk->compacted && kv->store.slabs[walk->place >> 32].waste == 0) ||
-           kv_is_needed(kv, key, walk->place, walk->compacted);
+    return kv_is_needed(walk->kv, key, walk->place, walk->compacted);
 }
 
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key)

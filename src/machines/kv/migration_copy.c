@@ -81,7 +81,7 @@ static bool read_present_record(const struct kv *kv, struct kv_bytes key, struct
 
     if (!index_seek(&kv->index, key, &cursor) || !key_index_alive(*index_at(&kv->index, &cursor)))
         return false;
-    store_read(&kv->store, key_index_last(*index_at(&kv->index, &cursor)), ret_record);
+    store_read_head(&kv->store, key_index_last(*index_at(&kv->index, &cursor)), ret_record);
     return true;
 }
 

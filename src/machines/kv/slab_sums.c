@@ -7,9 +7,29 @@
 #include "quick_checksum.h"
 #include "scrub.h"
 
-void slab_sum_record(struct slab *slab, uint32_t offset)
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value)
 {
-    slab->sum += quick_checksum(slab->bytes + offset, slab->used - offset);
+    uint64_t sum = quick_checksum(head.data, head.size) ^ quick_checksum(value.data, value.size);
+
+    sum *= ODD_FACTOR;
+    return sum ^ sum >> 32;
+}
+
+uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record)
+{
+    size_t head = size - record->value.size;
+
+    if (record->value.size <= SLAB_NEAR_VALUE_BYTES_MAX)
+        return quick_checksum(bytes, size);
+    return slab_apart_sum((struct kv_bytes){bytes, head},
+                          (struct kv_bytes){bytes + head, record->value.size});
+}
+
+void slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record)
+{
+    slab->sum += slab_record_sum(slab->bytes + offset, slab->used - offset, record);
 }
 
 void slab_sum_records(struct slab *slab)
@@ -20,7 +40,7 @@ void slab_sum_records(struct slab *slab)
     assert(slab->sum == 0);
     for (const uint8_t *at = slab->bytes, *next; at < end; at = next) {
         next = kv_record_read(at, &record);
-        slab->sum += quick_checksum(at, (size_t)(next - at));
+        slab->sum += slab_record_sum(at, (size_t)(next - at), &record);
     }
 }
 
@@ -32,7 +52,7 @@ bool slab_sum_waste(struct slab *slab, uint64_t *work_left)
         const uint8_t *next = kv_record_check(at, slab->bytes + slab->used, &record);
         size_t size = next == NULL ? 0 : (size_t)(next - at);
 
-        slab->waste_sum += quick_checksum(at, size);
+        slab->waste_sum += next == NULL ? 0 : slab_record_sum(at, size, &record);
         *work_left -= size + SCRUB_RECORD_WORK < *work_left ? size + SCRUB_RECORD_WORK : *work_left;
     }
     return slab->wasted_summed == slab->wasted_count;
@@ -50,7 +70,7 @@ enum slab_step slab_walk_next(struct slab_walk *walk, const struct slab *slab,
     next = kv_record_check(at, slab->bytes + slab->used, ret_record);
     if (next == NULL)
         return SLAB_ROTTEN;
-    walk->sum += quick_checksum(at, (size_t)(next - at));
+    walk->sum += slab_record_sum(at, (size_t)(next - at), ret_record);
     walk->offset += (uint32_t)(next - at);
     return SLAB_RECORD;
 }

@@ -3,14 +3,22 @@
  *
  * Each slab has the sum of its records' checksums, from the moment when they were written. A sum does not depend
  * on how records are spread over slabs. So the sums of all slabs, less their waste, are equal at all members.
+ *
+ * The sum of a record is its quick checksum (quick_checksum.h). If its value is apart in a file (slab_file.h), it is
+ * x ^ x >> 32 instead, where x = (h ^ v) * 0x9e3779b97f4a7c15, v is the quick checksum of the value, and h that of the rest.
+ * A slab in a file has only the sum of its live records.
  */
 #ifndef DECREE_KV_SLAB_SUMS_H
 #define DECREE_KV_SLAB_SUMS_H
 
 #include "store.h"
 
-/* The bytes from this offset to `used` are one new record; or any number of whole ones. */
-void slab_sum_record(struct slab *slab, uint32_t offset);
+/* The sum of a record whose value is apart; of any record with these bytes. */
+uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);
+uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record);
+
+/* For a slab in memory. The bytes from this offset to `used` are this new record; or all are whole ones. */
+void slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record);
 void slab_sum_records(struct slab *slab);
 
 /* Adds records that have become waste to waste_sum, until the work (scrub.h) is used up. Returns true if all

@@ -6,7 +6,7 @@
  * waste, in place; a slab with much waste is copied without it, under its old number. Only then do
  * positions and borrowed bytes change, and only those of this slab. The order of positions is the
  * order of revisions, so comparing slab numbers mostly answers whether revision R made a record,
- * without reading it. A full slab may move to a file (slab_file_port.h): its positions stay valid,
+ * without reading it. A full slab may move to a file (store_files.h): its positions stay valid,
  * bytes borrowed from it do not.
  *
  *   position   bits 32..60 number of the slab, bits 0..31 offset of the record in it
@@ -20,24 +20,28 @@
 
 #include "allocator.h"
 #include "kv_record.h"
-#include "slab_file_port.h"
+#include "slab_folder.h"
 
 #define STORE_POSITION_BITS 61u
 
 #define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20) /* unless its only record is larger */
 #define STORE_SLAB_RECORDS_MAX 16384u            /* a slab with so many is full */
 
+#define STORE_ROT_IN_MEMORY "records in memory have a wrong checksum"
+#define STORE_ROT_IN_FILE "keys in a slab file have a wrong checksum"
+
 struct slab {
-    uint8_t *bytes;      /* NULL: nothing is left in it */
-    uint32_t size, used; /* equal if in_file */
+    uint8_t *bytes;           /* NULL: it is in a file, or nothing is left in it */
+    struct filed_slab *filed; /* NULL: it is not in a file */
+    uint32_t size, used;      /* in a file: both are the end of its offsets */
     uint32_t record_count;
     uint32_t waste; /* bytes of used, of records that nobody needs any more */
     size_t wasted_count, wasted_capacity;
-    uint32_t *wasted;        /* offsets of these records, in any order */
+    uint32_t *wasted;        /* in memory: offsets of these records, in the order of their end */
     int64_t first_revision;  /* main, of its first record */
     uint64_t sum, waste_sum; /* of all records, and of the first of the wasted; see slab_sums.h */
     size_t wasted_summed;
-    bool in_file; /* bytes are a mapped file, read-only */
+    bool is_moving; /* a job reads its bytes */
 };
 
 #define STORE_MARKS 64u
@@ -52,11 +56,19 @@ struct store {
     struct slab *slabs;
     uint32_t slab_count, slab_capacity;
     uint64_t record_count, record_bytes; /* without the waste */
-    struct kv_slab_file_port files;
-    uint64_t memory_bytes, file_bytes; /* of slabs */
-    uint32_t next_to_write; /* slabs before this one are in files, or had no reason or room to be */
-    uint32_t slab_writing;  /* while writing: the slab that is being written to a file */
-    bool writing;
+    uint64_t wastes;                     /* records that have become waste so far */
+    uint64_t memory_bytes;               /* of slabs */
+    const char *rot;                     /* that only a new start mends; NULL: none was found */
+    /* For files: */
+    struct slab_folder *folder;        /* NULL: all slabs stay in memory */
+    uint64_t file_bytes, mapped_bytes; /* of live records; of the files that have them */
+    uint32_t next_to_write; /* slabs before this one are in files, on their way, or empty */
+    uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
+    uint32_t damaged_slabs;
+    struct slab_job *flush, *rewrite, *warming, *check; /* NULL: none is under way */
+    bool has_changed_files, is_warm;
+    uint8_t *raw; /* see store_next() */
+    size_t raw_capacity;
     struct store_mark marks[STORE_MARKS]; /* in the newest slab, to find what is new quickly */
     uint32_t mark_count;
     uint32_t gap_end; /* slabs before this one get no records by store_append() */
@@ -70,10 +82,9 @@ struct horizon {
     uint64_t end;
 };
 
-/* files may be NULL and is copied. */
-void store_init(struct store *store, struct allocator *allocator,
-                const struct kv_slab_file_port *files);
-void store_release(struct store *store);
+/* folder may be NULL and is borrowed. */
+void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder);
+void store_release(struct store *store); /* no job may be under way */
 
 /* Frees the newest slabs, so many at most. Returns true if there are more. Nothing else may follow
  * but store_release(). */
@@ -88,8 +99,8 @@ uint64_t store_end(const struct store *store);
 /* The next record begins a slab. */
 void store_seal(struct store *store);
 
-/* Frees the slabs from this one on, which have no waste. */
-void store_truncate(struct store *store, uint32_t first_slab);
+/* Frees the slabs from this one on, which the index must not know, and seals the store. Waits for its jobs. */
+void store_truncate(struct store *store, uint32_t first);
 
 /* ---- gaps: slabs that get their records later, see store_gap.c ---- */
 
@@ -105,11 +116,27 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
 /* The slab has all its records. */
 void store_close_gap(struct store *store, uint32_t number);
 
-/* For store_gap.c. */
+/* For the store's own files. The second frees all that the slab has, and the third also makes it an empty one. */
 struct slab *store_push_slab(struct store *store, const struct slab *slab);
+void store_free_slab(struct store *store, struct slab *slab, bool has_file);
+void store_empty_slab(struct store *store, struct slab *slab);
 
-/* The record at a position that store_append() gave. Bytes are borrowed from the store. */
-void store_read(const struct store *store, uint64_t position, struct record *ret_record);
+/* The record at a position that store_append() gave. Bytes are borrowed from the store. Returns false if its value is
+ * damaged (kv_mend.h). */
+bool store_read(const struct store *store, uint64_t position, struct record *ret_record);
+
+/* The same, but a value that would have to be read from a file has only its size. store_read_value() adds its bytes. */
+void store_read_head(const struct store *store, uint64_t position, struct record *ret_record);
+
+static inline bool store_read_value(const struct store *store, uint64_t position,
+                                    struct record *record)
+{
+    return record->value.data != NULL || record->value.size == 0 ||
+           store_read(store, position, record);
+}
+
+/* Its sum (slab_sums.h), for which no value in a file is read. */
+uint64_t store_record_sum(const struct store *store, uint64_t position);
 
 /* Its key only, which is quicker. */
 struct kv_bytes store_key(const struct store *store, uint64_t position);
@@ -128,22 +155,16 @@ uint64_t store_seek(const struct store *store, int64_t revision);
 /* The record is not needed any more. */
 void store_waste(struct store *store, uint64_t position);
 
+/* Returns false if the record, which a walk has returned, is known to be needed. */
+bool store_may_be_waste(const struct store *store, uint64_t position);
+
 /* What is left of a slab that is being copied; see store_rewrite_begin(). */
 struct rewrite {
     uint32_t number;
     struct slab slab;
 };
 
-/* Takes over the file that is ready, and has the next full slab written. While the slabs in memory exceed
- * the bound of the port, it waits and goes on. A slab of which compaction left little stays in memory,
- * because the number of mapped files is limited. Call it between commands: bytes borrowed before are
- * invalid. */
-void store_move_slab(struct store *store);
-
-/* Slabs whose files could not be written become due again. */
-void store_retry_files(struct store *store);
-
-/* Is so much of the slab waste, and nothing to be added to it, that a copy without it is worth its
+/* Is the slab in memory, so much of it waste, and nothing to be added to it, that a copy without it is worth its
  * while? */
 bool store_is_wasteful(const struct store *store, uint32_t number);
 
@@ -159,10 +180,17 @@ void store_rewrite_end(struct store *store, struct rewrite *rewrite);
 /* The first revision from first to last that has a slab for itself; 0: none has. */
 int64_t store_next_large(const struct store *store, int64_t first, int64_t last);
 
-/* The record at *position, which then moves on to the next; false at the end. ret_raw, if not
- * NULL, receives the record's own bytes. */
+/* The first record from *position on, which then moves behind it; false at the end. Waste may be skipped. ret_raw, if not
+ * NULL, receives the record's own bytes, which are valid until the next call. */
 bool store_next(const struct store *store, uint64_t *position, struct record *ret_record,
                 struct kv_bytes *ret_raw);
+
+/* The same as by store_read_head(). ret_place is the position of the record. */
+bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
+                     uint64_t *ret_place);
+
+/* The last slab that begins before the revision, or the first one. Reads no record. */
+uint32_t store_slab_before(const struct store *store, int64_t revision);
 
 /* Loading: adds a slab for so many bytes, and returns its bytes, for the caller to fill with
  * records that are newer than all others. */
@@ -171,7 +199,7 @@ uint8_t *store_load_begin(struct store *store, uint32_t size);
 /* Makes room in that slab for the first bytes of its size, and returns its bytes, which may have moved. */
 uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size);
 
-/* The slab has so many bytes and records. Moves older slabs to files, as store_move_slab() does. */
+/* The slab has so many bytes and records. */
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
                     int64_t first_revision);
 

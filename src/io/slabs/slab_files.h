@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_files.h -- slab_disk.h on the files of a data directory, with threads as its workers.
+ *
+ * One thread runs the urgent jobs, so that no rewrite delays a checkpoint, and some only punch holes. A file is open only during a job, and has one
+ * mapping. The kernel keeps what is read of it in the page cache, and frees that when it needs memory elsewhere. Once a second
+ * a thread checks how many bytes of files are in the process' memory: above a limit it releases the pages of one
+ * mapping in eight, in turn. The next reader of such a page pays about a microsecond.
+ *
+ * The journal has the first claim to the disk. Writes go out in small steps, with rests unless they hurry, and a file leaves
+ * the last 128 MiB free unless it frees other space.
+ */
+#ifndef DECREE_IO_SLAB_FILES_H
+#define DECREE_IO_SLAB_FILES_H
+
+#include "logger.h"
+#include "slab_disk.h"
+
+#define SLAB_FILES_PATH_BYTES 4096u
+#define SLAB_FILES_BLOCK_BYTES 4096u
+
+struct slab_files;
+
+struct slab_files_options {
+    const char *directory;       /* borrowed; it must exist when the first file is written */
+    const struct logger *logger; /* borrowed; may be NULL */
+    uint64_t resident_bytes;     /* of mapped files, the program's own text included */
+    bool are_unnamed;            /* the files vanish with the process, and are in no list */
+};
+
+/* Errors: NOMEM. */
+int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
+                    struct slab_disk *ret_disk);
+
+/* Outside a burst of commands, the memory of a slab that has moved returns to the kernel, which free() would do only at the end
+ * of the heap. During one, and before the first call, a new slab takes it. */
+void slab_files_set_calm(struct slab_files *files, bool is_calm);
+
+/* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
+int slab_files_lock(const struct slab_files *files, int *ret_file);
+
+/* From now on, jobs that write fail at once. */
+void slab_files_cancel(struct slab_files *files);
+
+/* No job and no mapping may be left. NULL is fine. */
+void slab_files_close(struct slab_files *files);
+
+/* Writes the path of a file into path[SLAB_FILES_PATH_BYTES]. */
+void slab_files_path(const struct slab_files *files, uint64_t number, char *path);
+
+#endif
