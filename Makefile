@@ -97,6 +97,17 @@ model:
 	python3 tests/model/replay.py $(BUILD) --seeds 1..300 --wipe 0 --damage 0 --old-copy 0
 	python3 tests/model/test_replay.py $(BUILD) . --all
 
+# Other processors, musl, and the headers of macOS and FreeBSD: docs/embedding/linking.md.
+cross: CROSS ?= headers powerpc posix aarch64 armhf s390x musl
+cross: CROSS_GROUP = cross
+cross-quick: CROSS ?= --seeds 3 headers-quick powerpc
+cross cross-quick:
+	scripts/install-deps build cross-quick $(CROSS_GROUP)
+	$(MAKE) $(BUILD)/build.ninja
+	ninja -C $(BUILD) build.ninja
+	meson configure $(BUILD) -Dtests=enabled
+	tests/cross/run.py --build $(BUILD) $(CROSS)
+
 asan:
 	scripts/install-deps build test
 	test -f $(BUILD)-asan/build.ninja || meson setup $(BUILD)-asan $(ASAN)
@@ -168,10 +179,10 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb
+	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
 $(BUILD)/build.ninja:
 	meson setup $(BUILD) --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test slow model asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean
+.PHONY: all demo lab test slow model cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean

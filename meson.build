@@ -93,13 +93,19 @@ if with_calls
 endif
 
 if with_program
-  crypt_dep = dependency('libcrypt')
+  crypt_dep = dependency('libcrypt', required: false)
+  if not crypt_dep.found()
+    crypt_dep = cc.find_library('crypt', has_headers: 'crypt.h') # musl's own
+  endif
+  # Only glibc has argp. Alpine's package of it is argp-standalone.
+  argp_dep = cc.has_function('argp_parse') ? [] : cc.find_library('argp', has_headers: 'argp.h')
   yaml_dep = dependency('yaml-0.1')
 endif
 
 # ---- the layers ----
 
 subdir('src/base')
+subdir('src/os')
 subdir('src/paxos')
 subdir('src/register')
 subdir('src/machines/broadcast')
@@ -117,24 +123,28 @@ subdir('src/sim')
 
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
 archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
-decree_parts = [base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
+decree_parts = [base_lib, os_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
   engine_lib, start_lib, host_lib, api_lib, sim_lib] + (with_calls ? [proto_lib, calls_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
-# nodelete: OpenSSL keeps a callback of tls_session.c after the last node has closed.
+# It is never unloaded, because OpenSSL keeps a callback of tls_session.c after the last node has closed.
 decree_shared = shared_library('decree', link_whole: decree_parts, dependencies: decree_needs,
-  link_args: ['-Wl,-z,nodelete', '-Wl,--version-script=' + meson.current_source_dir() / 'decree.map'], link_depends: 'decree.map',
+  link_args: os_library_args, link_depends: 'decree.map',
   soversion: '0', version: meson.project_version(), build_by_default: library_kind != 'static', install: library_kind != 'static')
 
-archive_command = [files('scripts/archive'), '@OUTPUT@', '--layers', decree_parts,
-  '--ar', find_program('ar'), '--nm', find_program('nm'), '--objcopy', find_program('objcopy')]
+archive_command = [files('scripts/archive'), '@OUTPUT@', '--layers', decree_parts]
+# Unless a variable or a cross file names a tool, the compiler knows the right one, which may not be in PATH.
+foreach tool : host_machine.system() == 'darwin' ? ['ar', 'nm'] : ['ar', 'nm', 'objcopy']
+  compilers_own = run_command(cc.cmd_array(), '-print-prog-name=' + tool, check: false).stdout().strip()
+  archive_command += ['--' + tool, find_program(compilers_own.startswith('/') ? compilers_own : tool, tool)]
+endforeach
 foreach name, layers : archive_members
   archive_command += ['--member', name, layers]
 endforeach
 archive_command += ['--cc', cc.cmd_array(), get_option('b_lto') ? '-flto' : []]
 archive_command += cc.get_id() == 'gcc' ? '-flinker-output=nolto-rel' : []
 foreach argument : get_option('c_link_args')
-  foreach prefix : ['-m', '--target=', '-flto', '-ffile-prefix-map=']
+  foreach prefix : ['-m', '--target=', '--sysroot=', '-flto', '-ffile-prefix-map=']
     archive_command += argument.startswith(prefix) ? argument : []
   endforeach
 endforeach
@@ -154,7 +164,7 @@ if with_program
   subdir('web/ui')
   subdir('src/cmd')
   decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_rooms,
-    dependencies: cmd_dependencies, install: true)
+    dependencies: cmd_dependencies, link_args: os_program_args, install: true)
   # Scripts that were written for earlier releases run the program as build/cmd/decree.
   run_command('sh', '-c', 'mkdir -p "$0/cmd" && ln -sf ../decree "$0/cmd/decree"', meson.current_build_dir(), check: false)
   subdir('src/cmd/completions')
@@ -162,6 +172,9 @@ if with_program
   installed += [decree_exe, completions]
 endif
 
+if with_program and not meson.can_run_host_binaries()
+  message('The program writes its own completions and manual pages. They are left out, because the cross file has no exe_wrapper.')
+endif
 if is_top
   subdir('docs/man')
   alias_target('installed', installed + manual) # `make install` builds this
@@ -179,5 +192,5 @@ if with_tests
   subdir('tests')
 endif
 
-summary({'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
+summary({'os': os_form, 'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
   'pages': get_option('pages'), 'python': with_python, 'tests': with_tests}, bool_yn: true, list_sep: ', ')

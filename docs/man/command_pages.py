@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""command_pages.py PROGRAM VERSION FOLDER -- makes section 1 of the manual from the helps of the program.
+"""command_pages.py PROGRAM VERSION FOLDER [EMULATOR...] -- makes section 1 of the manual from the helps of the program.
 
 Each command has a page, and so has each part with a help of its own, such as `decree member add`. A file PAGE.1.in beside
 this one adds sections that are too long for a help.
@@ -29,7 +29,7 @@ class Help:
 
 def ask(program: str, *words: str) -> str:
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("DECREE_", "ETCD"))}
-    return subprocess.run([program, *words], env=dict(environment, ARGP_HELP_FMT=HELP_FORMAT, LC_ALL="C"), check=True,
+    return subprocess.run([*sys.argv[4:], program, *words], env=dict(environment, ARGP_HELP_FMT=HELP_FORMAT, LC_ALL="C"), check=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, encoding="utf-8", timeout=60).stdout
 
 
@@ -131,4 +131,4 @@ def main(program: str, version: str, folder: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(*sys.argv[1:4])

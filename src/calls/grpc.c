@@ -7,6 +7,8 @@
 
 #include <decree/error.h>
 
+#include "wipe.h"
+
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
@@ -179,7 +181,7 @@ static void grpc_token_forget(struct grpc_call *call)
     call->token = NULL;
     if (token == NULL)
         return;
-    explicit_bzero(token->bytes, token->size);
+    wipe(token->bytes, token->size);
     if (server->spare_token_count == SPARE_TOKENS_MAX) {
         free(token);
         return;
@@ -301,7 +303,7 @@ uint64_t grpc_age_ms(const struct grpc_call *call)
 void grpc_wipe_request(struct grpc_call *call)
 {
     if (call->in->size > 0)
-        explicit_bzero(call->in->data, call->in->size);
+        wipe(call->in->data, call->in->size);
 }
 
 void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,

@@ -50,7 +50,7 @@ cmd_sources = cmd_sim_sources + files(
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep,
+cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

@@ -20,11 +20,12 @@ void aside_name(const struct aside *aside, char *name)
 
 static bool aside_parse(const char *name, struct aside *ret_aside)
 {
-    const char *end = strrchr(name, '.');
-    const char *dot = end == NULL ? NULL : memrchr(name, '.', (size_t)(end - name));
+    const char *end = strrchr(name, '.'), *dot = NULL;
     struct aside aside = {.sequence = 0};
     char again[FS_NAME_MAX];
 
+    for (const char *at = name; end != NULL && at < end; at++)
+        dot = *at == '.' ? at : dot;
     if (dot == NULL || (size_t)(dot - name) >= sizeof(aside.original))
         return false;
     memcpy(aside.original, name, (size_t)(dot - name));

@@ -9,14 +9,13 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/file.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "checksum.h"
 #include "fs_direct.h"
+#include "os.h"
 
 static int result_of(int outcome)
 {
@@ -82,48 +81,36 @@ static ssize_t system_read(struct fs *fs, int file, void *data, size_t size, uin
 static ssize_t system_write(struct fs *fs, int file, const struct iovec *pieces, int count,
                             uint64_t offset)
 {
-    ssize_t put;
-
     (void)fs;
     assert(count > 0);
     assert(count <= IOV_MAX);
-    do
-        put = pwritev(file, pieces, count, (off_t)offset);
-    while (put < 0 && errno == EINTR);
-    return put < 0 ? -errno : put;
+    return os_write_at(file, pieces, count, offset);
 }
 
 static int system_reserve(struct fs *fs, int file, uint64_t bytes)
 {
-    int outcome;
-
     (void)fs;
     assert(bytes <= INT64_MAX);
-    do
-        outcome = fallocate(file, 0, 0, (off_t)bytes);
-    while (outcome != 0 && errno == EINTR);
-    return result_of(outcome);
+    return os_reserve(file, bytes);
 }
 
 static int system_sync(struct fs *fs, int file)
 {
     (void)fs;
-    return result_of(fdatasync(file));
+    return os_sync(file);
 }
 
 static int system_write_back(struct fs *fs, int file)
 {
     (void)fs;
-    return result_of(sync_file_range(file, 0, 0,
-                                     SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
-                                         SYNC_FILE_RANGE_WAIT_AFTER));
+    return os_write_back(file);
 }
 
 static void system_uncache(struct fs *fs, int file)
 {
     (void)fs;
     assert(file >= 0);
-    (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    os_file_advise(file, 0, 0, OS_FILE_NOT_SOON);
 }
 
 static void system_read_once(struct fs *fs, int file, uint64_t offset)
@@ -131,9 +118,9 @@ static void system_read_once(struct fs *fs, int file, uint64_t offset)
     (void)fs;
     assert(offset <= INT64_MAX);
     if (offset == 0)
-        (void)posix_fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL);
+        os_file_advise(file, 0, 0, OS_FILE_IN_ORDER);
     else
-        (void)posix_fadvise(file, 0, (off_t)offset, POSIX_FADV_DONTNEED);
+        os_file_advise(file, 0, offset, OS_FILE_NOT_SOON);
 }
 
 static int system_shrink(struct fs *fs, int file, uint64_t bytes)
@@ -151,7 +138,7 @@ static int system_sync_directory(struct fs *fs, const char *path)
     (void)fs;
     if (directory < 0)
         return -errno;
-    result = result_of(fsync(directory));
+    result = os_sync_whole(directory);
     close(directory);
     /* Some file systems, such as shared folders of virtual machines, have no sync for directories. */
     return result == -EINVAL || result == -EOPNOTSUPP ? 0 : result;
@@ -204,8 +191,8 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     (void)fs;
     if (file < 0)
         return -errno;
-    if (flock(file, LOCK_EX | LOCK_NB) != 0) {
-        result = -errno;
+    result = os_lock(file);
+    if (result != 0) {
         close(file);
         return result;
     }
@@ -213,14 +200,14 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     return 0;
 }
 
-/* A sandbox may forbid getrandom(). The number need not be secret, only unlike that of other directories. */
+/* The number need not be secret, only unlike that of other directories. */
 static uint64_t system_random(struct fs *fs)
 {
     struct timespec now = {0};
     uint64_t number = 0;
 
     (void)fs;
-    if (getrandom(&number, sizeof(number), 0) == (ssize_t)sizeof(number))
+    if (os_random(&number))
         return number;
     (void)clock_gettime(CLOCK_REALTIME, &now);
     return checksum(&now, sizeof(now), (uintptr_t)&now ^ (uint64_t)getpid());

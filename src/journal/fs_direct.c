@@ -1,22 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_direct.c -- Linux as the device of an appender: O_DIRECT, O_DSYNC and asynchronous I/O. */
+/* fs_direct.c -- the operating system's direct writes as the device of an appender. */
 #include "fs_direct.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <linux/aio_abi.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/statfs.h>
-#include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "appender.h"
 #include "fs_util.h"
+#include "os.h"
 
 /* A usual frame needs one write. Pages that no write reaches take no memory. Behind the part for small
  * writes, the buffer has huge pages: the kernel and the disk handle each page of a write on its own. */
@@ -28,55 +22,25 @@
 struct system_appender {
     struct fs_appender appender; /* first */
     uint8_t *mapping;
-    aio_context_t context; /* 0 until the first write that is only begun */
-};
-
-/* O_DSYNC is a request that each file system serves in its own way. FUSE with direct_io only passes the flag to
- * its daemon, and so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
- * nothing. The others are left out because they gain little from direct writes. */
-static const struct {
-    uint32_t magic; /* see statfs(2) */
-    bool is_durable;
-    const char *name;
-} FILE_SYSTEMS[] = {
-    {0xef53, true, "ext4"},       {0x58465342, true, "xfs"},   {0x9123683e, true, "btrfs"},
-    {0x65735546, false, "fuse"},  {0x01021997, false, "9p"},   {0x794c7630, false, "overlayfs"},
-    {0x01021994, false, "tmpfs"}, {0x6969, false, "nfs"},      {0xff534d42, false, "cifs"},
-    {0xfe534d42, false, "smb"},   {0x00c36400, false, "ceph"}, {0x2fc12fc1, false, "zfs"},
-    {0xf2f52010, false, "f2fs"},
+    struct os_direct_queue queue;
 };
 
 static bool direct_is_durable(struct fs *fs, const char *directory, char *ret_kind)
 {
-    struct statfs status;
-
     (void)fs;
-    if (statfs(directory, &status) != 0) {
-        (void)snprintf(ret_kind, FS_KIND_BYTES, "unknown");
-        return false;
-    }
-    for (size_t i = 0; i < sizeof(FILE_SYSTEMS) / sizeof(FILE_SYSTEMS[0]); i++) {
-        if (FILE_SYSTEMS[i].magic != (uint32_t)status.f_type)
-            continue;
-        (void)snprintf(ret_kind, FS_KIND_BYTES, "%s", FILE_SYSTEMS[i].name);
-        return FILE_SYSTEMS[i].is_durable;
-    }
-    (void)snprintf(ret_kind, FS_KIND_BYTES, "0x%" PRIx32, (uint32_t)status.f_type);
-    return false;
+    return os_direct_is_durable(directory, ret_kind, FS_KIND_BYTES);
 }
 
-/* Reserved space counts as a hole while the cache has none of its pages. */
 static int device_open(struct fs_appender *appender, const char *path)
 {
-    off_t end, hole;
+    int file = os_direct_open(path);
+    int64_t end, hole;
 
-    appender->file = open(path, O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC);
-    if (appender->file < 0)
-        return -errno;
-    /* The kernel begins no write without waiting while the cache has pages of its range. */
-    (void)posix_fadvise(appender->file, 0, 0, POSIX_FADV_DONTNEED);
-    end = lseek(appender->file, 0, SEEK_END);
-    hole = lseek(appender->file, (off_t)appender->buffer_offset, SEEK_HOLE);
+    if (file < 0)
+        return file;
+    end = lseek(file, 0, SEEK_END);
+    hole = os_direct_hole(file, appender->buffer_offset);
+    appender->file = file;
     appender->file_bytes = end < 0 ? 0 : (uint64_t)end;
     appender->filled_end = hole < 0 ? appender->file_bytes : (uint64_t)hole;
     return 0;
@@ -84,35 +48,13 @@ static int device_open(struct fs_appender *appender, const char *path)
 
 static int device_submit(struct fs_appender *appender, size_t bytes, int event)
 {
-    aio_context_t *context = &((struct system_appender *)appender)->context;
-    struct iocb request = {.aio_lio_opcode = IOCB_CMD_PWRITE,
-                           .aio_rw_flags = RWF_NOWAIT,
-                           .aio_fildes = (uint32_t)appender->file,
-                           .aio_buf = (uintptr_t)appender->buffer,
-                           .aio_nbytes = bytes,
-                           .aio_offset = (int64_t)appender->buffer_offset,
-                           .aio_flags = IOCB_FLAG_RESFD,
-                           .aio_resfd = (uint32_t)event};
-    struct iocb *requests[] = {&request};
-
-    if (*context == 0 && syscall(SYS_io_setup, 1, context) != 0)
-        return -errno;
-    return syscall(SYS_io_submit, *context, 1L, requests) == 1 ? 0 : -errno;
+    return os_direct_begin(&((struct system_appender *)appender)->queue, appender->file,
+                           appender->buffer, bytes, appender->buffer_offset, event);
 }
 
 static ssize_t device_collect(struct fs_appender *appender, bool wait)
 {
-    aio_context_t context = ((struct system_appender *)appender)->context;
-    struct timespec no_time = {0};
-    struct io_event event = {0};
-    long count;
-
-    do
-        count = syscall(SYS_io_getevents, context, 1L, 1L, &event, wait ? NULL : &no_time);
-    while (count < 0 && errno == EINTR);
-    if (count < 0) /* the outcome is unknown */
-        return -EIO;
-    return count == 0 ? -EINPROGRESS : (ssize_t)event.res;
+    return os_direct_end(&((struct system_appender *)appender)->queue, wait);
 }
 
 static struct fs_appender *direct_create(struct fs *fs)
@@ -123,13 +65,13 @@ static struct fs_appender *direct_create(struct fs *fs)
 
     if (own == NULL)
         return NULL;
-    mapping = mmap(NULL, MAPPING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (mapping == MAP_FAILED) {
+    mapping = os_map_zeros(MAPPING_BYTES);
+    if (mapping == NULL) {
         free(own);
         return NULL;
     }
     buffer = mapping + -((uintptr_t)mapping + SMALL_PART_BYTES) % HUGE_PAGE_BYTES;
-    (void)madvise(buffer + SMALL_PART_BYTES, 2 * HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    os_memory_advise(buffer + SMALL_PART_BYTES, 2 * HUGE_PAGE_BYTES, OS_MEMORY_HUGE_PAGES);
     own->mapping = mapping;
     own->appender = (struct fs_appender){
         .device = &device, .fs = fs, .file = -1, .buffer = buffer, .buffer_bytes = BUFFER_BYTES};
@@ -141,22 +83,22 @@ static void direct_destroy(struct fs_appender *appender)
     struct system_appender *own = (struct system_appender *)appender;
 
     appender_detach(appender);
-    if (own->context != 0)
-        (void)syscall(SYS_io_destroy, own->context);
+    os_direct_release(&own->queue);
     (void)munmap(own->mapping, MAPPING_BYTES);
     free(own);
 }
 
 static int direct_fill(struct fs *fs, int file, uint64_t size, uint64_t offset)
 {
-    int flags = fcntl(file, F_GETFL), result = -EINVAL;
+    int result = -EINVAL, error;
 
     assert(size % FS_BLOCK_BYTES == 0);
     assert(offset % FS_BLOCK_BYTES == 0);
-    if (flags >= 0 && fcntl(file, F_SETFL, flags | O_DIRECT) == 0) {
+    if (os_direct_set(file, true) == 0) {
         result = fs_write_zeros(fs, file, size, offset);
-        if (fcntl(file, F_SETFL, flags) != 0)
-            return -errno;
+        error = os_direct_set(file, false);
+        if (error != 0)
+            return error;
     }
     return result == -EINVAL ? fs_write_zeros(fs, file, size, offset) : result;
 }

@@ -15,6 +15,9 @@
 #include "text_decoder.h"
 #include "utf8.h"
 
+#define SALT_DIGITS 22u
+#define SETTING_BYTES (sizeof("$2a$10$") + SALT_DIGITS)
+
 #define FLAG "--reset-root-password"
 
 _Static_assert(JWT_TOKEN_BYTES <= GRPC_TOKEN_BYTES_MAX, "a call can carry each token");
@@ -27,19 +30,35 @@ static bool system_mac(const uint8_t key[SHA256_BYTES], const void *data, size_t
     return HMAC(EVP_sha256(), key, SHA256_BYTES, data, size, ret_mac, NULL) != NULL;
 }
 
+/* Returns the setting of a new hash, or NULL. musl has bcrypt, but makes no salts. */
+static const char *password_new_setting(unsigned cost, char ret_setting[SETTING_BYTES])
+{
+    static const char digits[] = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    int at = snprintf(ret_setting, SETTING_BYTES, "$2a$%02u$", cost % 100);
+    uint8_t noise[SALT_DIGITS];
+
+    if (uv_random(NULL, NULL, noise, sizeof(noise), 0, NULL) != 0)
+        return NULL;
+    noise[SALT_DIGITS - 1] &= 0x30; /* a salt has 128 bits */
+    for (size_t i = 0; i < SALT_DIGITS; i++)
+        ret_setting[at++] = digits[noise[i] % 64];
+    ret_setting[at] = '\0';
+    return ret_setting;
+}
+
 /* Takes about 60 ms at cost 10, and twice as long for each further step. */
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
-    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    char salt[SETTING_BYTES];
     const char *setting = work->known, *hash = NULL;
     struct crypt_data scratch;
 
     memset(&scratch, 0, sizeof(scratch));
     if (setting[0] == '\0')
-        setting = crypt_gensalt_rn("$2a$", work->cost, NULL, 0, salt, sizeof(salt));
+        setting = password_new_setting(work->cost, salt);
     if (setting != NULL)
-        hash = crypt_rn(work->password, setting, &scratch, sizeof(scratch));
+        hash = crypt_r(work->password, setting, &scratch);
     if (hash != NULL && strlen(hash) == PASSWORD_HASH_BYTES)
         memcpy(work->hash, hash, sizeof(work->hash));
     explicit_bzero(&scratch, sizeof(scratch));

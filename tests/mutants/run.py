@@ -22,7 +22,7 @@ LIBRARIES = ["src/sim/etcd/libsim_etcd.a", "src/etcd/libetcd.a", "src/machines/k
              "src/sim/libsim.a", "src/member/start/libstart.a",
              "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
              "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
-             "src/proto/libproto.a", "src/base/libbase.a"]
+             "src/proto/libproto.a", "src/os/libos.a", "src/base/libbase.a"]
 SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]
 FAST_LINKER = ["-fuse-ld=lld"] if shutil.which("ld.lld") else []
 TIMEOUT_S = 960

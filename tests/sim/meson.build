@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 simulate_main = static_library('simulate_main', 'simulate.c', cmd_sim_sources, '../../src/cmd/options/go_values.c',
-  '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c', include_directories: cmd_rooms, dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
-simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
+  '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c', include_directories: cmd_rooms, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
+simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
 
 foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'linearizability', 'run', 'world']
   test('sim-' + name, executable('test_sim_' + name, 'test_' + name + '.c', dependencies: [sim_dep, cmocka_dep]),
@@ -60,7 +60,7 @@ foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
     suite: unsanitized, timeout: 120)
 endforeach
 test('sim-svg', import('python').find_installation(), suite: unsanitized, timeout: 180, args: [files('test_svg.py'), simulate])
-simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep],
+simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep],
   link_args: '-Wl,--wrap=sim_run')
 test('sim-soak', import('python').find_installation(), suite: unsanitized, timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})

@@ -25,6 +25,7 @@ LAYERS = {
     "include": set(),
     "base": set(),
     "base/port": {"base"},
+    "os": set(),
     "paxos": {"base"},
     "register": {"base"},
     "machines/broadcast": {"base"},
@@ -33,18 +34,18 @@ LAYERS = {
     "member": CORES,
     "calls": {"base"},
     "etcd": {"base", "calls", "proto", "machines/kv", "member"},
-    "journal": {"base", "base/port"},
+    "journal": {"base", "base/port", "os"},
     "member/start": {*CORES, "member", "journal"},
-    "io/loop": {"base"},
-    "io/tls": {"base", "io/loop"},
+    "io/loop": {"base", "os"},
+    "io/tls": {"base", "os", "io/loop"},
     "io/rpc": {"base", *WIRES},
     "io/net": {"base", "base/port", "proto", *WIRES},
-    **dict.fromkeys(HOSTS, {*CORES, "member", "member/start", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
+    **dict.fromkeys(HOSTS, {*CORES, "os", "member", "member/start", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
     "api": {*CORES, "machines/broadcast", "machines/log", "member", "member/start", "journal", "io/loop", "io/tls", "io/net",
             *HOSTS},
     "io/replicas": {"base", "base/port", "member", "member/start", "io/net", *WIRES, *HOSTS},
     "proto": set(),
-    "server": {"base", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
+    "server": {"base", "os", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
                "io/replicas"},
     "client": {"base", "proto", *WIRES},
     "sim": {"base", "base/port", "proto", "paxos", "machines/broadcast", "machines/kv", "member", "journal", "io/rpc", "io/net",
@@ -66,6 +67,22 @@ PURE_SYMBOLS = re.compile(
     r"|str(n?casecmp|c?spn|sep|toll)|explicit_bzero|qsort_r|__ctype_b_loc|protobuf_c_\w+"
     r"|v?snprintf|XXH\w+|decree_\w+|__assert_fail|__stack_chk_fail|__\w+_chk|_GLOBAL_OFFSET_TABLE_"
     r"|__(popcount|clz|ctz|mul|div|udiv|mod|umod)[dt]i[234]|__(a|ub|t)san_\w+|__asan\w*|__sanitizer_\w+|__tsan_\w+|__ubsan\w*)$")
+
+# The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
+PORTABLE = re.compile(r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|calls|io|api|sim(?!/etcd))/")
+PORTABLE_HEADERS = re.compile(
+    r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
+    r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"
+    r"|uv|xxhash|jansson|llhttp|http_parser|(decree|openssl|nghttp2|protobuf-c)/[\w-]+)\.h")
+# fsync() is here because it is not durable on macOS, and socket() because its flags are not portable.
+UNPORTABLE = re.compile(
+    r"(?<![\w.>])(?:(?:f(?:data)?sync|syncfs|sync_file_range|(?:posix_)?fallocate|posix_fadvise|madvise|mremap|mincore|flock"
+    r"|p(?:read|write)v2?|f?statfs|statx|renameat2|copy_file_range|sendfile|mkostemp|ioctl|syscall|prctl|gettid|eventfd\w*"
+    r"|socket|accept4|pipe2|dup3|ppoll|getrandom|getentropy|explicit_bzero|memrchr|mempcpy|strchrnul|qsort_r|reallocarray"
+    r"|secure_getenv|malloc_\w+|mallopt|clock_nanosleep|sem_\w+|pthread_(?:\w+_np|condattr_setclock|cond_timedwait|barrier\w+))\s*\("
+    r"|(?:O_(?:DIRECT|DSYNC|TMPFILE|PATH|NOATIME)|SOCK_(?:CLOEXEC|NONBLOCK)|MSG_(?:NOSIGNAL|DONTWAIT|MORE)|SEEK_(?:HOLE|DATA)"
+    r"|MAP_(?:ANON\w*|POPULATE|NORESERVE)|MADV_\w+|TCP_(?:INFO|KEEP\w+|CORK|USER_TIMEOUT)|CLOCK_\w+_(?:RAW|COARSE)|CLOCK_BOOTTIME"
+    r"|POLLRDHUP|__(?:linux|APPLE|FreeBSD|GLIBC)__)\b)|\bst_[acm]tim\b")
 
 BANNED = {
     "strcpy": "memcpy with a known size",
@@ -252,6 +269,16 @@ def check_banned(root):
         banned = BANNED_IN_PAGE_TESTS if path.startswith("web/ui/tests/") else BANNED_IN_PAGES
         for match in re.finditer(r"\.(" + "|".join(banned) + r")\b", text):
             yield f"{path}:{line_of(text, match.start())}: {match[1]} is banned: use {banned[match[1]]}"
+
+
+def check_portable(root):
+    """In the library, only src/os/ knows the operating system. `make cross` tries the headers of other systems too."""
+    for path in filter(PORTABLE.match, sources(root, ".c", ".h")):
+        text = read(root, path)
+        found = [match for match in re.finditer(r"(?<=#include <)[^>]+", text) if not PORTABLE_HEADERS.fullmatch(match[0])]
+        found += [*UNPORTABLE.finditer(without_comments(text)), *re.finditer(r'(?<=")(%s)?/?(proc|sys)/', text)]
+        for match in found:
+            yield f"{path}:{line_of(text, match.start())}: {match[0].rstrip('( ')} differs between systems: use src/os/os.h"
 
 
 def check_heads(root):

@@ -10,6 +10,7 @@
 
 #include "directory.h"
 #include "exit_status.h"
+#include "os.h"
 #include "thread_util.h"
 
 #define PORTION_BYTES ((size_t)1 << 20)
@@ -52,8 +53,7 @@ static void write_portion(struct base_file *file, const struct portion *portion)
     file->written += portion->size;
     if (file->written - file->flushed < FLUSH_BYTES)
         return;
-    (void)sync_file_range(file->descriptor, (off_t)file->flushed,
-                          (off_t)(file->written - file->flushed), SYNC_FILE_RANGE_WRITE);
+    os_begin_write_back(file->descriptor, file->flushed, file->written - file->flushed);
     file->flushed = file->written;
 }
 

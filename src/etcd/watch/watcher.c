@@ -2,6 +2,7 @@
 /* watcher.c -- see watcher.h. */
 #include "watcher.h"
 
+#include "byte_order.h"
 #include "checksum.h"
 
 #define FIRST_BUCKETS 8u
@@ -40,7 +41,7 @@ struct watcher *watcher_new(struct watch_stream *stream, const struct watch_requ
 static struct watcher **bucket_of(const struct watcher_ids *ids, int64_t id)
 {
     assert(ids->bucket_count > 0);
-    return &ids->buckets[checksum(&id, sizeof(id), ids->seed) & (ids->bucket_count - 1)];
+    return &ids->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t), ids->seed) & (ids->bucket_count - 1)];
 }
 
 struct watcher *watcher_ids_find(const struct watcher_ids *ids, int64_t id)

@@ -16,6 +16,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "os.h"
+
 struct attempt {
     struct dial *dial;
     uv_poll_t connected;
@@ -118,8 +120,7 @@ static size_t address_size(const struct sockaddr *address)
 static int open_attempt(struct attempt *attempt, const struct sockaddr *address)
 {
     struct dial *dial = attempt->dial;
-    uv_os_sock_t descriptor = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
-                                     0);
+    uv_os_sock_t descriptor = os_socket(address->sa_family, SOCK_STREAM, false);
     int error = 0;
 
     if (descriptor < 0)

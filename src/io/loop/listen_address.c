@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "address_list.h"
+#include "os.h"
 
 static int look_up(uv_loop_t *loop, const char *host, uint16_t port,
                    struct address_list *ret_addresses)
@@ -52,7 +53,7 @@ static bool is_ours(const struct sockaddr_storage *address)
 {
     socklen_t size = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
                                                     : sizeof(struct sockaddr_in);
-    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = os_socket(address->ss_family, SOCK_STREAM, true);
     bool ours;
 
     if (fd < 0)
@@ -95,7 +96,7 @@ static bool listen_is_wildcard(const struct sockaddr_storage *address)
 static int listen_try_both(uint16_t port)
 {
     struct sockaddr_in6 all = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = os_socket(AF_INET6, SOCK_STREAM, true);
     int on = 1, off = 0, error = 0;
 
     if (fd < 0)

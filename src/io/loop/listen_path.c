@@ -9,6 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "os.h"
+
 static int listen_path_remove_stale(const struct sockaddr_un *address)
 {
     struct stat status;
@@ -18,7 +20,7 @@ static int listen_path_remove_stale(const struct sockaddr_un *address)
         return 0;
     if (!S_ISSOCK(status.st_mode))
         return UV_EEXIST;
-    probe = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    probe = os_socket(AF_UNIX, SOCK_STREAM, false);
     if (probe < 0)
         return uv_translate_sys_error(errno);
     if (connect(probe, (const struct sockaddr *)address, sizeof(*address)) == 0 || errno == EAGAIN)
@@ -34,14 +36,14 @@ int listen_path_bind(uv_tcp_t *listener, const char *path)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int fd, error;
 
-    _Static_assert(sizeof(address.sun_path) == LISTEN_PATH_BYTES, "a path fits");
-    if (strlen(path) >= LISTEN_PATH_BYTES)
+    _Static_assert(sizeof(address.sun_path) <= LISTEN_PATH_BYTES, "callers have room for each path");
+    if (strlen(path) >= sizeof(address.sun_path))
         return UV_ENAMETOOLONG;
     memcpy(address.sun_path, path, strlen(path) + 1);
     error = listen_path_remove_stale(&address);
     if (error != 0)
         return error;
-    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    fd = os_socket(AF_UNIX, SOCK_STREAM, true);
     if (fd < 0)
         return uv_translate_sys_error(errno);
     error = bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0

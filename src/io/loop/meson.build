@@ -2,5 +2,5 @@
 # What everything on a libuv loop shares.
 loop_lib = static_library('loop', 'address_list.c', 'dial.c', 'listen_address.c', 'listen_path.c', 'loop_part.c', 'socket_progress.c',
   'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
-  dependencies: [base_dep, uv_dep], kwargs: library_rules)
-loop_dep = declare_dependency(link_with: loop_lib, include_directories: include_directories('.'), dependencies: uv_dep)
+  dependencies: [base_dep, os_dep, uv_dep], kwargs: library_rules)
+loop_dep = declare_dependency(link_with: loop_lib, include_directories: include_directories('.'), dependencies: [os_dep, uv_dep])

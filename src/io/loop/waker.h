@@ -12,9 +12,11 @@
 
 #include <uv.h>
 
+#include "os.h"
+
 struct waker {
     uv_poll_t poll; /* poll.data is the owner's */
-    int descriptor;
+    struct os_event event;
     atomic_bool asked; /* since the loop last woke */
 };
 

@@ -16,14 +16,12 @@
 #include <decree/paxos.h>
 
 #include "array.h"
+#include "os.h"
 #include "thread_util.h"
 #include "unnamed_file.h"
 
 #define CHECK_INTERVAL_NS UINT64_C(1000000000)
 #define CHECKS_PER_ROUND 8u /* after so many, each mapping had its turn */
-#ifndef MADV_POPULATE_WRITE
-#define MADV_POPULATE_WRITE 23
-#endif
 
 enum write_state { WRITE_IDLE = 1, WRITE_REQUESTED, WRITE_DONE };
 
@@ -74,8 +72,10 @@ static bool piece_list_add(struct piece_list *list, struct piece piece)
 /* Returns 0 or an errno. */
 static int write_bytes(int file, struct piece slab)
 {
-    if (fallocate(file, 0, 0, (off_t)slab.size) != 0 && errno != EOPNOTSUPP)
-        return errno;
+    int error = -os_reserve(file, slab.size);
+
+    if (error != 0 && error != EOPNOTSUPP)
+        return error;
     for (size_t at = 0; at < slab.size;) {
         ssize_t wrote = pwrite(file, slab.bytes + at, slab.size - at, (off_t)at);
 
@@ -93,8 +93,8 @@ static int write_and_map(int file, struct piece slab, uint8_t **ret_mapped)
     int error = write_bytes(file, slab);
 
     /* Then the kernel can read back each page that it drops. sync_file_range() does nothing on overlayfs. */
-    if (error == 0 && fdatasync(file) != 0)
-        error = errno;
+    if (error == 0)
+        error = -os_sync(file);
     if (error != 0)
         return error;
     mapped = mmap(NULL, slab.size, PROT_READ, MAP_SHARED, file, 0);
@@ -150,13 +150,12 @@ static void unmap_file(struct slab_files *files, struct piece mapping)
 static bool recall_file(struct piece *mapping)
 {
     size_t size = mapping->size;
-    void *copy = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    void *copy = os_map_zeros(size);
 
-    if (copy == MAP_FAILED)
+    if (copy == NULL)
         return false;
     memcpy(copy, mapping->bytes, size);
-    mapping->is_recalled = mremap(copy, size, size, MREMAP_MAYMOVE | MREMAP_FIXED,
-                                  mapping->bytes) != MAP_FAILED;
+    mapping->is_recalled = os_map_replace(mapping->bytes, copy, size);
     if (!mapping->is_recalled)
         munmap(copy, size);
     return mapping->is_recalled;
@@ -181,23 +180,6 @@ static void leave_room_for_journal(struct slab_files *files)
         log_failure(files, ENOSPC);
 }
 
-/* Bytes of files in the process' memory; 0 if unknown. */
-static uint64_t resident_file_bytes(void)
-{
-    FILE *file = fopen("/proc/self/statm", "re");
-    char line[128] = "", *next = line;
-    uint64_t pages = 0;
-
-    if (file == NULL)
-        return 0;
-    if (fgets(line, sizeof(line), file) == NULL)
-        line[0] = '\0';
-    fclose(file);
-    for (int field = 0; field < 3; field++) /* size, resident, and of these in files */
-        pages = strtoull(next, &next, 10);
-    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
-}
-
 /* If too many pages are mapped, releases those of some files. They stay in the page cache, but a
  * page that is in use costs a fault, so each call releases a few files only. */
 static void trim_mapped(struct slab_files *files)
@@ -205,7 +187,7 @@ static void trim_mapped(struct slab_files *files)
     size_t count = files->mapped.count / CHECKS_PER_ROUND + 1;
 
     assert(files->mapped.count > 0);
-    if (resident_file_bytes() <= files->limits.resident_bytes)
+    if (os_resident_file_bytes() <= files->limits.resident_bytes)
         return;
     for (size_t i = 0; i < count; i++) {
         const struct piece *mapping;
@@ -214,7 +196,7 @@ static void trim_mapped(struct slab_files *files)
             files->next_to_trim = 0;
         mapping = &files->mapped.items[files->next_to_trim++];
         if (!mapping->is_recalled) /* plain memory would lose its contents */
-            (void)madvise(mapping->bytes, mapping->size, MADV_DONTNEED);
+            os_memory_advise(mapping->bytes, mapping->size, OS_MEMORY_UNUSED);
     }
 }
 
@@ -318,7 +300,7 @@ void slab_files_unmap(void *context, const uint8_t *mapped, size_t size)
 void slab_files_prefetch(void *context, const uint8_t *mapped, size_t size)
 {
     (void)context;
-    (void)madvise((void *)(uintptr_t)mapped, size, MADV_WILLNEED);
+    os_memory_advise(mapped, size, OS_MEMORY_READ_SOON);
 }
 
 void slab_files_hold(struct slab_files *files, uint64_t bytes)
@@ -335,12 +317,12 @@ uint64_t slab_files_held(void *context)
 }
 
 /* Leaves out the first and the last page, which may also hold other data. */
-static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
+static void advise_inner_pages(uint8_t *bytes, size_t size, enum os_memory_use advice)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)bytes % page;
 
     if (size >= before + page)
-        (void)madvise(bytes + before, (size - before) / page * page, advice);
+        os_memory_advise(bytes + before, (size - before) / page * page, advice);
 }
 
 /* Outside a burst, a slab may stay partly empty for long. Linux before 5.14 refuses the advice. */
@@ -349,7 +331,7 @@ void slab_files_prepare(void *context, uint8_t *bytes, size_t size)
     const struct slab_files *files = context;
 
     if (!files->is_calm)
-        advise_inner_pages(bytes, size, MADV_POPULATE_WRITE);
+        advise_inner_pages(bytes, size, OS_MEMORY_WRITTEN_SOON);
 }
 
 void slab_files_discard(void *context, uint8_t *bytes, size_t size, bool has_file)
@@ -357,7 +339,7 @@ void slab_files_discard(void *context, uint8_t *bytes, size_t size, bool has_fil
     const struct slab_files *files = context;
 
     if (files->is_calm || !has_file)
-        advise_inner_pages(bytes, size, MADV_DONTNEED);
+        advise_inner_pages(bytes, size, OS_MEMORY_UNUSED);
 }
 
 static void free_files(struct slab_files *files)

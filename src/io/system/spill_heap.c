@@ -8,8 +8,6 @@
 #include "spill_heap.h"
 
 #include <assert.h>
-#include <fcntl.h>
-#include <malloc.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +16,7 @@
 
 #include "array.h"
 #include "linked_list.h"
+#include "os.h"
 #include "unnamed_file.h"
 
 #define SHARED_FILE_BYTES ((size_t)1 << 20)
@@ -80,7 +79,7 @@ static uint8_t *spill_map(const struct spill_heap *heap, size_t size)
 
     if (file < 0)
         return NULL;
-    if (posix_fallocate(file, 0, (off_t)size) == 0)
+    if (os_reserve_surely(file, size) == 0)
         bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     close(file);
     return bytes == MAP_FAILED ? NULL : bytes;
@@ -188,7 +187,7 @@ static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file,
 /* With the header of malloc(). */
 static size_t spill_memory_bytes_of(void *block)
 {
-    return block == NULL ? 0 : malloc_usable_size(block) + sizeof(size_t);
+    return block == NULL ? 0 : os_block_bytes(block) + sizeof(size_t);
 }
 
 static void *spill_resize_in_memory(struct spill_heap *heap, void *block, size_t size)
@@ -244,7 +243,7 @@ static void *spill_resize(struct spill_heap *heap, void *block, size_t size)
     resized = spill_new_block(heap, size);
     if (resized == NULL || block == NULL)
         return resized;
-    old_size = file != NULL ? file->block_bytes : malloc_usable_size(block);
+    old_size = file != NULL ? file->block_bytes : os_block_bytes(block);
     memcpy(resized, block, old_size < size ? old_size : size);
     spill_free_block(heap, file, block);
     return resized;

@@ -3,12 +3,12 @@
 #include "unnamed_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+
+#include "os.h"
 
 uint64_t unnamed_file_room(const char *directory)
 {
@@ -19,7 +19,7 @@ uint64_t unnamed_file_room(const char *directory)
     return (uint64_t)(geteuid() == 0 ? status.f_bfree : status.f_bavail) * status.f_frsize;
 }
 
-/* NFS and older overlayfs have no O_TMPFILE. */
+/* On NFS, older overlayfs and other systems than Linux, the file has a name for a moment. */
 int unnamed_file_open(const char *directory, size_t size)
 {
     char path[PATH_MAX];
@@ -27,12 +27,12 @@ int unnamed_file_open(const char *directory, size_t size)
 
     if (unnamed_file_room(directory) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size)
         return -ENOSPC;
-    file = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (file < 0 && errno == EOPNOTSUPP) {
+    file = os_open_unnamed(directory);
+    if (file == -EOPNOTSUPP) {
         (void)snprintf(path, sizeof(path), "%s/slab.XXXXXX", directory);
-        file = mkostemp(path, O_CLOEXEC);
+        file = os_open_temporary(path);
         if (file >= 0)
             (void)unlink(path);
     }
-    return file < 0 ? -errno : file;
+    return file;
 }

@@ -5,8 +5,7 @@
  * input that the owner does not take at once is copied; the socket is not read until that copy is used up.
  */
 #include "channel_inside.h"
-
-#include <sys/socket.h>
+#include "os.h"
 
 #define DELIVERIES_PER_TURN 32u
 #define WIRE_READS_PER_TURN 512u
@@ -121,7 +120,7 @@ void channel_read_alert(struct channel_tls *tls)
 
     if (tls->phase != CHANNEL_OPEN || tls->is_confirmed || tls->wire.input_size > 0)
         return;
-    size = recv(channel_socket(tls), bytes, sizeof(bytes), MSG_DONTWAIT);
+    size = os_receive_now(channel_socket(tls), bytes, sizeof(bytes));
     tls->wire.reads_left = WIRE_READS_PER_TURN;
     if (size > 0 && channel_wire_add(&tls->wire, bytes, (size_t)size))
         (void)channel_decrypt(tls, (char *)bytes, sizeof(bytes));

@@ -8,7 +8,8 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <sys/socket.h>
+
+#include "os.h"
 
 #define PIECE_BYTES (256u * 1024)
 #define PIECES_PER_TURN 4u
@@ -55,7 +56,7 @@ static int channel_send_later(struct channel_tls *tls, const uint8_t *bytes, siz
 
 static int channel_send(struct channel_tls *tls, const struct byte_buffer *bytes)
 {
-    ssize_t result = send(channel_socket(tls), bytes->data, bytes->size, MSG_NOSIGNAL);
+    ssize_t result = os_send(channel_socket(tls), bytes->data, bytes->size);
     size_t sent = result > 0 ? (size_t)result : 0;
 
     assert(tls->sending == NULL);
@@ -86,7 +87,7 @@ void channel_send_last(struct channel_tls *tls)
 {
     assert(!tls->is_in_job);
     if (tls->wire.unsent.size > 0 && tls->sending == NULL)
-        (void)send(channel_socket(tls), tls->wire.unsent.data, tls->wire.unsent.size, MSG_NOSIGNAL);
+        (void)os_send(channel_socket(tls), tls->wire.unsent.data, tls->wire.unsent.size);
     byte_buffer_release(&tls->wire.unsent);
 }
 

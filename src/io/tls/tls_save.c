@@ -13,6 +13,7 @@
 #include <decree/error.h>
 #include <openssl/pem.h>
 
+#include "os.h"
 #include "sentence.h"
 
 #define MODE_SECRET 0600
@@ -50,7 +51,7 @@ static int save_contents(int file, BIO *text)
             return errno;
         done += written > 0 ? written : 0;
     }
-    return fsync(file) == 0 ? 0 : errno;
+    return -os_sync_whole(file);
 }
 
 static int save_sync_folder(const char *path)
@@ -60,9 +61,9 @@ static int save_sync_folder(const char *path)
 
     if (folder < 0)
         return errno;
-    error = fsync(folder) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? 0 : errno;
+    error = -os_sync_whole(folder);
     (void)close(folder);
-    return error;
+    return error == EINVAL || error == EOPNOTSUPP ? 0 : error;
 }
 
 static int save_replace(const char *path, mode_t mode, BIO *text)
@@ -73,9 +74,9 @@ static int save_replace(const char *path, mode_t mode, BIO *text)
 
     if (snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path) >= (int)sizeof(temporary))
         return ENAMETOOLONG;
-    file = mkostemp(temporary, O_CLOEXEC);
+    file = os_open_temporary(temporary);
     if (file < 0)
-        return errno;
+        return -file;
     error = fchmod(file, mode) == 0 ? save_contents(file, text) : errno;
     /* A service can still read its key after the administrator has renewed it. */
     if (error == 0 && geteuid() == 0 && lstat(path, &old) == 0 && old.st_uid != 0 &&

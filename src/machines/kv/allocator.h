@@ -27,7 +27,7 @@ static inline void *allocator_resize(struct allocator *allocator, void *memory, 
     if (resized == NULL && allocator->out_of_memory != NULL)
         allocator->out_of_memory(allocator->context, new_size);
     assert(resized != NULL && "out of memory: a replica cannot go on");
-    allocator->bytes += new_size - old_size;
+    allocator->bytes += (uint64_t)new_size - old_size;
     return resized;
 }
 

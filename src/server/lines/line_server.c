@@ -8,13 +8,13 @@
  */
 #include <assert.h>
 #include <inttypes.h>
-#include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/resource.h>
 
 #include "line_inside.h"
 #include "listen_address.h"
+#include "os.h"
 #include "socket_progress.h"
 
 /* ---- output ----
@@ -385,13 +385,10 @@ static void on_bytes_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf
  * read any more that could show it. */
 static bool line_connection_is_gone(const struct line_connection *connection)
 {
-    struct tcp_info info = {0};
-    socklen_t size = sizeof(info);
     uv_os_fd_t descriptor;
 
     return uv_fileno((const uv_handle_t *)&connection->channel.tcp, &descriptor) == 0 &&
-           getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-           info.tcpi_state == TCP_CLOSE;
+           os_tcp_is_reset(descriptor);
 }
 
 static void set_reading(struct line_connection *connection)

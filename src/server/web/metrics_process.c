@@ -93,11 +93,11 @@ static uint64_t open_descriptors(void)
     return count > 0 ? count - 1 : 0; /* without the directory itself */
 }
 
-static uint64_t limit_of(int resource)
+static uint64_t descriptors_max(void)
 {
     struct rlimit limit;
 
-    return getrlimit((__rlimit_resource_t)resource, &limit) == 0 ? (uint64_t)limit.rlim_cur : 0;
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (uint64_t)limit.rlim_cur : 0;
 }
 
 void metrics_process_put(struct byte_buffer *out)
@@ -108,7 +108,7 @@ void metrics_process_put(struct byte_buffer *out)
     metrics_single(out, "process_open_fds", "gauge", "Number of open file descriptors.",
                    open_descriptors());
     metrics_single(out, "process_max_fds", "gauge", "Largest number of open file descriptors.",
-                   limit_of(RLIMIT_NOFILE));
+                   descriptors_max());
     if (!read_process(&process))
         return;
     metrics_family(out, "process_cpu_seconds_total", "counter",

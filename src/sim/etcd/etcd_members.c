@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "byte_order.h"
 #include "etcd_fakes.h"
 #include "random_range.h"
 #include "services.h"
@@ -266,7 +267,7 @@ static void *member_save_begin(void *context)
         more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14),
                              1u << 14, &part);
     own.save_end(own.context, save);
-    size = states->own.size;
+    size = little_endian(states->own.size);
     memcpy(states->own.data, &size, SIZE_BYTES);
     return states;
 }
@@ -319,8 +320,10 @@ static int member_load_next(void *context, void *load, const uint8_t *data, size
         uint64_t own_size = SIZE_BYTES;
         size_t part;
 
-        if (states->own.size >= SIZE_BYTES)
+        if (states->own.size >= SIZE_BYTES) {
             memcpy(&own_size, states->own.data, SIZE_BYTES);
+            own_size = little_endian(own_size);
+        }
         part = own_size - states->own.size < size ? own_size - states->own.size : size;
         if (part == 0)
             return store_of(member).load_next(&member->backend, states->store, data, size);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "array.h"
+#include "byte_order.h"
 #include "random_range.h"
 
 #define RETRY_NS (4 * SIM_MILLISECOND)
@@ -70,7 +71,7 @@ static uint64_t token_of(const struct decree_value *value)
 
     if (value->size >= sizeof(token))
         memcpy(&token, value->data, sizeof(token));
-    return token;
+    return little_endian(token);
 }
 
 /* Returns false if a further version might not have fitted into the history. */
@@ -377,6 +378,7 @@ static struct decree_value *value_of(struct register_clients *clients, uint64_t 
     struct decree_value *value;
 
     assert(bytes != NULL);
+    token = little_endian(token);
     memcpy(bytes, &token, sizeof(token));
     value = decree_value_copy(bytes, (uint32_t)(sizeof(token) + padding));
     free(bytes);

@@ -3,6 +3,7 @@
 #include "user_run.h"
 
 #include "random_range.h"
+#include "wipe.h"
 
 #define SAVE_BYTES_MAX (16u << 20)
 #define SAVE_CALLS_MAX 1000000u
@@ -93,7 +94,7 @@ static uint8_t *machine_lend(const uint8_t *data, size_t size)
 
 static void machine_take_back(uint8_t *copy, size_t size)
 {
-    explicit_bzero(copy, size);
+    wipe(copy, size);
     free(copy - 1);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "array.h"
+#include "byte_order.h"
 #include "checksum.h"
 
 struct world_event {
@@ -36,6 +37,7 @@ void world_release(struct world *world)
 uint64_t world_seed(const struct world *world, const char *part, uint64_t number)
 {
     assert(part != NULL);
+    number = little_endian(number);
     return checksum(part, strlen(part), checksum(&number, sizeof(number), world->seed));
 }
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 with_threads = ['failpoints', 'host', 'request_queue', 'slab_files', 'synod_host']
-foreach name : ['cpu_quota', 'failpoints', 'host', 'logger_stderr', 'request_queue', 'slab_files', 'synod_spec']
+foreach name : ['failpoints', 'host', 'logger_stderr', 'request_queue', 'slab_files', 'synod_spec']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '../..', dependencies: [node_dep, cmocka_dep]),
     suite: name in with_threads ? ['host', 'threads'] : 'host', timeout: 60)
 endforeach
@@ -12,6 +12,6 @@ foreach name : ['synod_host', 'synod_journal']
 endforeach
 test('host_members', executable('test_host_members', 'test_host_members.c', include_directories: '../..',
   dependencies: [node_dep, cmocka_dep]), suite: ['host', 'threads'], timeout: 180, priority: 1)
-foreach name : ['memory_limit', 'spill_heap']
+foreach name : ['spill_heap']
   test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [node_dep, cmocka_dep]), suite: 'host', timeout: 180)
 endforeach

@@ -10,6 +10,7 @@
 #include "grpc_wire.h"
 #include "task_loop.h"
 #include "utf8.h"
+#include "wipe.h"
 
 #define GRPC_CONSTANT_NV(name, value)                                                       \
     {                                                                                       \
@@ -451,7 +452,7 @@ static bool grpc_inflate_request(struct grpc_call *call)
         return false;
     grpc_wipe_request(call); /* both forms may hold a password */
     has_room = http2_replace_request(stream_of(call), plain.data, plain.size);
-    explicit_bzero(plain.data, plain.size);
+    wipe(plain.data, plain.size);
     byte_buffer_release(&plain);
     if (!has_room)
         grpc_fail_inflating(call, DECREE_NOMEM);

@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 
+#include "wipe.h"
+
 /* A client that is refused while it sends gets this time before its stream is reset: some clients drop an
  * answer that comes together with a reset. */
 #define LINGER_MS 1000u
@@ -34,7 +36,7 @@ static struct http2_web_call *web_call_new(struct http2_stream *stream)
 static void web_call_forget_head(struct http2_web_call *call)
 {
     if (call->head.size > 0)
-        explicit_bzero(call->head.data, call->head.size); /* may have a token */
+        wipe(call->head.data, call->head.size); /* may have a token */
     byte_buffer_release(&call->head);
 }
 

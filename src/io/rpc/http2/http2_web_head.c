@@ -7,6 +7,7 @@
  * header; its parts are joined (RFC 9113, 8.2.3).
  */
 #include "http2_web.h"
+#include "wipe.h"
 
 #define LENGTH_DIGITS_MAX 18u
 
@@ -132,7 +133,7 @@ void http2_web_head_release(struct http2_web_head *head)
             nghttp2_rcbuf_decref(held[i]);
     if (head->path != NULL) {
         if (head->fields.size > 0)
-            explicit_bzero(head->fields.data, head->fields.size); /* may have a token */
+            wipe(head->fields.data, head->fields.size); /* may have a token */
         byte_buffer_release(&head->fields);
         byte_buffer_release(&head->cookies);
     }

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "wipe.h"
+
 #define LONG_DIGITS_MIN 19u
 #define LONG_OPENING "\"\\u0000"
 #define WHOLE_REAL_MAX 9007199254740992.0 /* up to 2^53 every whole number is a double */
@@ -66,7 +68,8 @@ static size_t quote_long_integers(const char *text, size_t size, char *ret_copy)
 
         if (is_long)
             end = stpcpy(end, LONG_OPENING);
-        end = mempcpy(end, text + at, length);
+        memcpy(end, text + at, length);
+        end += length;
         if (is_long)
             *end++ = '"';
         at += length;
@@ -87,7 +90,7 @@ json_t *json_number_load(const char *text, size_t size, size_t flags, json_error
         return NULL;
     size = quote_long_integers(text, size, copy);
     root = json_loadb(copy, size, flags, ret_error);
-    explicit_bzero(copy, size); /* it may hold a password */
+    wipe(copy, size); /* it may hold a password */
     free(copy);
     return root;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_limit.h -- the memory that this process may use: the lowest of the machine's memory, the limits of
  * its control groups and their parents, its resource limits, and a limit that the user names. */
-#ifndef DECREE_NODE_MEMORY_LIMIT_H
-#define DECREE_NODE_MEMORY_LIMIT_H
+#ifndef DECREE_OS_MEMORY_LIMIT_H
+#define DECREE_OS_MEMORY_LIMIT_H
 
 #include <stdint.h>
 
@@ -14,6 +14,7 @@ enum memory_source {
     MEMORY_RLIMIT_DATA,
     MEMORY_RLIMIT_AS,
     MEMORY_OPTION,
+    MEMORY_32_BITS,
 };
 
 struct memory_limit {

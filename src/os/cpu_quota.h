@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* cpu_quota.h -- the CPU time that Linux's control groups allow this process, as containers and systemd's
  * CPUQuota set it. */
-#ifndef DECREE_NODE_CPU_QUOTA_H
-#define DECREE_NODE_CPU_QUOTA_H
+#ifndef DECREE_OS_CPU_QUOTA_H
+#define DECREE_OS_CPU_QUOTA_H
 
 #include <stdint.h>
 

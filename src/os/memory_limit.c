@@ -17,6 +17,8 @@
 
 #include <uv.h>
 
+#define ADDRESSES_OF_32_BITS (UINT64_C(2) << 30) /* the kernel keeps 1 GiB of the 4, or 2 */
+
 struct limit_search {
     const char *root;
     char groups[2][PATH_MAX]; /* of version 2, and of version 1 */
@@ -198,6 +200,10 @@ struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
     limit_of_mount(&search, "/sys/fs/cgroup/memory", "/", true);
     limit_lower(&search.limit, search.limit.data_bytes, MEMORY_RLIMIT_DATA);
     limit_lower(&search.limit, search.limit.address_bytes, MEMORY_RLIMIT_AS);
+    if (sizeof(void *) == 4 && search.limit.address_bytes > ADDRESSES_OF_32_BITS) {
+        search.limit.address_bytes = ADDRESSES_OF_32_BITS;
+        limit_lower(&search.limit, ADDRESSES_OF_32_BITS, MEMORY_32_BITS);
+    }
     return search.limit;
 }
 
@@ -218,6 +224,8 @@ const char *memory_source_name(enum memory_source source)
         return "rlimit_as";
     case MEMORY_OPTION:
         return "option";
+    case MEMORY_32_BITS:
+        return "32_bits";
     }
     return "unknown";
 }

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* byte_order.h -- for numbers that are hashed or copied as they lie in memory. Formats use bytes.h. */
+#ifndef DECREE_BASE_BYTE_ORDER_H
+#define DECREE_BASE_BYTE_ORDER_H
+
+#include <stdint.h>
+
+/* Turns the machine's order of bytes into little-endian, and back. */
+static inline uint64_t little_endian(uint64_t number)
+{
+#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
+    return __builtin_bswap64(number);
+#else
+    return number;
+#endif
+}
+
+#endif

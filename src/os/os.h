@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/* os.h -- all that decree asks of the operating system beyond ISO C, libuv and the part of POSIX that every
+ * system has.
+ *
+ * There are two forms, and Meson's option `os` chooses one. os_linux.c uses whatever makes Linux fast.
+ * os_posix.c uses POSIX, and more only where macOS or FreeBSD need it to be correct. This header is the same
+ * for both, so a test can link either form to the same objects.
+ *
+ * Errors are negative errnos. A function without a result is a hint, which a form may ignore. New descriptors
+ * are closed on exec.
+ */
+#ifndef DECREE_OS_H
+#define DECREE_OS_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include <sys/uio.h>
+
+/* ---- files ---- */
+
+/* Makes contents and size durable, also against a failure of power. */
+int os_sync(int file);
+
+/* The same with all attributes; of a directory, its names. */
+int os_sync_whole(int file);
+
+/* Waits until the disk has what was written. It need not be durable. */
+int os_write_back(int file);
+
+/* The disk may begin to write this part. */
+void os_begin_write_back(int file, uint64_t offset, uint64_t size);
+
+/* Returns the bytes written, which may be fewer than asked for. */
+ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
+
+/* Claims the space for the first bytes of a file in one step; new bytes are zeros. -EOPNOTSUPP: the file system
+ * cannot. */
+int os_reserve(int file, uint64_t bytes);
+
+/* The same for an empty file on any file system, if need be by writing. */
+int os_reserve_surely(int file, uint64_t bytes);
+
+enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
+
+/* Says how a part of the file will be read. Size 0: up to its end. */
+void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use);
+
+/* Excludes all other descriptors, also those of this process, until the file is closed. -EWOULDBLOCK: another
+ * one has the lock. */
+int os_lock(int file);
+
+/* Returns a new file without a name. -EOPNOTSUPP: files need names there. */
+int os_open_unnamed(const char *directory);
+
+/* Like mkstemp(). */
+int os_open_temporary(char *pattern);
+
+/* ---- direct writes: past the page cache, and each durable when it ends ---- */
+
+/* Returns true if direct writes in this directory are known to be durable. The rest of this section serves
+ * only then. ret_kind gets the name of the file system. */
+bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes);
+
+/* Returns the file. */
+int os_direct_open(const char *path);
+
+/* Lets the writes to an ordinary descriptor pass the cache, or no longer. They do not become durable. */
+int os_direct_set(int file, bool is_direct);
+
+/* Returns the first offset from this one on that was never written, or is only reserved. */
+int64_t os_direct_hole(int file, uint64_t offset);
+
+struct os_direct_queue {
+    unsigned long context; /* 0 before the first write */
+};
+
+/* Begins a write, of which a queue holds one. When it has ended, the kernel raises the event with this
+ * descriptor. */
+int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, size_t size,
+                    uint64_t offset, int event);
+
+/* Returns the bytes written. -EINPROGRESS, only without wait: the write has not ended. */
+ssize_t os_direct_end(struct os_direct_queue *queue, bool wait);
+
+void os_direct_release(struct os_direct_queue *queue);
+
+/* ---- memory ---- */
+
+/* Returns pages of zeros for munmap(), or NULL. */
+void *os_map_zeros(size_t size);
+
+/* Moves such pages to the address of another mapping, in one step that no reader notices. False: nothing has
+ * changed. */
+bool os_map_replace(void *mapping, void *pages, size_t size);
+
+enum os_memory_use {
+    OS_MEMORY_READ_SOON = 1,
+    OS_MEMORY_WRITTEN_SOON,
+    OS_MEMORY_UNUSED, /* pages that no file keeps may lose their contents */
+    OS_MEMORY_HUGE_PAGES
+};
+
+/* pages is the beginning of a page. */
+void os_memory_advise(const void *pages, size_t size, enum os_memory_use use);
+
+/* The usable size of a block from malloc(). */
+size_t os_block_bytes(void *block);
+
+/* Bytes of mapped files in the process' memory; 0 if unknown. */
+uint64_t os_resident_file_bytes(void);
+
+/* ---- sockets ---- */
+
+/* Returns a socket of this type, or like socket() -1 with errno. */
+int os_socket(int family, int type, bool blocks);
+
+/* Like send(), but a closed connection raises no signal. */
+ssize_t os_send(int socket, const void *bytes, size_t size);
+
+/* Like recv(), but never waits. */
+ssize_t os_receive_now(int socket, void *bytes, size_t size);
+
+/* Bytes that the other machine has acknowledged; 0 if unknown. */
+uint64_t os_tcp_acked(int socket);
+
+/* Bytes that the kernel has taken and the other machine has not acknowledged; 0 if unknown. */
+uint64_t os_tcp_waiting(int socket);
+
+/* Returns true if the connection has been reset. */
+bool os_tcp_is_reset(int socket);
+
+/* For a socket with SO_KEEPALIVE: the time between probes, and how many may go unanswered. */
+void os_tcp_probes(int socket, int interval_s, int count);
+
+/* ---- events: a descriptor that any thread can make readable ---- */
+
+struct os_event {
+    int polled, raised; /* its two ends, which may be one descriptor */
+};
+
+int os_event_open(struct os_event *ret_event);
+void os_event_raise(const struct os_event *event);
+void os_event_clear(const struct os_event *event);
+void os_event_close(struct os_event *event);
+
+/* ---- threads, and chance ---- */
+
+/* Like pthread_create(), with a stack of at least 1 MiB. The name has at most 15 bytes. */
+int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
+                    void *argument);
+
+/* A condition variable for os_condition_wait(). */
+void os_condition_init(pthread_cond_t *condition);
+
+/* The deadline is in nanoseconds of CLOCK_MONOTONIC. Returns 0 or -ETIMEDOUT. */
+int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
+
+/* False: the system gives no random number, as in some sandboxes. */
+bool os_random(uint64_t *ret_number);
+
+#endif

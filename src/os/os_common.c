@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: MIT */
+/* os_common.c -- the part of os.h that is the same in both forms. POSIX lacks some of these calls, or has had them
+ * only since 2024, but Linux, macOS and the BSDs agree on them. */
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "os.h"
+
+#define NS_PER_S UINT64_C(1000000000)
+#define STACK_BYTES_MIN ((size_t)1 << 20) /* musl gives a thread 128 KiB, and macOS 512 */
+#define WAIT_S_MAX UINT64_C(0x7fffffff)   /* time_t may have 32 bits */
+
+/* The locks of fcntl() would not do: they belong to the process, so two nodes in one could share a folder. */
+int os_lock(int file)
+{
+    return flock(file, LOCK_EX | LOCK_NB) == 0 ? 0 : -errno;
+}
+
+ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset)
+{
+    ssize_t put;
+
+    do
+        put = pwritev(file, pieces, count, (off_t)offset);
+    while (put < 0 && errno == EINTR);
+    return put < 0 ? -errno : put;
+}
+
+void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use)
+{
+#ifdef POSIX_FADV_DONTNEED
+    static const int advice[] = {[OS_FILE_IN_ORDER] = POSIX_FADV_SEQUENTIAL,
+                                 [OS_FILE_SOON] = POSIX_FADV_WILLNEED,
+                                 [OS_FILE_NOT_SOON] = POSIX_FADV_DONTNEED};
+
+    (void)posix_fadvise(file, (off_t)offset, (off_t)size, advice[use]);
+#else
+    (void)file, (void)offset, (void)size, (void)use;
+#endif
+}
+
+int os_reserve_surely(int file, uint64_t bytes)
+{
+    static const uint8_t zeros[4096];
+    int result = os_reserve(file, bytes);
+
+    if (result != -EOPNOTSUPP)
+        return result;
+    for (uint64_t at = 0; at < bytes;) {
+        struct iovec piece = {(void *)(uintptr_t)zeros,
+                              bytes - at < sizeof(zeros) ? (size_t)(bytes - at) : sizeof(zeros)};
+        ssize_t put = os_write_at(file, &piece, 1, at);
+
+        if (put <= 0)
+            return put < 0 ? (int)put : -EIO;
+        at += (uint64_t)put;
+    }
+    return 0;
+}
+
+int os_open_temporary(char *pattern)
+{
+    int file = mkostemp(pattern, O_CLOEXEC);
+
+    return file < 0 ? -errno : file;
+}
+
+void *os_map_zeros(size_t size)
+{
+    void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    return pages == MAP_FAILED ? NULL : pages;
+}
+
+ssize_t os_send(int socket, const void *bytes, size_t size)
+{
+    return send(socket, bytes, size, MSG_NOSIGNAL);
+}
+
+ssize_t os_receive_now(int socket, void *bytes, size_t size)
+{
+    return recv(socket, bytes, size, MSG_DONTWAIT);
+}
+
+void os_tcp_probes(int socket, int interval_s, int count)
+{
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
+}
+
+/* Eight bytes suit an eventfd and a pipe. A pipe that is full is readable already. */
+void os_event_raise(const struct os_event *event)
+{
+    static const uint64_t one = 1;
+
+    while (write(event->raised, &one, sizeof(one)) < 0 && errno == EINTR)
+        continue;
+}
+
+/* An eventfd gives eight bytes, so it needs one read. */
+void os_event_clear(const struct os_event *event)
+{
+    uint64_t counts[32];
+
+    while (read(event->polled, counts, sizeof(counts)) == (ssize_t)sizeof(counts))
+        continue;
+}
+
+void os_event_close(struct os_event *event)
+{
+    if (event->raised != event->polled)
+        (void)close(event->raised);
+    (void)close(event->polled);
+    *event = (struct os_event){-1, -1};
+}
+
+int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
+                    void *argument)
+{
+    pthread_attr_t attributes;
+    size_t stack_bytes = 0;
+    int error = pthread_attr_init(&attributes);
+
+    if (error != 0)
+        return -error;
+    if (pthread_attr_getstacksize(&attributes, &stack_bytes) != 0 || stack_bytes < STACK_BYTES_MIN)
+        (void)pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
+    error = pthread_create(ret_thread, &attributes, run, argument);
+    (void)pthread_attr_destroy(&attributes);
+#ifdef __linux__
+    if (error == 0)
+        (void)pthread_setname_np(*ret_thread, name);
+#else
+    (void)name;
+#endif
+    return -error;
+}
+
+static struct timespec timespec_of(uint64_t ns)
+{
+    uint64_t seconds = ns / NS_PER_S;
+
+    return (struct timespec){.tv_sec = (time_t)(seconds < WAIT_S_MAX ? seconds : WAIT_S_MAX),
+                             .tv_nsec = (long)(ns % NS_PER_S)};
+}
+
+#ifdef __APPLE__ /* its condition variables know only the wall clock, or a length of time */
+
+void os_condition_init(pthread_cond_t *condition)
+{
+    pthread_cond_init(condition, NULL);
+}
+
+int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
+{
+    uint64_t now_ns = clock_gettime_nsec_np(CLOCK_MONOTONIC);
+    struct timespec length = timespec_of(deadline_ns > now_ns ? deadline_ns - now_ns : 0);
+
+    return -pthread_cond_timedwait_relative_np(condition, mutex, &length);
+}
+
+#else
+
+void os_condition_init(pthread_cond_t *condition)
+{
+    pthread_condattr_t attributes;
+
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(condition, &attributes);
+    pthread_condattr_destroy(&attributes);
+}
+
+int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
+{
+    struct timespec deadline = timespec_of(deadline_ns);
+
+    return -pthread_cond_timedwait(condition, mutex, &deadline);
+}
+
+#endif

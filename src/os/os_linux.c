@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: MIT */
+/* os_linux.c -- os.h on Linux, with glibc or musl. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/aio_abi.h>
+#include <linux/sockios.h>
+#include <malloc.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/statfs.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "os.h"
+
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_WRITE 23 /* Linux before 5.14 refuses it */
+#endif
+
+_Static_assert(sizeof(off_t) == 8, "files may be larger than 2 GiB");
+
+static int result_of(int outcome)
+{
+    return outcome < 0 ? -errno : outcome;
+}
+
+/* ---- files ---- */
+
+int os_sync(int file)
+{
+    return result_of(fdatasync(file));
+}
+
+int os_sync_whole(int file)
+{
+    return result_of(fsync(file));
+}
+
+int os_write_back(int file)
+{
+    return result_of(sync_file_range(file, 0, 0,
+                                     SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
+                                         SYNC_FILE_RANGE_WAIT_AFTER));
+}
+
+void os_begin_write_back(int file, uint64_t offset, uint64_t size)
+{
+    (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
+}
+
+int os_reserve(int file, uint64_t bytes)
+{
+    int outcome;
+
+    do
+        outcome = fallocate(file, 0, 0, (off_t)bytes);
+    while (outcome != 0 && errno == EINTR);
+    return result_of(outcome);
+}
+
+int os_open_unnamed(const char *directory)
+{
+    return result_of(open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+}
+
+/* ---- direct writes: O_DIRECT, O_DSYNC and asynchronous I/O ---- */
+
+/* O_DSYNC is a request that each file system serves in its own way. FUSE with direct_io only passes the flag to
+ * its daemon, and so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
+ * nothing. The others are left out because they gain little from direct writes. */
+static const struct {
+    uint32_t magic; /* see statfs(2) */
+    bool is_durable;
+    const char *name;
+} FILE_SYSTEMS[] = {
+    {0xef53, true, "ext4"},       {0x58465342, true, "xfs"},   {0x9123683e, true, "btrfs"},
+    {0x65735546, false, "fuse"},  {0x01021997, false, "9p"},   {0x794c7630, false, "overlayfs"},
+    {0x01021994, false, "tmpfs"}, {0x6969, false, "nfs"},      {0xff534d42, false, "cifs"},
+    {0xfe534d42, false, "smb"},   {0x00c36400, false, "ceph"}, {0x2fc12fc1, false, "zfs"},
+    {0xf2f52010, false, "f2fs"},
+};
+
+bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes)
+{
+    struct statfs status;
+
+    if (statfs(directory, &status) != 0) {
+        (void)snprintf(ret_kind, kind_bytes, "unknown");
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(FILE_SYSTEMS) / sizeof(FILE_SYSTEMS[0]); i++) {
+        if (FILE_SYSTEMS[i].magic != (uint32_t)status.f_type)
+            continue;
+        (void)snprintf(ret_kind, kind_bytes, "%s", FILE_SYSTEMS[i].name);
+        return FILE_SYSTEMS[i].is_durable;
+    }
+    (void)snprintf(ret_kind, kind_bytes, "0x%" PRIx32, (uint32_t)status.f_type);
+    return false;
+}
+
+/* The kernel begins no write without waiting while the cache has pages of its range. */
+int os_direct_open(const char *path)
+{
+    int file = result_of(open(path, O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC));
+
+    if (file >= 0)
+        os_file_advise(file, 0, 0, OS_FILE_NOT_SOON);
+    return file;
+}
+
+int os_direct_set(int file, bool is_direct)
+{
+    int flags = fcntl(file, F_GETFL);
+
+    if (flags < 0)
+        return -errno;
+    return result_of(fcntl(file, F_SETFL, is_direct ? flags | O_DIRECT : flags & ~O_DIRECT));
+}
+
+/* Reserved space counts as a hole while the cache has none of its pages. */
+int64_t os_direct_hole(int file, uint64_t offset)
+{
+    off_t hole = lseek(file, (off_t)offset, SEEK_HOLE);
+
+    return hole < 0 ? -errno : hole;
+}
+
+int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, size_t size,
+                    uint64_t offset, int event)
+{
+    struct iocb request = {.aio_lio_opcode = IOCB_CMD_PWRITE,
+                           .aio_rw_flags = RWF_NOWAIT,
+                           .aio_fildes = (uint32_t)file,
+                           .aio_buf = (uintptr_t)bytes,
+                           .aio_nbytes = size,
+                           .aio_offset = (int64_t)offset,
+                           .aio_flags = IOCB_FLAG_RESFD,
+                           .aio_resfd = (uint32_t)event};
+    struct iocb *requests[] = {&request};
+
+    _Static_assert(sizeof(queue->context) == sizeof(aio_context_t), "the kernel fills it in");
+    if (queue->context == 0 && syscall(SYS_io_setup, 1, &queue->context) != 0)
+        return -errno;
+    return syscall(SYS_io_submit, queue->context, 1L, requests) == 1 ? 0 : -errno;
+}
+
+ssize_t os_direct_end(struct os_direct_queue *queue, bool wait)
+{
+    struct timespec no_time = {0};
+    struct io_event event = {0};
+    long count;
+
+    do
+        count = syscall(SYS_io_getevents, queue->context, 1L, 1L, &event, wait ? NULL : &no_time);
+    while (count < 0 && errno == EINTR);
+    if (count < 0) /* the outcome is unknown */
+        return -EIO;
+    return count == 0 ? -EINPROGRESS : (ssize_t)event.res;
+}
+
+void os_direct_release(struct os_direct_queue *queue)
+{
+    if (queue->context != 0)
+        (void)syscall(SYS_io_destroy, queue->context);
+    queue->context = 0;
+}
+
+/* ---- memory ---- */
+
+bool os_map_replace(void *mapping, void *pages, size_t size)
+{
+    return mremap(pages, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, mapping) != MAP_FAILED;
+}
+
+void os_memory_advise(const void *pages, size_t size, enum os_memory_use use)
+{
+    static const int advice[] = {[OS_MEMORY_READ_SOON] = MADV_WILLNEED,
+                                 [OS_MEMORY_WRITTEN_SOON] = MADV_POPULATE_WRITE,
+                                 [OS_MEMORY_UNUSED] = MADV_DONTNEED,
+                                 [OS_MEMORY_HUGE_PAGES] = MADV_HUGEPAGE};
+
+    (void)madvise((void *)(uintptr_t)pages, size, advice[use]);
+}
+
+size_t os_block_bytes(void *block)
+{
+    return malloc_usable_size(block);
+}
+
+uint64_t os_resident_file_bytes(void)
+{
+    FILE *file = fopen("/proc/self/statm", "re");
+    char line[128] = "", *next = line;
+    uint64_t pages = 0;
+
+    if (file == NULL)
+        return 0;
+    if (fgets(line, sizeof(line), file) == NULL)
+        line[0] = '\0';
+    fclose(file);
+    for (int field = 0; field < 3; field++) /* size, resident, and of these in files */
+        pages = strtoull(next, &next, 10);
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+/* ---- sockets ---- */
+
+int os_socket(int family, int type, bool blocks)
+{
+    return socket(family, type | SOCK_CLOEXEC | (blocks ? 0 : SOCK_NONBLOCK), 0);
+}
+
+/* The beginning of what the kernel tells. glibc's struct tcp_info does not reach so far, and the kernel's own
+ * header does not go with glibc's. */
+struct told {
+    uint8_t state, others[119];
+    uint64_t bytes_acked;
+};
+
+uint64_t os_tcp_acked(int socket)
+{
+    struct told told = {0};
+    socklen_t size = sizeof(told);
+
+    return getsockopt(socket, IPPROTO_TCP, TCP_INFO, &told, &size) == 0 ? told.bytes_acked : 0;
+}
+
+uint64_t os_tcp_waiting(int socket)
+{
+    int waiting = 0;
+
+    return ioctl(socket, SIOCOUTQ, &waiting) == 0 && waiting > 0 ? (uint64_t)waiting : 0;
+}
+
+bool os_tcp_is_reset(int socket)
+{
+    struct told told = {0};
+    socklen_t size = sizeof(told);
+
+    return getsockopt(socket, IPPROTO_TCP, TCP_INFO, &told, &size) == 0 && told.state == TCP_CLOSE;
+}
+
+/* ---- the rest ---- */
+
+int os_event_open(struct os_event *ret_event)
+{
+    int descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+
+    if (descriptor < 0)
+        return -errno;
+    *ret_event = (struct os_event){descriptor, descriptor};
+    return 0;
+}
+
+bool os_random(uint64_t *ret_number)
+{
+    return getrandom(ret_number, sizeof(*ret_number), 0) == (ssize_t)sizeof(*ret_number);
+}

@@ -1,0 +1,215 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Checks decree on other machines. `make cross` and `make cross-quick` start this.
+
+aarch64, armhf, s390x, musl   builds all, runs the unit tests, compares the digests of seeds with those of this
+                              machine, and passes a data folder there and back
+posix                         the same on this machine, with -Dos=posix
+powerpc                       only the digests, with 32 bits and big-endian
+headers                       compiles the library against the headers of macOS and FreeBSD; nothing runs
+headers-quick                 the same for the files that include more than ISO C
+
+The exit status is 69 if nothing has failed but something could not run. The last line then says why.
+"""
+import argparse
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+import toolchains
+from debian import Archive, Unavailable, output
+from folders import pass_folder
+from toolchains import CCACHE, JOBS, ROOT, Toolchain, quietly
+
+WHOLE = ["aarch64", "armhf", "s390x", "musl", "posix"]
+DIGESTS = "tests/cross/digests"
+# The digests stand for the simulator's many seeds. The others start programs, which an emulator cannot follow.
+LEFT_OUT_SUITES = {"sim", "processes", "fuzz", "lab", "model", "mutants", "slow"}
+SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
+# A file that includes only these asks nothing of the system that differs. tests/tidy/ keeps other names out of it.
+ISO_C = re.compile(r"(assert|ctype|inttypes|limits|std\w+|strings?|decree/\w+|protobuf-c/protobuf-c)\.h")
+
+
+class Failure(Exception):
+    pass
+
+
+class Native:
+    """This machine's build: what the others are compared with, and the source of each file's flags."""
+
+    def __init__(self, folder: Path, *targets: str) -> None:
+        self.folder = folder
+        quietly("ninja", "-C", folder, *targets)
+        self.commands = {entry["output"]: entry for entry in json.loads((folder / "compile_commands.json").read_text())}
+
+    def compile(self, cc: list[str], objects: list[str], last_words) -> None:
+        """Compiles the sources of these objects with another compiler. last_words(object) ends each command."""
+        def compile_one(name: str) -> str:
+            entry = self.commands[name]
+            flags = [word for word in shlex.split(entry["command"])
+                     if re.match(r"-(I|isystem|D|std=|w$|W(?!error))", word) and "/usr/" not in word]
+            result = subprocess.run([*cc, *flags, entry["file"], *last_words(name)], cwd=self.folder, capture_output=True,
+                                    text=True)
+            return result.stderr or f"{name} has failed\n" if result.returncode != 0 else ""
+
+        with ThreadPoolExecutor(int(JOBS)) as pool:
+            errors = [text for text in pool.map(compile_one, objects) if text]
+        if errors:
+            print("".join(errors))
+            raise Failure(f"{len(errors)} files do not compile")
+
+    def objects_of(self, target: str) -> list[str]:
+        """All objects in the libraries of a target, and its own."""
+        return [name for name in output("ninja", "-C", self.folder, "-t", "inputs", target).split() if name in self.commands]
+
+    def linked_objects(self, program: str) -> list[str]:
+        """Those of them that the linker takes."""
+        owners: dict[str, str] = {}
+        needs: dict[str, list[str]] = {name: [] for name in self.objects_of(program)}
+        for name, kind, symbol in re.findall(r"^(\S+):[0-9a-f]*\s+(\w) (\S+)$", output("nm", "-Ag", *needs, cwd=self.folder), re.M):
+            if kind == "U":
+                needs[name].append(symbol)
+            else:
+                owners[symbol] = name
+        taken = [owners["main"]]
+        for name in taken:  # grows meanwhile
+            taken += sorted({owners[symbol] for symbol in needs[name] if symbol in owners} - set(taken))
+        return taken
+
+
+def portable_headers(cache: Path) -> Path:
+    """Returns a folder with the headers of the other libraries, but not those of this machine's C library."""
+    folder = cache / "include"
+    (folder / "openssl").mkdir(parents=True, exist_ok=True)
+    names = "xxhash.h protobuf-c nghttp2 jansson.h jansson_config.h llhttp.h http_parser.h uv.h uv openssl/*"
+    for place in (Path("/usr/include"), Path("/usr/include", output("gcc", "-print-multiarch").strip())):
+        for header in (path for name in names.split() for path in place.glob(name)):
+            if not (folder / header.relative_to(place)).exists():
+                (folder / header.relative_to(place)).symlink_to(header)
+    return folder
+
+
+def compare_digests(native: Native, command: list[object], seeds: int) -> None:
+    expected = output(native.folder / DIGESTS, seeds).splitlines()
+    found = subprocess.run([str(word) for word in (*command, seeds)], stdout=subprocess.PIPE, text=True).stdout.splitlines()
+    for here, there in zip(expected, found):
+        if here != there:
+            print(f"here:  decree sim {here}\nthere: decree sim {there}")
+    if found != expected:
+        raise Failure("seeds give other runs" if len(found) == len(expected) else f"{expected[len(found)].split(':')[0]} crashes")
+    print(f"{len(found)} runs have equal digests")
+
+
+def check_powerpc(options: argparse.Namespace) -> None:
+    toolchain = toolchains.foreign(options.cache, "powerpc")
+    native, folder = Native(options.build, DIGESTS), options.cache / "powerpc"
+    objects = {name: str(folder / name.replace("/", "_")) for name in native.linked_objects(DIGESTS)}
+    native.compile([*toolchain.cc, "-isystem", str(portable_headers(options.cache))], list(objects),
+                   lambda name: ["-c", "-MD", "-o", objects[name]])
+    protobuf = Archive(options.cache, "source").source("protobuf-c") / "protobuf-c/protobuf-c.c"
+    quietly(*toolchain.cc, "-static", "-DWORDS_BIGENDIAN", "-o", folder / "digests", *objects.values(), protobuf, "-latomic")
+    compare_digests(native, [*toolchain.runner, folder / "digests"], options.seeds)
+
+
+def check_headers(options: argparse.Namespace, is_quick: bool) -> None:
+    headers = toolchains.zig_headers(options.cache)
+    if shutil.which("clang") is None:
+        raise Unavailable("clang is missing")
+    library = f"libdecree.so.{version(options.build)}"
+    native = Native(options.build, library)
+    objects = [name for name in native.objects_of(library) if "os_linux" not in name]
+    if is_quick:
+        objects = [name for name in objects if not all(map(ISO_C.fullmatch, re.findall(
+            r"#include <(.*)>", (native.folder / native.commands[name]["file"]).read_text())))]
+    posix = native.commands[next(name for name in objects if "os_common" in name)]
+    native.commands["os_posix"] = {**posix, "file": posix["file"].replace("os_common", "os_posix")}
+    libuv = Archive(options.cache, "source").source("libuv1") / "include"  # Debian's package has only the headers for Linux
+    for target, folders in SYSTEMS.items():
+        places = [libuv, *(headers / folder for folder in folders), portable_headers(options.cache)]
+        native.compile(["clang", f"--target={target}", "-nostdlibinc", *(f"-isystem{place}" for place in places)],
+                       [*objects, "os_posix"], lambda name: ["-fsyntax-only", "-Werror", "-Wno-unknown-warning-option"])
+        print(f"{len(objects) + 1} files compile for {target}")
+
+
+def version(build: Path) -> str:
+    return str(json.loads((build / "meson-info/intro-projectinfo.json").read_text())["version"])
+
+
+def unit_tests(build: Path, suites: list[str]) -> dict[str, str]:
+    """The tests that are programs of the build, each with its program."""
+    found = {}
+    for test in json.loads((build / "meson-info/intro-tests.json").read_text()):
+        own = {suite.split(":")[-1] for suite in test["suite"]}
+        is_unit = Path(test["cmd"][0]).is_relative_to(build / "tests") and not own & LEFT_OUT_SUITES
+        if is_unit and (not suites or own & set(suites)):
+            found[test["name"]] = str(Path(test["cmd"][0]).relative_to(build))
+    return found
+
+
+def check_whole(options: argparse.Namespace, name: str) -> None:
+    if name == "posix":
+        toolchain = Toolchain([*CCACHE, "cc"], options=["-Dos=posix"])
+    elif name == "musl":
+        toolchain = toolchains.musl(options.cache)
+    else:
+        toolchain = toolchains.foreign(options.cache, "arm64" if name == "aarch64" else name)
+    build = options.cache / name / "build"
+    if not (build / "build.ninja").exists():
+        shutil.rmtree(build, ignore_errors=True)
+        quietly("meson", "setup", build, ROOT, "-Dtests=enabled", "-Ddebug=false", f"-Doptimization={options.optimization}",
+                *toolchain.options)
+    subprocess.run(["ninja", "-C", build, "-k0", "installed", DIGESTS], check=True)
+    native = Native(options.build, DIGESTS, "decree")
+    compare_digests(native, [*toolchain.runner, build / DIGESTS], options.seeds)
+    pass_folder([str(native.folder / "decree")], [*toolchain.runner, str(build / "decree")])
+    print("a data folder and a snapshot have gone there and back")
+    tests = unit_tests(build, options.suite)
+    subprocess.run(["ninja", "-C", build, "-k0", *set(tests.values())], check=True)
+    subprocess.run(["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "20", *tests],
+                   check=True, env=dict(os.environ, DECREE_TEST_EMULATED="1") if toolchain.runner else None)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("checks", nargs="+", choices=[*WHOLE, "powerpc", "headers", "headers-quick"], metavar="CHECK")
+    parser.add_argument("--build", default="build", help="this machine's build, with tests (default: build)")
+    parser.add_argument("--cache", help="for compilers and builds (default: BUILD-cross)")
+    parser.add_argument("--seeds", type=int, default=20, help="of each kind of run (default: 20)")
+    parser.add_argument("--suite", action="append", default=[], help="only the unit tests of this suite")
+    parser.add_argument("--optimization", default="g", help="of a new build (default: g)")
+    options = parser.parse_args()
+    options.cache = Path(options.cache or options.build + "-cross").resolve()
+    options.build = Path(options.build).resolve()
+
+    failed, not_run = [], []
+    for name in options.checks:
+        print(f"== {name}", flush=True)
+        try:
+            if name in WHOLE:
+                check_whole(options, name)
+            elif name == "powerpc":
+                check_powerpc(options)
+            else:
+                check_headers(options, name == "headers-quick")
+        except Unavailable as reason:
+            not_run.append(f"{name}: {reason}")
+        except (Failure, AssertionError, subprocess.SubprocessError) as reason:
+            failed.append(f"{name}: {str(reason)[:300]}")
+    for line in failed:
+        print("cross: FAILED:", line)
+    if not_run:
+        print("cross:", "; ".join(not_run))
+    return 1 if failed else 69 if not_run else 0
+
+
+if __name__ == "__main__":
+    sys.stdout.reconfigure(line_buffering=True)
+    sys.exit(main())
