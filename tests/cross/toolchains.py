@@ -115,7 +115,7 @@ PLAIN_LIBRARIES = {
                                                               "-DYAML_VERSION_MINOR=0", "-DYAML_VERSION_PATCH=0"]),
 }
 # What gnulib's argp expects of gnulib's configure.
-ARGP_HEAD = """#pragma once
+ARGP_HEAD = """
 #define _GL_INLINE_HEADER_BEGIN
 #define _GL_INLINE_HEADER_END
 #define _GL_INLINE inline
@@ -128,6 +128,7 @@ ARGP_HEAD = """#pragma once
 #define _GL_UNUSED
 """
 ARGP_CONFIG = """#define _GNU_SOURCE 1
+#include <stdalign.h>
 #include <stdbool.h>
 #define _GL_CONFIG_H_INCLUDED 1
 #define _GL_CMP(a, b) (((a) > (b)) - ((a) < (b)))
@@ -180,7 +181,7 @@ def build_argp(cc: list[str], prefix: Path, gnulib: Path) -> None:
     (folder / "config.h").write_text(ARGP_HEAD + ARGP_CONFIG)
     names = "argp-ba argp-eexst argp-fmtstream argp-fs-xinl argp-help argp-parse argp-pv argp-pvh argp-xinl getopt getopt1"
     static_library(cc, prefix, "argp", [gnulib / f"{name}.c" for name in [*names.split(), "basename-lgpl"]],
-                   ["-I.", "-idirafter", str(gnulib)])
+                   ["-DHAVE_CONFIG_H", "-I.", "-idirafter", str(gnulib)])
 
 
 def musl(cache: Path) -> Toolchain:
