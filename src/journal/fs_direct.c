@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include "appender.h"
 #include "fs_util.h"
@@ -34,22 +33,21 @@ static bool direct_is_durable(struct fs *fs, const char *directory, char *ret_ki
 static int device_open(struct fs_appender *appender, const char *path)
 {
     int file = os_direct_open(path);
-    int64_t end, hole;
+    int64_t hole;
 
     if (file < 0)
         return file;
-    end = lseek(file, 0, SEEK_END);
     hole = os_direct_hole(file, appender->buffer_offset);
     appender->file = file;
-    appender->file_bytes = end < 0 ? 0 : (uint64_t)end;
-    appender->filled_end = hole < 0 ? appender->file_bytes : (uint64_t)hole;
+    appender->unit = os_direct_takes_sectors(file) ? FS_SECTOR_BYTES : FS_BLOCK_BYTES;
+    appender->filled_end = hole < 0 ? appender->end : (uint64_t)hole;
     return 0;
 }
 
 static int device_submit(struct fs_appender *appender, size_t bytes, int event)
 {
     return os_direct_begin(&((struct system_appender *)appender)->queue, appender->file,
-                           appender->buffer, bytes, appender->buffer_offset, event);
+                           appender->buffer + appender->skipped, bytes, appender->buffer_offset + appender->skipped, event);
 }
 
 static ssize_t device_collect(struct fs_appender *appender, bool wait)

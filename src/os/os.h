@@ -67,6 +67,9 @@ bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_byt
 /* Returns the file. */
 int os_direct_open(const char *path);
 
+/* Returns true if writes to this file may be sectors of 512 bytes, instead of blocks of 4 KiB. */
+bool os_direct_takes_sectors(int file);
+
 /* Lets the writes to an ordinary descriptor pass the cache, or no longer. They do not become durable. */
 int os_direct_set(int file, bool is_direct);
 

@@ -15,8 +15,10 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "os.h"
@@ -114,6 +116,28 @@ int os_direct_open(const char *path)
     if (file >= 0)
         os_file_advise(file, 0, 0, OS_FILE_NOT_SOON);
     return file;
+}
+
+/* Before Linux 6.6, ext4 may make the caller wait for a write that is not whole blocks, even if it was only begun. */
+bool os_direct_takes_sectors(int file)
+{
+#ifdef STATX_DIOALIGN
+    struct utsname system;
+    struct statx status;
+    unsigned long major;
+    char *rest;
+
+    if (uname(&system) != 0)
+        return false;
+    major = strtoul(system.release, &rest, 10);
+    return (major > 6 || (major == 6 && *rest == '.' && strtoul(rest + 1, NULL, 10) >= 6)) &&
+           statx(file, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) == 0 &&
+           (status.stx_mask & STATX_DIOALIGN) != 0 && status.stx_dio_offset_align == 512 &&
+           status.stx_dio_mem_align <= 512;
+#else
+    (void)file;
+    return false;
+#endif
 }
 
 int os_direct_set(int file, bool is_direct)

@@ -138,6 +138,12 @@ int os_direct_open(const char *path)
     return -EINVAL;
 }
 
+bool os_direct_takes_sectors(int file)
+{
+    (void)file;
+    return false;
+}
+
 int os_direct_set(int file, bool is_direct)
 {
     (void)file;

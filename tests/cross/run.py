@@ -13,7 +13,6 @@ The exit status is 69 if nothing has failed but something could not run. The las
 """
 import argparse
 import json
-import os
 import re
 import shlex
 import shutil
@@ -174,7 +173,7 @@ def check_whole(options: argparse.Namespace, name: str) -> None:
     tests = unit_tests(build, options.suite)
     subprocess.run(["ninja", "-C", build, "-k0", *set(tests.values())], check=True)
     subprocess.run(["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "20", *tests],
-                   check=True, env=dict(os.environ, DECREE_TEST_EMULATED="1") if toolchain.runner else None)
+                   check=True)
 
 
 def main() -> int:
