@@ -7,6 +7,7 @@
 #ifndef DECREE_ETCD_PORTS_H
 #define DECREE_ETCD_PORTS_H
 
+#include "byte_order.h"
 #include "command.h"
 #include "tasks.h"
 
@@ -138,7 +139,8 @@ static inline uint64_t etcd_random(const struct etcd_ports *ports)
 {
     uint64_t number;
 
-    return ports->random(ports->context, &number, sizeof(number)) ? number : etcd_now_ns(ports);
+    return ports->random(ports->context, &number, sizeof(number)) ? little_endian(number)
+                                                                  : etcd_now_ns(ports);
 }
 
 #endif

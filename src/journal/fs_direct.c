@@ -47,7 +47,8 @@ static int device_open(struct fs_appender *appender, const char *path)
 static int device_submit(struct fs_appender *appender, size_t bytes, int event)
 {
     return os_direct_begin(&((struct system_appender *)appender)->queue, appender->file,
-                           appender->buffer + appender->skipped, bytes, appender->buffer_offset + appender->skipped, event);
+                           appender->buffer + appender->skipped, bytes,
+                           appender->buffer_offset + appender->skipped, event);
 }
 
 static ssize_t device_collect(struct fs_appender *appender, bool wait)

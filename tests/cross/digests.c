@@ -32,7 +32,8 @@ int main(int argc, char **argv)
 
     for (uint64_t seed = 1; seed <= last; seed++) {
         is_right &= print_run("", &(struct sim_choice){.seed = seed});
-        is_right &= print_run("--registers ", &(struct sim_choice){.seed = seed, .registers = true});
+        is_right &= print_run("--registers ",
+                              &(struct sim_choice){.seed = seed, .registers = true});
         is_right &= print_run("--etcd ", &(struct sim_choice){.seed = seed, .etcd = true});
     }
     return is_right ? 0 : 1;

@@ -123,7 +123,7 @@ def check_headers(options: argparse.Namespace, is_quick: bool) -> None:
     if shutil.which("clang") is None:
         raise Unavailable("clang is missing")
     library = f"libdecree.so.{version(options.build)}"
-    native = Native(options.build, library)
+    native = Native(options.build, "build.ninja", "src/proto/libproto.a")  # for its generated headers
     objects = [name for name in native.objects_of(library) if "os_linux" not in name]
     if is_quick:
         objects = [name for name in objects if not all(map(ISO_C.fullmatch, re.findall(

@@ -13,7 +13,9 @@
 static struct lease_entry **lease_bucket(const struct lease_table *table, int64_t id)
 {
     assert(table->bucket_count > 0);
-    return &table->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t), table->seed) & (table->bucket_count - 1)];
+    return &table->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),
+                                    table->seed) &
+                           (table->bucket_count - 1)];
 }
 
 struct lease_entry *lease_table_find(const struct lease_table *table, int64_t id)

@@ -41,7 +41,9 @@ struct watcher *watcher_new(struct watch_stream *stream, const struct watch_requ
 static struct watcher **bucket_of(const struct watcher_ids *ids, int64_t id)
 {
     assert(ids->bucket_count > 0);
-    return &ids->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t), ids->seed) & (ids->bucket_count - 1)];
+    return &ids->buckets[checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),
+                                  ids->seed) &
+                         (ids->bucket_count - 1)];
 }
 
 struct watcher *watcher_ids_find(const struct watcher_ids *ids, int64_t id)

@@ -36,7 +36,8 @@ int listen_path_bind(uv_tcp_t *listener, const char *path)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int fd, error;
 
-    _Static_assert(sizeof(address.sun_path) <= LISTEN_PATH_BYTES, "callers have room for each path");
+    _Static_assert(sizeof(address.sun_path) <= LISTEN_PATH_BYTES,
+                   "callers have room for each path");
     if (strlen(path) >= sizeof(address.sun_path))
         return UV_ENAMETOOLONG;
     memcpy(address.sun_path, path, strlen(path) + 1);

@@ -51,7 +51,9 @@ bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget)
 /* Where the id belongs, were all places free. */
 static size_t home_of(const struct leases *leases, int64_t id)
 {
-    return (size_t)checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t), leases->seed) & (leases->place_count - 1);
+    return (size_t)checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),
+                            leases->seed) &
+           (leases->place_count - 1);
 }
 
 /* The place of the id, or the free one where it would be. There is a free one. */
