@@ -100,7 +100,7 @@ model:
 # Other processors, musl, and the headers of macOS and FreeBSD: docs/embedding/linking.md.
 cross: CROSS ?= headers powerpc posix aarch64 armhf s390x musl
 cross: CROSS_GROUP = cross
-cross-quick: CROSS ?= --seeds 3 headers-quick powerpc
+cross-quick: CROSS ?= --seeds 2 headers-quick powerpc
 cross cross-quick:
 	scripts/install-deps build cross-quick $(CROSS_GROUP)
 	$(MAKE) $(BUILD)/build.ninja

@@ -29,7 +29,8 @@ class Help:
 
 def ask(program: str, *words: str) -> str:
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("DECREE_", "ETCD"))}
-    return subprocess.run([*sys.argv[4:], program, *words], env=dict(environment, ARGP_HELP_FMT=HELP_FORMAT, LC_ALL="C"), check=True,
+    command = [*sys.argv[4:], program, *words]
+    return subprocess.run(command, env=dict(environment, ARGP_HELP_FMT=HELP_FORMAT, LC_ALL="C"), check=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, encoding="utf-8", timeout=60).stdout
 
 

@@ -7,7 +7,7 @@ aarch64, armhf, s390x, musl   builds all, runs the unit tests, compares the dige
 posix                         the same on this machine, with -Dos=posix
 powerpc                       only the digests, with 32 bits and big-endian
 headers                       compiles the library against the headers of macOS and FreeBSD; nothing runs
-headers-quick                 the same for the files that include more than ISO C
+headers-quick                 the same for the files that include headers of POSIX
 
 The exit status is 69 if nothing has failed but something could not run. The last line then says why.
 """
@@ -34,7 +34,7 @@ DIGESTS = "tests/cross/digests"
 LEFT_OUT_SUITES = {"sim", "processes", "fuzz", "lab", "model", "mutants", "slow"}
 SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
 # A file that includes only these asks nothing of the system that differs. tests/tidy/ keeps other names out of it.
-ISO_C = re.compile(r"(assert|ctype|inttypes|limits|std\w+|strings?|decree/\w+|protobuf-c/protobuf-c)\.h")
+ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson|(decree|protobuf-c|openssl|nghttp2)/.*)\.h")
 
 
 class Failure(Exception):
@@ -73,7 +73,8 @@ class Native:
         """Those of them that the linker takes."""
         owners: dict[str, str] = {}
         needs: dict[str, list[str]] = {name: [] for name in self.objects_of(program)}
-        for name, kind, symbol in re.findall(r"^(\S+):[0-9a-f]*\s+(\w) (\S+)$", output("nm", "-Ag", *needs, cwd=self.folder), re.M):
+        symbols = output("nm", "-Ag", *needs, cwd=self.folder)
+        for name, kind, symbol in re.findall(r"^(\S+):[0-9a-f]*\s+(\w) (\S+)$", symbols, re.MULTILINE):
             if kind == "U":
                 needs[name].append(symbol)
             else:

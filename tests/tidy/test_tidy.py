@@ -43,7 +43,8 @@ class TidyTest(unittest.TestCase):
     def test_clean_tree_passes(self):
         with_header = {"src/io/host/more.c": HEAD % "more.c" + "#include <decree/paxos.h>\n",
                        "src/io/host/meson.build": CLEAN["src/io/host/meson.build"] + "'more.c'\n"}
-        for check in ("layers", "rooms", "names", "banned", "portable", "heads", "sizes", "leftovers", "dead", "public", "pages", "wording"):
+        for check in ("layers", "rooms", "names", "banned", "portable", "heads", "sizes",
+                      "leftovers", "dead", "public", "pages", "wording"):
             self.assertEqual(self.offences(check, with_header), [], check)
 
     def test_layers(self):

@@ -79,7 +79,8 @@ UNPORTABLE = re.compile(
     r"(?<![\w.>])(?:(?:f(?:data)?sync|syncfs|sync_file_range|(?:posix_)?fallocate|posix_fadvise|madvise|mremap|mincore|flock"
     r"|p(?:read|write)v2?|f?statfs|statx|renameat2|copy_file_range|sendfile|mkostemp|ioctl|syscall|prctl|gettid|eventfd\w*"
     r"|socket|accept4|pipe2|dup3|ppoll|getrandom|getentropy|explicit_bzero|memrchr|mempcpy|strchrnul|qsort_r|reallocarray"
-    r"|secure_getenv|malloc_\w+|mallopt|clock_nanosleep|sem_\w+|pthread_(?:\w+_np|condattr_setclock|cond_timedwait|barrier\w+))\s*\("
+    r"|secure_getenv|malloc_\w+|mallopt|clock_nanosleep|sem_\w+"
+    r"|pthread_(?:\w+_np|condattr_setclock|cond_timedwait|barrier\w+))\s*\("
     r"|(?:O_(?:DIRECT|DSYNC|TMPFILE|PATH|NOATIME)|SOCK_(?:CLOEXEC|NONBLOCK)|MSG_(?:NOSIGNAL|DONTWAIT|MORE)|SEEK_(?:HOLE|DATA)"
     r"|MAP_(?:ANON\w*|POPULATE|NORESERVE)|MADV_\w+|TCP_(?:INFO|KEEP\w+|CORK|USER_TIMEOUT)|CLOCK_\w+_(?:RAW|COARSE)|CLOCK_BOOTTIME"
     r"|POLLRDHUP|__(?:linux|APPLE|FreeBSD|GLIBC)__)\b)|\bst_[acm]tim\b")
