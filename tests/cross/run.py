@@ -34,7 +34,8 @@ DIGESTS = "tests/cross/digests"
 LEFT_OUT_SUITES = {"sim", "processes", "fuzz", "lab", "model", "mutants", "slow"}
 SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
 # A file that includes only these asks nothing of the system that differs. tests/tidy/ keeps other names out of it.
-ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson|(decree|protobuf-c|openssl|nghttp2)/.*)\.h")
+ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson"
+                   r"|(decree|protobuf-c|openssl|nghttp2)/.*)\.h")
 
 
 class Failure(Exception):
