@@ -95,6 +95,12 @@ void os_direct_release(struct os_direct_queue *queue);
 /* Returns pages of zeros for munmap(), or NULL. */
 void *os_map_zeros(size_t size);
 
+/* The same for pages of which most stay untouched. */
+void *os_map_sparse(size_t size);
+
+/* Such pages are all zeros again, so they need no memory. */
+void os_drop_zeros(void *pages, size_t size);
+
 /* Moves such pages to the address of another mapping, in one step that no reader notices. False: nothing has
  * changed. */
 bool os_map_replace(void *mapping, void *pages, size_t size);

@@ -199,6 +199,21 @@ void os_direct_release(struct os_direct_queue *queue)
 
 /* ---- memory ---- */
 
+/* Neighbouring blocks merge into one mapping, and a huge page there would make the untouched pages resident. */
+void *os_map_sparse(size_t size)
+{
+    void *pages = os_map_zeros(size);
+
+    if (pages != NULL)
+        (void)madvise(pages, size, MADV_NOHUGEPAGE);
+    return pages;
+}
+
+void os_drop_zeros(void *pages, size_t size)
+{
+    (void)madvise(pages, size, MADV_DONTNEED);
+}
+
 bool os_map_replace(void *mapping, void *pages, size_t size)
 {
     return mremap(pages, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, mapping) != MAP_FAILED;

@@ -176,6 +176,19 @@ void os_direct_release(struct os_direct_queue *queue)
 
 /* ---- memory ---- */
 
+void *os_map_sparse(size_t size)
+{
+    return os_map_zeros(size);
+}
+
+/* A failed mmap() may leave a hole, in which the next access would crash. */
+void os_drop_zeros(void *pages, size_t size)
+{
+    if (mmap(pages, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) ==
+        MAP_FAILED)
+        abort();
+}
+
 /* mmap() over the old mapping would show zeros to a reader until the bytes are copied. */
 bool os_map_replace(void *mapping, void *pages, size_t size)
 {

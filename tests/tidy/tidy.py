@@ -41,8 +41,10 @@ LAYERS = {
     "io/rpc": {"base", *WIRES},
     "io/net": {"base", "base/port", "proto", *WIRES},
     **dict.fromkeys(HOSTS, {*CORES, "os", "member", "member/start", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
-    "api": {*CORES, "machines/broadcast", "machines/log", "member", "member/start", "journal", "io/loop", "io/tls", "io/net",
-            *HOSTS},
+    "groups": {*CORES, "member", "journal", "io/net"},
+    "io/groups": {*CORES, "member", "member/start", "journal", "groups", "io/loop", "io/net", *HOSTS},
+    "api": {*CORES, "groups", "io/groups", "machines/broadcast", "machines/log", "member", "member/start", "journal",
+            "io/loop", "io/tls", "io/net", *HOSTS},
     "io/replicas": {"base", "base/port", "member", "member/start", "io/net", *WIRES, *HOSTS},
     "proto": set(),
     "server": {"base", "os", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
@@ -69,7 +71,8 @@ PURE_SYMBOLS = re.compile(
     r"|__(popcount|clz|ctz|mul|div|udiv|mod|umod)[dt]i[234]|__(a|ub|t)san_\w+|__asan\w*|__sanitizer_\w+|__tsan_\w+|__ubsan\w*)$")
 
 # The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
-PORTABLE = re.compile(r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|calls|io|api|sim(?!/etcd))/")
+PORTABLE = re.compile(
+    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|groups|calls|io|api|sim(?!/etcd))/")
 PORTABLE_HEADERS = re.compile(
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
     r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"

@@ -86,6 +86,9 @@ static int open_engine(struct host *host, const struct host_options *options,
                   .on_transfer = host_on_transfer},
     };
 
+    config.pages = options->pages;
+    if (options->carrier != NULL)
+        config.core.log_slots_max = options->carrier->log_slots_max;
     config.disk.machine = options->disk_machine;
     if (options->machine_threads != NULL)
         config.disk.runner = machine_lane_init(&host->lane, options->machine_threads,

@@ -45,6 +45,7 @@ struct engine {
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
     uint64_t tail_bytes;           /* as the journal was last told */
     struct engine_counters counters;
+    uint64_t paused_ns; /* the owner's clock is so far ahead; see engine_rest.h */
 
     uint64_t tick_ns; /* the next turn of the parts that depend on the roster, at the latest */
     bool new_roster;  /* the registers, the peers and the owner do not have the latest roster yet */

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* system_pages.c -- see system_pages.h. */
+#include "system_pages.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "os.h"
+
+static void give_pages(void *memory, size_t size)
+{
+    (void)munmap(memory, size);
+}
+
+static bool is_all_zeros(const uint8_t *data, size_t size)
+{
+    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
+}
+
+static void trim_pages(void *memory, size_t size)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), first = 0, at = 0;
+    uint8_t *data = memory;
+
+    for (; at < size; at += page) {
+        if (is_all_zeros(data + at, page))
+            continue;
+        if (first < at)
+            os_drop_zeros(data + first, at - first);
+        first = at + page;
+    }
+    if (first < at)
+        os_drop_zeros(data + first, at - first);
+}
+
+const struct pages *pages_system(void)
+{
+    static const struct pages pages = {os_map_sparse, give_pages, trim_pages};
+
+    return &pages;
+}
