@@ -179,7 +179,7 @@ static uint64_t limit_of_resource(bool is_address_space)
     struct rlimit limit;
     int result = is_address_space ? getrlimit(RLIMIT_AS, &limit) : getrlimit(RLIMIT_DATA, &limit);
 
-    return result != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
+    return result != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : (uint64_t)limit.rlim_cur;
 }
 
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)

@@ -110,6 +110,10 @@ CMAKE_LIBRARIES = {
 PLAIN_LIBRARIES = {
     "protobuf-c": ("libprotobuf-c", "protobuf-c/protobuf-c.c", "protobuf-c/protobuf-c.h", "protobuf-c", []),
     "http-parser": ("http_parser", "http_parser.c", "http_parser.h", "", ["-DHTTP_PARSER_STRICT=0"]),
+    # Debian leaves crypt_r() out of its musl.
+    "musl": ("libcrypt", "src/crypt/crypt_*.c", "include/crypt.h", "",
+             ["-include", "TREE/src/include/crypt.h", "-Dhidden=",
+              "-Dweak_alias(old,new)=extern __typeof(old) new __attribute__((alias(#old)))"]),
     "zlib": ("zlib", "*.c", "z[lc][io][bn]*.h", "", ["-DHAVE_UNISTD_H"]),
     "libyaml": ("yaml-0.1", "src/*.c", "include/yaml.h", "", ['-DYAML_VERSION_STRING="0"', "-DYAML_VERSION_MAJOR=0",
                                                               "-DYAML_VERSION_MINOR=0", "-DYAML_VERSION_PATCH=0"]),
@@ -151,7 +155,7 @@ def build_plain(cc: list[str], prefix: Path, package: str, tree: Path) -> None:
     (prefix / "include" / folder).mkdir(exist_ok=True)
     for header in tree.glob(headers):
         shutil.copy(header, prefix / "include" / folder)
-    static_library(cc, prefix, name, sorted(tree.glob(sources)), flags)
+    static_library(cc, prefix, name, sorted(tree.glob(sources)), [flag.replace("TREE", str(tree)) for flag in flags])
     version = next(tree.parent.glob("*.dsc")).name.split("_")[1].split("-")[0]
     (prefix / f"lib/pkgconfig/{name}.pc").write_text(f"Name: {name}\nDescription: {name}\nVersion: {version}\n"
                                                      f"Libs: -L{prefix}/lib -l{name}\n")
@@ -219,7 +223,7 @@ def zig_headers(cache: Path) -> Path:
     """Returns the folder in which zig keeps the headers of other systems. It has those of FreeBSD from 0.15 on."""
     zig = shutil.which("zig") or cache / "zig/bin/zig"
     if not Path(zig).exists() and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", cache / "zig", "--no-deps", "--override-channels",
+        subprocess.run(["micromamba", "create", "-y", "-q", "-p", cache / "zig", "--override-channels",
                         "-c", "conda-forge", "zig>=0.15,<0.16"])
     place = Path(zig).resolve().parent
     for folder in (place / "lib/libc/include", place.parent / "lib/zig/libc/include"):

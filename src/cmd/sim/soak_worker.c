@@ -202,10 +202,13 @@ enum soak_outcome soak_worker_take(struct soak_worker *worker, const struct soak
     struct worker_answer answer;
     struct sim_choice choice;
     bool is_killed = false;
+    ssize_t got;
 
     assert(worker->pid > 0 && worker->kind != 0);
-    if (TEMP_FAILURE_RETRY(recv(worker->socket, &answer, sizeof(answer), 0)) !=
-        (ssize_t)sizeof(answer))
+    do
+        got = recv(worker->socket, &answer, sizeof(answer), 0);
+    while (got < 0 && errno == EINTR);
+    if (got != (ssize_t)sizeof(answer))
         is_killed = worker_explain_end(worker, plan, &answer);
     worker->was_killed = is_killed && !worker->was_killed;
     if (worker->was_killed)
