@@ -43,7 +43,6 @@ void base_file_mind_signals(bool minds);
 struct base_store {
     struct member_memory memory;
     struct host_store store;
-    struct kv_slab_file_port files;
     struct kv_options
         options; /* for the store. It ends the process when neither memory nor disk has room */
 };

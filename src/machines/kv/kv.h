@@ -24,6 +24,9 @@
  *     key_index     one key's revisions, as positions in the store      key_index.c
  *     store         all changes as records, in slabs of memory          store.c
  *
+ *     slab_folder   the files that full slabs move to                   slab_folder.h
+ *     mend          the repair of damaged files                         kv_mend.h
+ *
  *     snapshot      the whole store for users' backups                  snapshot.h
  *     image         the whole store, quick to write and to load         image.h
  *
@@ -38,7 +41,8 @@
 #include <stdint.h>
 
 #include "command.h"
-#include "slab_file_port.h"
+
+struct slab_folder;
 
 /* X(name, code, text): text is what etcd says after "etcdserver: ". */
 #define KV_ERROR_TABLE(X)                                                                  \
@@ -70,7 +74,8 @@
     X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
     X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")             \
     X(MIGRATING, -28, "the store does not serve during this phase of a migration")         \
-    X(OUT_OF_TURN, -29, "the migration is in another phase")
+    X(OUT_OF_TURN, -29, "the migration is in another phase")                               \
+    X(DAMAGED, -30, "the command needs damaged records") /* see kv_mend.h */
 
 enum kv_error {
     KV_OK = 0,
@@ -94,7 +99,7 @@ struct kv_options { /* NULL members have defaults */
     /* Must end the process without touching the store, not even by kv_free(). Default: an assert
      * fails. */
     void (*out_of_memory)(void *context, size_t size);
-    const struct kv_slab_file_port *slab_files; /* copied; default: all slabs stay in memory */
+    struct slab_folder *folder; /* borrowed; default: all slabs stay in memory */
     /* Of hash tables whose keys clients choose. If they can guess it, they can make keys
      * collide. */
     uint64_t seed;
@@ -200,7 +205,8 @@ struct kv_stats {
     uint64_t record_bytes; /* of these records */
     uint64_t memory_bytes; /* allocated, index and unused room included */
     uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
-    uint64_t file_bytes;   /* of slabs in files */
+    uint64_t file_bytes;   /* of the records in files that can be read */
+    uint64_t mapped_bytes; /* of these files */
     uint64_t leases;
 };
 
@@ -220,8 +226,8 @@ void kv_free(struct kv *kv); /* NULL is fine */
  * may be called for the store then. */
 bool kv_free_some(struct kv *kv);
 
-/* Returns true if kv_free_some() must wait for a file that is being written. */
-bool kv_free_waits(const struct kv *kv);
+/* Returns true if kv_free_some() or kv_tidy() has work that waits for a job of the disk. */
+bool kv_waits(const struct kv *kv);
 
 /* Applies a command. data may be any bytes. ret_result is always written. */
 void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
@@ -289,10 +295,7 @@ bool kv_tidy(struct kv *kv);
  * waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
-/* Whether kv_tidy() may move slabs to files now. Large deletions prevent it. */
-bool kv_moves_slabs(const struct kv *kv);
-
-/* Slabs that stayed in memory because their files could not be written get another try. */
+/* After a file could not be written, only a checkpoint tries again until this is called. */
 void kv_retry_files(struct kv *kv);
 
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if

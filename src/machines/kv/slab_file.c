@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_file.c -- see slab_file.h. */
+#include "slab_file.h"
+
+#include <assert.h>
+
+#include "image_format.h"
+#include "quick_checksum.h"
+#include "slab_sums.h"
+
+#define CHECK_BYTES 4u
+#define APART_BYTES 12u
+#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+uint32_t slab_item_table_bytes(const struct slab_item *item)
+{
+    return SLAB_ENTRY_BYTES + CHECK_BYTES + (uint32_t)item->head.size +
+           (slab_item_is_apart(item) ? APART_BYTES : 0);
+}
+
+uint32_t slab_item_file_bytes(const struct slab_item *item)
+{
+    return slab_item_table_bytes(item) + item->size - (uint32_t)item->head.size;
+}
+
+/* ---- searching ---- */
+
+uint32_t slab_table_name(const struct slab_table *table, uint32_t at)
+{
+    return image_get_u32(table->bytes + (size_t)at * SLAB_ENTRY_BYTES);
+}
+
+bool slab_table_is_sorted(const struct slab_table *table)
+{
+    for (uint32_t at = 1; at < table->count; at++)
+        if (slab_table_name(table, at - 1) >= slab_table_name(table, at))
+            return false;
+    return true;
+}
+
+/* The records of a slab mostly have similar sizes. */
+static uint32_t table_guess(const struct slab_table *table, uint32_t name)
+{
+    assert(name < table->end);
+    return (uint32_t)((uint64_t)name * table->count / table->end);
+}
+
+/* Steps that double lead away from the guess, and a bisection ends the search. */
+uint32_t slab_table_search(const struct slab_table *table, uint32_t name)
+{
+    uint32_t low, high, step;
+
+    if (name >= table->end)
+        return table->count;
+    low = high = table_guess(table, name);
+    for (step = 1; high < table->count && slab_table_name(table, high) < name; step *= 2) {
+        low = high + 1;
+        high = step < table->count - high ? high + step : table->count;
+    }
+    for (step = 1; low > 0 && slab_table_name(table, low - 1) >= name; step *= 2) {
+        high = low - 1;
+        low = step < low ? low - step : 0;
+    }
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (slab_table_name(table, middle) < name)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+void slab_table_prefetch(const struct slab_table *table, uint32_t name)
+{
+    __builtin_prefetch(table->bytes + (size_t)table_guess(table, name) * SLAB_ENTRY_BYTES);
+}
+
+/* ---- reading ---- */
+
+static uint32_t item_check(uint64_t checksum, uint32_t name, uint32_t at)
+{
+    return (uint32_t)((checksum ^ ((uint64_t)name << 32 | at)) * ODD_FACTOR >> 32);
+}
+
+/* Finds the item's bytes behind its check. Returns false if they are damaged, or belong to another name. */
+static inline bool table_item(const struct slab_table *table, uint32_t at, uint32_t name,
+                              struct kv_bytes *ret_bytes, uint64_t *ret_checksum)
+{
+    const uint8_t *entry = table->bytes + (size_t)at * SLAB_ENTRY_BYTES;
+    uint32_t begin = image_get_u32(entry + 4);
+    uint32_t end = at + 1 < table->count ? image_get_u32(entry + SLAB_ENTRY_BYTES + 4)
+                                         : table->size;
+
+    if (end > table->size || begin >= end || end - begin <= CHECK_BYTES)
+        return false;
+    *ret_bytes = (struct kv_bytes){table->bytes + begin + CHECK_BYTES, end - begin - CHECK_BYTES};
+    *ret_checksum = quick_checksum(ret_bytes->data, ret_bytes->size);
+    return image_get_u32(table->bytes + begin) == item_check(*ret_checksum, name, at);
+}
+
+const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name)
+{
+    uint32_t at = slab_table_search(table, name);
+    struct kv_bytes bytes;
+    uint64_t checksum;
+
+    return at < table->count && table_item(table, at, name, &bytes, &checksum) ? bytes.data : NULL;
+}
+
+bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_item *ret_item)
+{
+    struct kv_bytes *value = &ret_item->record.value, bytes;
+    const uint8_t *rest, *end;
+    uint32_t offset;
+
+    assert(at < table->count);
+    ret_item->name = slab_table_name(table, at);
+    if (!table_item(table, at, ret_item->name, &bytes, &ret_item->sum))
+        return false;
+    end = bytes.data + bytes.size;
+    rest = kv_record_check_head(bytes.data, end, &ret_item->record);
+    if (rest == NULL ||
+        (size_t)(end - rest) != (slab_item_is_apart(ret_item) ? APART_BYTES : value->size))
+        return false;
+    ret_item->head = bytes;
+    ret_item->size = (uint32_t)((size_t)(rest - bytes.data) + value->size);
+    if (slab_item_is_apart(ret_item)) {
+        offset = image_get_u32(rest);
+        if (value->size > table->value_bytes || offset > table->value_bytes - value->size)
+            return false;
+        value->data = table->values + offset;
+        ret_item->head.size -= APART_BYTES;
+        ret_item->sum = image_get_u64(rest + 4);
+    }
+    return (uint64_t)ret_item->name + ret_item->size <= table->end;
+}
+
+bool slab_item_is_whole(const struct slab_item *item)
+{
+    return !slab_item_is_apart(item) || slab_apart_sum(item->head, item->record.value) == item->sum;
+}
+
+/* ---- writing ---- */
+
+void slab_table_add(struct slab_table_writer *writer, const struct slab_item *item)
+{
+    uint32_t begin = writer->count * SLAB_ENTRY_BYTES + writer->item_bytes;
+    uint32_t size = slab_item_table_bytes(item) - SLAB_ENTRY_BYTES - CHECK_BYTES;
+    uint8_t *entry = writer->bytes + (size_t)writer->written * SLAB_ENTRY_BYTES;
+    uint8_t *rest = writer->bytes + begin + CHECK_BYTES;
+    uint64_t checksum = item->sum; /* if the item is just the record */
+
+    assert(writer->written < writer->count);
+    image_put_u32(entry, item->name);
+    image_put_u32(entry + 4, begin);
+    memcpy(rest, item->head.data, item->head.size);
+    if (slab_item_is_apart(item)) {
+        image_put_u32(rest + item->head.size, writer->value_bytes);
+        image_put_u64(rest + item->head.size + 4, item->sum);
+        writer->value_bytes += (uint32_t)item->record.value.size;
+        checksum = quick_checksum(rest, size);
+    }
+    image_put_u32(writer->bytes + begin, item_check(checksum, item->name, writer->written++));
+    writer->item_bytes += CHECK_BYTES + size;
+}
