@@ -70,7 +70,7 @@ static struct fs_appender *direct_create(struct fs *fs)
         return NULL;
     }
     buffer = mapping + -((uintptr_t)mapping + SMALL_PART_BYTES) % HUGE_PAGE_BYTES;
-    os_memory_advise(buffer + SMALL_PART_BYTES, 2 * HUGE_PAGE_BYTES, OS_MEMORY_HUGE_PAGES);
+    os_want_huge_pages(buffer + SMALL_PART_BYTES, 2 * HUGE_PAGE_BYTES);
     own->mapping = mapping;
     own->appender = (struct fs_appender){
         .device = &device, .fs = fs, .file = -1, .buffer = buffer, .buffer_bytes = BUFFER_BYTES};

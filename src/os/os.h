@@ -101,25 +101,11 @@ void *os_map_sparse(size_t size);
 /* Such pages are all zeros again, so they need no memory. */
 void os_drop_zeros(void *pages, size_t size);
 
-/* Moves such pages to the address of another mapping, in one step that no reader notices. False: nothing has
- * changed. */
-bool os_map_replace(void *mapping, void *pages, size_t size);
-
-enum os_memory_use {
-    OS_MEMORY_READ_SOON = 1,
-    OS_MEMORY_WRITTEN_SOON,
-    OS_MEMORY_UNUSED, /* pages that no file keeps may lose their contents */
-    OS_MEMORY_HUGE_PAGES
-};
-
-/* pages is the beginning of a page. */
-void os_memory_advise(const void *pages, size_t size, enum os_memory_use use);
+/* These pages are written in large pieces. */
+void os_want_huge_pages(void *pages, size_t size);
 
 /* The usable size of a block from malloc(). */
 size_t os_block_bytes(void *block);
-
-/* Bytes of mapped files in the process' memory; 0 if unknown. */
-uint64_t os_resident_file_bytes(void);
 
 /* ---- sockets ---- */
 

@@ -23,10 +23,6 @@
 
 #include "os.h"
 
-#ifndef MADV_POPULATE_WRITE
-#define MADV_POPULATE_WRITE 23 /* Linux before 5.14 refuses it */
-#endif
-
 _Static_assert(sizeof(off_t) == 8, "files may be larger than 2 GiB");
 
 static int result_of(int outcome)
@@ -214,40 +210,14 @@ void os_drop_zeros(void *pages, size_t size)
     (void)madvise(pages, size, MADV_DONTNEED);
 }
 
-bool os_map_replace(void *mapping, void *pages, size_t size)
+void os_want_huge_pages(void *pages, size_t size)
 {
-    return mremap(pages, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, mapping) != MAP_FAILED;
-}
-
-void os_memory_advise(const void *pages, size_t size, enum os_memory_use use)
-{
-    static const int advice[] = {[OS_MEMORY_READ_SOON] = MADV_WILLNEED,
-                                 [OS_MEMORY_WRITTEN_SOON] = MADV_POPULATE_WRITE,
-                                 [OS_MEMORY_UNUSED] = MADV_DONTNEED,
-                                 [OS_MEMORY_HUGE_PAGES] = MADV_HUGEPAGE};
-
-    (void)madvise((void *)(uintptr_t)pages, size, advice[use]);
+    (void)madvise(pages, size, MADV_HUGEPAGE);
 }
 
 size_t os_block_bytes(void *block)
 {
     return malloc_usable_size(block);
-}
-
-uint64_t os_resident_file_bytes(void)
-{
-    FILE *file = fopen("/proc/self/statm", "re");
-    char line[128] = "", *next = line;
-    uint64_t pages = 0;
-
-    if (file == NULL)
-        return 0;
-    if (fgets(line, sizeof(line), file) == NULL)
-        line[0] = '\0';
-    fclose(file);
-    for (int field = 0; field < 3; field++) /* size, resident, and of these in files */
-        pages = strtoull(next, &next, 10);
-    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 /* ---- sockets ---- */

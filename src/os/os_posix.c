@@ -189,18 +189,9 @@ void os_drop_zeros(void *pages, size_t size)
         abort();
 }
 
-/* mmap() over the old mapping would show zeros to a reader until the bytes are copied. */
-bool os_map_replace(void *mapping, void *pages, size_t size)
+void os_want_huge_pages(void *pages, size_t size)
 {
-    (void)mapping, (void)pages, (void)size;
-    return false;
-}
-
-void os_memory_advise(const void *pages, size_t size, enum os_memory_use use)
-{
-    if (use == OS_MEMORY_READ_SOON || use == OS_MEMORY_UNUSED)
-        (void)posix_madvise((void *)(uintptr_t)pages, size,
-                            use == OS_MEMORY_UNUSED ? POSIX_MADV_DONTNEED : POSIX_MADV_WILLNEED);
+    (void)pages, (void)size;
 }
 
 size_t os_block_bytes(void *block)
@@ -210,11 +201,6 @@ size_t os_block_bytes(void *block)
 #else
     return malloc_usable_size(block);
 #endif
-}
-
-uint64_t os_resident_file_bytes(void)
-{
-    return 0;
 }
 
 /* ---- sockets and events ---- */

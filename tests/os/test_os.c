@@ -124,21 +124,17 @@ static void test_a_reset_is_seen_and_raises_no_signal(void **state)
     close(listener);
 }
 
-static void test_a_replaced_mapping_is_whole_or_unchanged(void **state)
+static void test_dropped_pages_stay_usable(void **state)
 {
     size_t size = (size_t)sysconf(_SC_PAGESIZE);
-    char *mapping = os_map_zeros(size), *pages = os_map_zeros(size);
+    char *pages = os_map_sparse(2 * size);
 
     (void)state;
-    mapping[0] = 'o';
-    pages[0] = 'n';
-    if (os_map_replace(mapping, pages, size)) {
-        assert_int_equal(mapping[0], 'n');
-    } else {
-        assert_int_equal(mapping[0], 'o');
-        assert_int_equal(munmap(pages, size), 0);
-    }
-    assert_int_equal(munmap(mapping, size), 0);
+    pages[size] = 'x';
+    os_drop_zeros(pages, size);
+    assert_int_equal(pages[0]++, 0);
+    assert_int_equal(pages[size], 'x');
+    assert_int_equal(munmap(pages, 2 * size), 0);
 }
 
 static void *use_a_deep_stack(void *argument)
@@ -203,7 +199,7 @@ int main(void)
         cmocka_unit_test(test_a_lock_excludes_its_own_process),
         cmocka_unit_test(test_an_event_takes_any_number_of_raises),
         cmocka_unit_test(test_a_reset_is_seen_and_raises_no_signal),
-        cmocka_unit_test(test_a_replaced_mapping_is_whole_or_unchanged),
+        cmocka_unit_test(test_dropped_pages_stay_usable),
         cmocka_unit_test(test_a_thread_has_a_deep_stack),
         cmocka_unit_test(test_a_wait_ends_at_its_deadline),
         cmocka_unit_test(test_random_numbers_differ),

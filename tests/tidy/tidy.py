@@ -46,7 +46,7 @@ LAYERS = {
     "api": {*CORES, "groups", "io/groups", "machines/broadcast", "machines/log", "member", "member/start", "journal",
             "io/loop", "io/tls", "io/net", *HOSTS},
     "io/replicas": {"base", "base/port", "member", "member/start", "io/net", *WIRES, *HOSTS},
-    "io/slabs": {"os", "base", "machines/kv", "journal", "io/system"},
+    "io/slabs": {"base", "machines/kv", "journal", "io/system"},
     "proto": set(),
     "server": {"base", "os", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
                "io/replicas", "io/slabs"},
@@ -73,7 +73,7 @@ PURE_SYMBOLS = re.compile(
 
 # The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
 PORTABLE = re.compile(
-    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|groups|calls|io|api|sim(?!/etcd))/")
+    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|groups|calls|io(?!/slabs)|api|sim(?!/etcd))/")
 PORTABLE_HEADERS = re.compile(
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
     r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"
