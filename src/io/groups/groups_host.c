@@ -348,7 +348,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                                             .wake = host_wake,
                                             .wake_context = host,
                                             .is_flushed = true,
-                                            .wake_descriptor = host->waker.descriptor,
+                                            .wake_descriptor = host->waker.event.raised,
                                             .logger = options->logger,
                                             .checkpoint_bytes = CUT_BYTES};
     struct store_error failure = {.code = 0};
